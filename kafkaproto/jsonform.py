@@ -85,7 +85,7 @@ class JsonForm:
                 return base64.b64encode(self._held(value, path, bytes, bytearray, memoryview)).decode("ascii")
             case nodes.Array():
                 elements = self._held(value, path, list, tuple)
-                return [self._show(node.element, one, f"{path}[{index}]") for index, one in enumerate(elements)]
+                return [self._show(node.element, element, f"{path}[{index}]") for index, element in enumerate(elements)]
             case nodes.NullableStruct():
                 return self._struct(node.struct, value, path)
             case nodes.Struct():
@@ -129,7 +129,7 @@ class JsonForm:
                 return self._read_base64(self._expect(str, value, path), path)
             case nodes.Array():
                 elements: list[object] = self._expect(list, value, path)
-                return [self._read(node.element, one, f"{path}[{index}]") for index, one in enumerate(elements)]
+                return [self._read(node.element, element, f"{path}[{index}]") for index, element in enumerate(elements)]
             case nodes.NullableStruct():
                 return self._read(node.struct, value, path)
             case nodes.Struct():
@@ -138,7 +138,7 @@ class JsonForm:
     def _read_struct(self, node: nodes.Struct, value: Mapping[str, object], path: str) -> Struct:
         dot = f"{path}." if path else ""
         made = self._classes[node.name]()
-        tagged = [one.field for one in node.tags.fields] if node.tags else []
+        tagged = [field.field for field in node.tags.fields] if node.tags else []
         known = {field.json_name for field in (*node.fields, *tagged)}
         for key in value:
             if key not in known:

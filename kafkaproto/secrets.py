@@ -136,10 +136,12 @@ SECRETS: Final = (
 )
 """The secret fields of all definitions. What users write into topics, groups and metrics doesn't count as secret."""
 
-_BY_FIELD: Mapping[tuple[str, str, str], Secret] = {(one.message, one.struct, one.field): one for one in SECRETS}
-_BY_STRUCT: Mapping[tuple[str, str], Secret] = {(one.struct, one.field): one for one in SECRETS}
-_MESSAGES = frozenset(one.message for one in SECRETS)
-_HOLDERS = _MESSAGES | {one.struct for one in SECRETS}
+_BY_FIELD: Mapping[tuple[str, str, str], Secret] = {
+    (secret.message, secret.struct, secret.field): secret for secret in SECRETS
+}
+_BY_STRUCT: Mapping[tuple[str, str], Secret] = {(secret.struct, secret.field): secret for secret in SECRETS}
+_MESSAGES = frozenset(secret.message for secret in SECRETS)
+_HOLDERS = _MESSAGES | {secret.struct for secret in SECRETS}
 
 
 def secret_of(message: str, struct: str, field: str, within: str) -> Secret | None:

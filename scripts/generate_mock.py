@@ -132,8 +132,8 @@ def typed() -> str:
 
 def typed_faults() -> str:
     """The module of the typed dict of a fault's words. The api is an argument without a name."""
-    words = [one for one in WORDS.values() if one.name != "api"]
-    lines = [f"    {one.name}: {one.annotation}" for one in words]
+    words = [parameter for parameter in WORDS.values() if parameter.name != "api"]
+    lines = [f"    {word.name}: {word.annotation}" for word in words]
     head = ["class FaultWords(TypedDict, total=False):", '    """``docs/faults.md`` says what each does."""', ""]
     return _formatted(_TYPED_FAULTS_HEAD + "\n".join([*head, *lines, ""]), TYPED_FAULTS)
 
@@ -144,11 +144,11 @@ def _formatted(text: str, path: Path) -> str:
 
 
 def _in(*scopes: Scope) -> list[Option]:
-    return [one for one in OPTIONS.values() if one.scope in scopes]
+    return [option for option in OPTIONS.values() if option.scope in scopes]
 
 
 _OF_A_SERVER, _STORAGE = _in(Scope.SERVER), _in(Scope.STORAGE)
-_SHARED = [one for one in _in(Scope.CLUSTER) if one.name in OF_ONE_NODE]
+_SHARED = [option for option in _in(Scope.CLUSTER) if option.name in OF_ONE_NODE]
 _OF_SEVERAL = [OPTIONS["nodes"], OPTIONS["from_"]]
 _TAKEN = {
     "running": [*_OF_A_SERVER, *_SHARED, *_in(Scope.NODE), *_STORAGE],
@@ -165,7 +165,7 @@ def running() -> str:
     for function, taken in _TAKEN.items():
         start = text.index(_LIST_BEGINS, text.index(f"\ndef {function}(")) + len(_LIST_BEGINS)
         end = text.index('    """', start)
-        text = text[:start] + "".join(_item(one) for one in OPTIONS.values() if one in taken) + text[end:]
+        text = text[:start] + "".join(_item(option) for option in OPTIONS.values() if option in taken) + text[end:]
     return text
 
 
@@ -178,21 +178,23 @@ def _item(option: Option) -> str:
 
 def _class(name: str, base: str, says: str, options: Iterable[Option]) -> str:
     lines = [f"class {name}({base}, total=False):", f'    """{says}  ``docs/options.md`` says what each does."""', ""]
-    return "\n".join([*lines, *(f"    {one.name}: {one.type.annotation}" for one in options), ""])
+    return "\n".join([*lines, *(f"    {option.name}: {option.type.annotation}" for option in options), ""])
 
 
 def requests_page() -> str:
     """The page of all requests that have a handler."""
     at_brokers = dict(_served("broker"))
-    refused = {key: one for key, one in at_brokers.items() if one.function.__module__ == data_plane.__name__}
+    refused = {
+        key: handler for key, handler in at_brokers.items() if handler.function.__module__ == data_plane.__name__
+    }
     return "".join(
         [
             _REQUESTS_HEAD,
-            *(f"| {_api(key)} | {one.left_out} |\n" for key, one in _served("controller")),
+            *(f"| {_api(key)} | {handler.left_out} |\n" for key, handler in _served("controller")),
             _AT_BROKERS_HEAD,
             *(
-                f"| {_api(key)} | {_who_answers(key, one)} | {one.left_out} |\n"
-                for key, one in at_brokers.items()
+                f"| {_api(key)} | {_who_answers(key, handler)} | {handler.left_out} |\n"
+                for key, handler in at_brokers.items()
                 if key not in refused
             ),
             _WITHOUT_MESSAGES_HEAD,
@@ -224,7 +226,7 @@ def faults_page() -> str:
     """The page of faults, with the table of their words."""
     page = FAULTS_PAGE.read_text("utf-8")
     start = page.index(_WORDS_BEGIN) + len(_WORDS_BEGIN)
-    rows = (_cells(f"`{one.form}`", one.otherwise, one.help) for one in WORDS.values())
+    rows = (_cells(f"`{parameter.form}`", parameter.otherwise, parameter.help) for parameter in WORDS.values())
     return page[:start] + "".join(f"{row}\n" for row in rows) + page[page.index("\n\n", start - 1) + 1 :]
 
 
@@ -242,7 +244,7 @@ def _row(option: Option) -> str:
 
 
 def _cells(*texts: str) -> str:
-    return "| " + " | ".join(one.replace("|", "\\|") for one in texts) + " |"
+    return "| " + " | ".join(text.replace("|", "\\|") for text in texts) + " |"
 
 
 def main() -> int:

@@ -27,8 +27,8 @@ from scripts.drift import write_or_check
 _PLAIN: Mapping[object, str] = {str: "string", int: "integer", float: "number", bool: "boolean", type(None): "null"}
 
 _WORDS: Mapping[object, Mapping[str, str]] = {
-    AnyOptions: {name: f"{one.help}; default: {one.default_text}" for name, one in OPTIONS.items()},
-    FaultBody: {name: one.help for name, one in WORDS.items()},
+    AnyOptions: {name: f"{option.help}; default: {option.default_text}" for name, option in OPTIONS.items()},
+    FaultBody: {name: parameter.help for name, parameter in WORDS.items()},
 }
 """What people are told of the words of a body."""
 
@@ -46,8 +46,8 @@ def control_description() -> str:
     """The description, as it is served and checked in."""
     shapes: dict[str, Any] = {}
     paths: dict[str, Any] = {}
-    for one in OPERATIONS:
-        paths.setdefault(one.path, {})[one.method.lower()] = _operation(one, shapes)
+    for operation in OPERATIONS:
+        paths.setdefault(operation.path, {})[operation.method.lower()] = _operation(operation, shapes)
     description = {
         "openapi": "3.1.0",
         "info": {
@@ -78,20 +78,20 @@ def scenario_schema() -> str:
     return json.dumps(schema, indent=2) + "\n"
 
 
-def _operation(one: Operation, shapes: dict[str, Any]) -> dict[str, Any]:
-    hints = get_type_hints(one.run)
+def _operation(operation: Operation, shapes: dict[str, Any]) -> dict[str, Any]:
+    hints = get_type_hints(operation.run)
     said: dict[str, Any] = {
-        "operationId": re.sub(r"_(\w)", lambda found: found[1].upper(), one.run.__name__),
-        "summary": " ".join((one.run.__doc__ or "").split()),
+        "operationId": re.sub(r"_(\w)", lambda found: found[1].upper(), operation.run.__name__),
+        "summary": " ".join((operation.run.__doc__ or "").split()),
     }
     parameters = [
         {
             "name": name,
-            "in": "path" if f"{{{name}}}" in one.path else "query",
+            "in": "path" if f"{{{name}}}" in operation.path else "query",
             "required": parameter.default is parameter.empty,
             "schema": _schema(hints[name], shapes),
         }
-        for name, parameter in signature(one.run).parameters.items()
+        for name, parameter in signature(operation.run).parameters.items()
         if name not in ("clusters", "body")
     ]
     if parameters:
@@ -101,7 +101,7 @@ def _operation(one: Operation, shapes: dict[str, Any]) -> dict[str, Any]:
     answer: dict[str, Any] = {"description": "Done."}
     if hints["return"] is not type(None):
         answer["content"] = _json(_schema(hints["return"], shapes))
-    said["responses"] = {str(one.status): answer, "4XX": _ERROR}
+    said["responses"] = {str(operation.status): answer, "4XX": _ERROR}
     return said
 
 
@@ -121,7 +121,11 @@ def _schema(type_: Any, shapes: dict[str, Any]) -> dict[str, Any]:
     kind, inner = get_origin(type_), get_args(type_)
     if kind in (Union, types.UnionType):
         # A program may also give a function, or a path as an object.
-        several = [_schema(one, shapes) for one in inner if get_origin(one) not in (collections.abc.Callable, PathLike)]
+        several = [
+            _schema(member, shapes)
+            for member in inner
+            if get_origin(member) not in (collections.abc.Callable, PathLike)
+        ]
         return several[0] if len(several) == 1 else {"anyOf": several}
     if kind in (list, collections.abc.Iterable):
         return {"type": "array", "items": _schema(inner[0], shapes)}

@@ -22,7 +22,7 @@ class Fit(NamedTuple):
 def answers_that_fit(schemas: SchemaSet, frame: bytes) -> Iterator[Fit]:
     """All apis whose answers can be this frame, by their api keys."""
     responses = [schema for schema in schemas.definitions.values() if schema.kind is MessageKind.RESPONSE]
-    for schema in sorted(responses, key=lambda one: one.api_key or 0):
+    for schema in sorted(responses, key=lambda candidate: candidate.api_key or 0):
         key = schema.api_key or 0
         found = {version: _read(schemas, frame, key, version) for version in schema.valid_versions}
         read = {version: answer for version, answer in found.items() if answer is not None}

@@ -74,7 +74,7 @@ class Digester:
             return HIDDEN
         if not isinstance(value, list | tuple):
             return self._text(schema, value)
-        named = ", ".join(self._text(schema, one) for one in value[:_ELEMENTS])
+        named = ", ".join(self._text(schema, element) for element in value[:_ELEMENTS])
         return f"{named} and {len(value) - _ELEMENTS} more" if len(value) > _ELEMENTS else named or "none"
 
     def _text(self, schema: MessageSchema, value: object) -> str:
@@ -114,8 +114,10 @@ class Digester:
             except DecodeError:
                 pass
             else:
-                self.topics.update({one.topic_id: one.name for one in messages if isinstance(one, TopicRecord)})
-                return Counter("control record" if one is None else one.NAME for one in messages)
+                self.topics.update(
+                    {message.topic_id: message.name for message in messages if isinstance(message, TopicRecord)}
+                )
+                return Counter("control record" if message is None else message.NAME for message in messages)
         return {"record" if batch.count == 1 else "records": batch.count}
 
     def _name(self, schema: MessageSchema, struct: Struct) -> str:
@@ -131,13 +133,13 @@ class Digester:
         code = getattr(struct, "error_code", 0)
         if code:
             known = code in ErrorCode.__members__.values()
-            names = [self._name(schema, one) for one in around]
+            names = [self._name(schema, parent) for parent in around]
             yield " ".join((*names, ErrorCode(code).name if known else f"error {code}"))
         for field in struct.FIELDS:
             value = getattr(struct, field)
-            for one in value if isinstance(value, list | tuple) else (value,):
-                if isinstance(one, Struct):
-                    yield from self._errors(schema, one, (*around, one))
+            for element in value if isinstance(value, list | tuple) else (value,):
+                if isinstance(element, Struct):
+                    yield from self._errors(schema, element, (*around, element))
 
 
 class _Fields(NamedTuple):
@@ -166,18 +168,22 @@ def _fields(schema: MessageSchema, struct: str) -> _Fields:
 
     fields = schema.struct(struct).fields
     arrays = {
-        one.attribute for one in fields if isinstance(one.type, ArrayType) and isinstance(one.type.element, StructType)
+        field.attribute
+        for field in fields
+        if isinstance(field.type, ArrayType) and isinstance(field.type.element, StructType)
     }
-    records = [one.attribute for one in fields if one.type is Primitive.RECORDS]
+    records = [field.attribute for field in fields if field.type is Primitive.RECORDS]
     single = [
-        one for one in fields if not isinstance(one.type, ArrayType | StructType) and "error" not in one.attribute
+        field
+        for field in fields
+        if not isinstance(field.type, ArrayType | StructType) and "error" not in field.attribute
     ]
-    important = [one for one in fields if not _UNIMPORTANT.search(one.attribute)]
+    important = [field for field in fields if not _UNIMPORTANT.search(field.attribute)]
     return _Fields(
-        tuple(one.attribute for one in sorted(important, key=importance)),
-        tuple(one.attribute for one in fields if one not in important),
-        tuple(one.attribute for one in sorted(single, key=naming)),
-        tuple(one.attribute for one in fields if one.attribute in {*arrays, *records}),
+        tuple(spec.attribute for spec in sorted(important, key=importance)),
+        tuple(field.attribute for field in fields if field not in important),
+        tuple(spec.attribute for spec in sorted(single, key=naming)),
+        tuple(field.attribute for field in fields if field.attribute in {*arrays, *records}),
         tuple(records),
-        tuple(one.attribute for one in fields if one.attribute.endswith("offset")),
+        tuple(field.attribute for field in fields if field.attribute.endswith("offset")),
     )

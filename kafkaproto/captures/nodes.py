@@ -29,6 +29,6 @@ def named_nodes(answer: Struct, within_node: bool = False) -> Iterator[NamedNode
             yield node
     for name in answer.FIELDS:
         value = getattr(answer, name)
-        for one in value if isinstance(value, list | tuple) else (value,):
-            if isinstance(one, Struct):
-                yield from named_nodes(one, is_node)
+        for element in value if isinstance(value, list | tuple) else (value,):
+            if isinstance(element, Struct):
+                yield from named_nodes(element, is_node)

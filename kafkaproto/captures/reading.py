@@ -44,7 +44,7 @@ class Capture:
         """Add what was exchanged on one connection. Returns its number."""
         dialogue = Dialogue(len(self.dialogues) + 1, client, server)
         self.dialogues.append(dialogue)
-        self.exchanges += [(dialogue, one) for one in exchanges]
+        self.exchanges += [(dialogue, exchange) for exchange in exchanges]
         return dialogue.number
 
 
@@ -78,8 +78,10 @@ def _read_frames(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
         (asked if is_from_client else answered).append(Piece(number, 0.0, data))
         if data != block:
             found.notes.append("there is no length in front, so it was worked out")
-    exchanges = [one for piece in asked for one in conversation.asked(piece)]
-    exchanges += [one for piece in answered for one in conversation.answered(piece) if one.request is None]
+    exchanges = [exchange for piece in asked for exchange in conversation.asked(piece)]
+    exchanges += [
+        exchange for piece in answered for exchange in conversation.answered(piece) if exchange.request is None
+    ]
     found.add([*exchanges, *conversation.end()])
     return found
 
@@ -108,7 +110,7 @@ def read_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: boo
     found = Capture()
     for connection in connections(_segments(found, packets)):
         _read_connection(schemas, connection, found, is_whole)
-    found.exchanges.sort(key=lambda one: one[1].begin)
+    found.exchanges.sort(key=lambda entry: entry[1].begin)
     return found
 
 
@@ -143,10 +145,12 @@ def _read_connection(schemas: SchemaSet, connection: Connection, found: Capture,
     server = next((address for address in sent if address != client), client)
     conversation = Conversation(schemas, from_begin=connection.client is not None)
     # All requests are read before the answers, since packets may be captured in another order than they came.
-    exchanges = [one for piece in sent[client] for one in conversation.asked(piece)]
-    exchanges += [one for piece in sent[server] for one in conversation.answered(piece) if one.request is None]
+    exchanges = [exchange for piece in sent[client] for exchange in conversation.asked(piece)]
+    exchanges += [
+        exchange for piece in sent[server] for exchange in conversation.answered(piece) if exchange.request is None
+    ]
     exchanges += conversation.end()
-    if not any(one.request for one in exchanges):
+    if not any(exchange.request for exchange in exchanges):
         found.notes.append(f"no requests between {between}")
         return
     number = found.add(exchanges, client, server)

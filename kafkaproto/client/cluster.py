@@ -312,14 +312,16 @@ class ClusterAdmin:
         )
         answer = await connection.request(request, DescribeClusterResponse, deadline)
         check("DescribeCluster", answer.error_code, answer.error_message, connection)
-        nodes = (Node(one.broker_id, one.host, one.port, one.rack, one.is_fenced) for one in answer.brokers)
+        nodes = (
+            Node(broker.broker_id, broker.host, broker.port, broker.rack, broker.is_fenced) for broker in answer.brokers
+        )
         return self._learn(connection, answer.cluster_id, answer.controller_id, nodes)
 
     async def _describe_by_metadata(self, connection: Connection, deadline: float) -> ClusterDescription:
         request = MetadataRequest(topics=[], allow_auto_topic_creation=False)
         answer = await connection.request(request, MetadataResponse, deadline)
         check("Metadata", answer.error_code, None, connection)
-        nodes = (Node(one.node_id, one.host, one.port, one.rack) for one in answer.brokers)
+        nodes = (Node(broker.node_id, broker.host, broker.port, broker.rack) for broker in answer.brokers)
         return self._learn(connection, answer.cluster_id, answer.controller_id, nodes)
 
     def _learn(

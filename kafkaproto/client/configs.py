@@ -60,7 +60,7 @@ class _Discreet:
     def __repr__(self) -> str:
         from kafkaproto.secrets import HIDDEN, is_open
 
-        given = {one.name: getattr(self, one.name) for one in fields(self)}  # type: ignore[arg-type]
+        given = {spec.name: getattr(self, spec.name) for spec in fields(self)}  # type: ignore[arg-type]
         if given["value"] is not None and (given.get("is_sensitive") or not is_open(given["name"])):
             given["value"] = HIDDEN
         return f"{type(self).__name__}({', '.join(f'{name}={value!r}' for name, value in given.items())})"
@@ -104,9 +104,9 @@ def _without_values(text: str, resource: Resource, changes: Sequence[ConfigChang
     from kafkaproto.secrets import HIDDEN, is_open
 
     # A value may be the beginning of another, so the longest one is hidden first.
-    for one in sorted(changes, key=lambda change: -len(change.value or "")):
-        if one.value and not is_open(one.name, resource.type):
-            text = re.sub(rf"(?<!\w){re.escape(one.value)}(?!\w)", HIDDEN, text)
+    for candidate in sorted(changes, key=lambda change: -len(change.value or "")):
+        if candidate.value and not is_open(candidate.name, resource.type):
+            text = re.sub(rf"(?<!\w){re.escape(candidate.value)}(?!\w)", HIDDEN, text)
     return text
 
 
@@ -139,12 +139,12 @@ class ConfigsAdmin(ClusterAdmin):
                     check(name, found.error_code, found.error_message, connection)
                     entries = (
                         ConfigEntry(
-                            one.name, one.value, ConfigSource(one.config_source), one.is_sensitive, one.read_only,
-                            tuple(Synonym(it.name, it.value, ConfigSource(it.source)) for it in one.synonyms),
+                            config.name, config.value, ConfigSource(config.config_source), config.is_sensitive, config.read_only,
+                            tuple(Synonym(it.name, it.value, ConfigSource(it.source)) for it in config.synonyms),
                         )
-                        for one in found.configs
+                        for config in found.configs
                     )  # fmt: skip
-                    return sorted(entries, key=lambda one: one.name)
+                    return sorted(entries, key=lambda entry: entry.name)
             raise ProtocolError(connection.address, f"{name} says nothing of what was asked")
 
         return await self._call(attempt)
@@ -169,8 +169,8 @@ class ConfigsAdmin(ClusterAdmin):
                         resource_type=resource.type,
                         resource_name=resource.name,
                         configs=[
-                            AlterableConfig(name=one.name, config_operation=one.operation, value=one.value)
-                            for one in changes
+                            AlterableConfig(name=change.name, config_operation=change.operation, value=change.value)
+                            for change in changes
                         ],
                     )
                 ],
@@ -179,10 +179,10 @@ class ConfigsAdmin(ClusterAdmin):
             answer = await connection.request(request, IncrementalAlterConfigsResponse, deadline)
             if not answer.responses:
                 raise ProtocolError(connection.address, f"{name} says nothing of what was asked")
-            for one in answer.responses:
-                if one.error_code:
-                    text = _without_values(one.error_message or "", resource, changes)
-                    raise AdminError(name, one.error_code, text, connection.address)
+            for response in answer.responses:
+                if response.error_code:
+                    text = _without_values(response.error_message or "", resource, changes)
+                    raise AdminError(name, response.error_code, text, connection.address)
 
         await self._call(attempt)
 
@@ -197,7 +197,7 @@ class ConfigsAdmin(ClusterAdmin):
             request = MetadataRequest(topics=None, allow_auto_topic_creation=False)
             answer = await connection.request(request, MetadataResponse, deadline)
             check("Metadata", answer.error_code, None, connection)
-            return sorted(one.name for one in answer.topics if one.name is not None and not one.error_code)
+            return sorted(topic.name for topic in answer.topics if topic.name is not None and not topic.error_code)
 
         return await self._call(attempt)
 
@@ -220,7 +220,7 @@ class ConfigsAdmin(ClusterAdmin):
                 raise UnsupportedByServerError(connection.address, name, "it can tell subscriptions alone")
             answer = await connection.request(request, ListConfigResourcesResponse, deadline)
             check(name, answer.error_code, None, connection)
-            return sorted(one.resource_name for one in answer.config_resources)
+            return sorted(resource.resource_name for resource in answer.config_resources)
 
         return await self._call(attempt)
 
@@ -234,7 +234,7 @@ class ConfigsAdmin(ClusterAdmin):
                 connection = await self._connected(node.address, deadline)
                 answer = await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
                 check(name, answer.error_code, None, connection)
-                found |= {one.group_id for one in answer.groups}
+                found |= {group.group_id for group in answer.groups}
             return sorted(found)
 
         return await self._call(attempt)

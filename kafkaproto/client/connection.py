@@ -103,7 +103,7 @@ class Connection:
         answer = await self._ask_versions_in(version, deadline)
         if answer.error_code == ErrorCode.UNSUPPORTED_VERSION:
             # This answer has one entry, the versions of ApiVersions itself. Nodes from before KIP-511 send none.
-            own = next((one for one in answer.api_keys if one.api_key == ApiKey.API_VERSIONS), None)
+            own = next((key for key in answer.api_keys if key.api_key == ApiKey.API_VERSIONS), None)
             retry_at = min(version - 1, own.max_version if own else 0)
             if retry_at < (own.min_version if own else 0) or retry_at < 0:
                 await self.aclose()

@@ -71,18 +71,20 @@ class FeaturesAdmin(ClusterAdmin):
             request = UpdateFeaturesRequest(
                 timeout_ms=self._config.request_timeout_ms,
                 feature_updates=[
-                    FeatureUpdateKey(feature=one.feature, max_version_level=one.level, upgrade_type=one.upgrade_type)
-                    for one in updates
+                    FeatureUpdateKey(
+                        feature=update.feature, max_version_level=update.level, upgrade_type=update.upgrade_type
+                    )
+                    for update in updates
                 ],
                 validate_only=validate_only,
             )
             answer = await connection.request(request, UpdateFeaturesResponse, deadline)
             check(API, answer.error_code, answer.error_message, connection)
-            found: dict[str, AdminError | None] = {one.feature: None for one in updates}
+            found: dict[str, AdminError | None] = {update.feature: None for update in updates}
             # Only servers before 4.0 may change some features and refuse others.
-            for one in answer.results:
-                if one.error_code:
-                    found[one.feature] = AdminError(API, one.error_code, one.error_message, connection.address)
+            for result in answer.results:
+                if result.error_code:
+                    found[result.feature] = AdminError(API, result.error_code, result.error_message, connection.address)
             return found
 
         return await self._call(attempt)

@@ -83,8 +83,10 @@ class MetadataObserver(QuorumAdmin):
         quorum = await super().describe_metadata_quorum()
         if len(quorum.listeners()) == 1:
             # Of several it isn't known which one takes this client. Later releases tell that with each Fetch.
-            endpoints = {voter_id: one[0] for voter_id, one in quorum.endpoints.items() if one}
-            self._learn_addresses({voter_id: Address(one.host, one.port) for voter_id, one in endpoints.items()})
+            endpoints = {voter_id: listeners[0] for voter_id, listeners in quorum.endpoints.items() if listeners}
+            self._learn_addresses(
+                {voter_id: Address(listeners.host, listeners.port) for voter_id, listeners in endpoints.items()}
+            )
         return quorum
 
     async def cluster_id(self) -> str | None:
@@ -137,7 +139,7 @@ class MetadataObserver(QuorumAdmin):
             )
             answer = await connection.request(request, FetchSnapshotResponse, deadline)
             _check_right("FetchSnapshot", answer.error_code, connection)
-            found = [one for topic in answer.topics for one in topic.partitions]
+            found = [partition for topic in answer.topics for partition in topic.partitions]
             # Real controllers answer with an unknown error, whatever the reason is.
             if answer.error_code or not found or found[0].error_code or not found[0].unaligned_records:
                 raise SnapshotGoneError(snapshot, connection.address)
@@ -168,8 +170,10 @@ class MetadataObserver(QuorumAdmin):
         answer = await connection.request(request, FetchResponse, deadline)
         _check_right("Fetch", answer.error_code, connection)
         check("Fetch", answer.error_code, None, connection)
-        self._learn_addresses({one.node_id: Address(one.host, one.port) for one in answer.node_endpoints})
-        found = [one for topic in answer.responses for one in topic.partitions]
+        self._learn_addresses(
+            {endpoint.node_id: Address(endpoint.host, endpoint.port) for endpoint in answer.node_endpoints}
+        )
+        found = [partition for topic in answer.responses for partition in topic.partitions]
         if len(found) != 1:
             raise ProtocolError(connection.address, f"Fetch has {len(found)} partitions instead of one")
         return found[0]
@@ -177,7 +181,7 @@ class MetadataObserver(QuorumAdmin):
     def _learn_addresses(self, addresses: Mapping[int, Address]) -> None:
         """Remember them, so that there is somebody to ask when the nodes that were given are gone."""
         self._addresses |= addresses
-        self._order += [one for one in addresses.values() if one not in self._order]
+        self._order += [address for address in addresses.values() if address not in self._order]
 
 
 def _check_right(api: str, code: int, connection: Connection) -> None:

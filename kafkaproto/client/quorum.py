@@ -86,7 +86,7 @@ class QuorumInfo:
         Empty if the server tells no endpoints. It never tells how a listener is secured.
         """
         found: dict[str, list[Address]] = {}
-        for voter_id in sorted(self.endpoints, key=lambda one: (one != self.leader_id, one)):
+        for voter_id in sorted(self.endpoints, key=lambda listener: (listener != self.leader_id, listener)):
             for endpoint in self.endpoints[voter_id]:
                 found.setdefault(endpoint.listener, []).append(Address(endpoint.host, endpoint.port))
         return found
@@ -121,7 +121,9 @@ class QuorumAdmin(ClusterAdmin):
             timeout_ms=self._config.request_timeout_ms,
             voter_id=voter_id,
             voter_directory_id=directory_id,
-            listeners=[Listener(name=one.listener, host=one.host, port=one.port) for one in endpoints],
+            listeners=[
+                Listener(name=endpoint.listener, host=endpoint.host, port=endpoint.port) for endpoint in endpoints
+            ],
         )
         refusal = ErrorCode.DUPLICATE_VOTER
         await self._change(request, AddRaftVoterResponse, refusal, final=_MAY_BE_MADE, is_made=is_made)
@@ -142,12 +144,15 @@ class QuorumAdmin(ClusterAdmin):
 
     async def _has_voter(self, voter_id: int, directory_id: uuid.UUID) -> bool:
         voters = (await self.describe_metadata_quorum()).voters
-        return (voter_id, directory_id) in ((one.replica_id, one.directory_id) for one in voters)
+        return (voter_id, directory_id) in ((voter.replica_id, voter.directory_id) for voter in voters)
 
 
 def _quorum(answer: DescribeQuorumResponse, connection: Connection) -> QuorumInfo:
-    partitions = [one for topic in answer.topics for one in topic.partitions]
-    found = [(answer.error_code, answer.error_message), *((one.error_code, one.error_message) for one in partitions)]
+    partitions = [partition for topic in answer.topics for partition in topic.partitions]
+    found = [
+        (answer.error_code, answer.error_message),
+        *((partition.error_code, partition.error_message) for partition in partitions),
+    ]
     for code, message in found:
         check("DescribeQuorum", code, message, connection)
     if len(partitions) != 1:
@@ -157,10 +162,12 @@ def _quorum(answer: DescribeQuorumResponse, connection: Connection) -> QuorumInf
         partition.leader_id,
         partition.leader_epoch,
         partition.high_watermark,
-        tuple(_replica(one) for one in partition.current_voters),
-        tuple(_replica(one) for one in partition.observers),
+        tuple(_replica(voter) for voter in partition.current_voters),
+        tuple(_replica(observer) for observer in partition.observers),
         {
-            node.node_id: tuple(RaftEndpoint(one.name, one.host, one.port) for one in node.listeners)
+            node.node_id: tuple(
+                RaftEndpoint(listener.name, listener.host, listener.port) for listener in node.listeners
+            )
             for node in answer.nodes
         },
     )

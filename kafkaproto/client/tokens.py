@@ -177,7 +177,7 @@ def _unsecured(options: Mapping[str, str]) -> Callable[[], str]:
     def make() -> str:
         now = time.time()
         parts = ({"alg": "none"}, {**claims, "iat": now, "exp": now + lifetime})
-        return "".join(f"{base64.urlsafe_b64encode(json.dumps(one).encode()).decode().rstrip('=')}." for one in parts)
+        return "".join(f"{base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip('=')}." for part in parts)
 
     return make
 

@@ -68,8 +68,8 @@ class NodeApiVersions:
     def of(cls, response: ApiVersionsResponse) -> NodeApiVersions:
         """What the answer says, which must have no error code."""
         return cls(
-            {one.api_key: ApiRange(one.min_version, one.max_version) for one in response.api_keys},
-            {one.name: (one.min_version, one.max_version) for one in response.supported_features},
-            {one.name: one.max_version_level for one in response.finalized_features},
+            {key.api_key: ApiRange(key.min_version, key.max_version) for key in response.api_keys},
+            {feature.name: (feature.min_version, feature.max_version) for feature in response.supported_features},
+            {feature.name: feature.max_version_level for feature in response.finalized_features},
             response.finalized_features_epoch,
         )

@@ -23,11 +23,11 @@ def tag_section(writer: Writer, section: nodes.TagSection, place: Place) -> None
     count, tagged = source.fresh("tags"), source.fresh("tagged")
     source.line(f"{count} = 0")
     source.line(f'{tagged} = b""')
-    for one in section.fields:
-        value = writer.local(place(one.field), one.field.attribute)
-        with source.block(f"if {_differs(writer, one.field, value)}:"):
+    for field in section.fields:
+        value = writer.local(place(field.field), field.field.attribute)
+        with source.block(f"if {_differs(writer, field.field, value)}:"):
             source.line(f"{count} += 1")
-            _tagged_field(writer, one, value, tagged)
+            _tagged_field(writer, field, value, tagged)
     writer.fixed("B", count)
     writer.flush()
     with source.block(f"if {count}:"):
@@ -40,16 +40,16 @@ def _differs(writer: Writer, field: nodes.Field, value: str) -> str:
     return writer.differs(value, field.default, struct, field.attribute)
 
 
-def _tagged_field(writer: Writer, one: nodes.TaggedField, value: str, tagged: str) -> None:
+def _tagged_field(writer: Writer, tagged_field: nodes.TaggedField, value: str, tagged: str) -> None:
     """Add the tag, the size and the value to the fields before it."""
-    source, node = writer.source, one.field.node
-    head = runtime.varints[one.tag]
+    source, node = writer.source, tagged_field.field.node
+    head = runtime.varints[tagged_field.tag]
     with writer.joined():
-        writer.value(node, value, one.field.attribute)
+        writer.value(node, value, tagged_field.field.attribute)
     if isinstance(node, nodes.Fixed):
         head += runtime.varints[node.scalar.size]
         source.line(f"{tagged} += {head!r} + {writer.result}")
     else:
-        piece = source.fresh(f"piece_{one.field.attribute}")
+        piece = source.fresh(f"piece_{tagged_field.field.attribute}")
         source.line(f"{piece} = {writer.result}")
         source.line(f"{tagged} += {head!r} + {writer.varints()}[len({piece})] + {piece}")

@@ -5,7 +5,7 @@ What a release of Kafka has is read from data files. Nothing here connects to a 
     >>> from kafkaproto.config import ConfigDef, ConfigType, broker_configs, collect_static_configs, validators
     >>> own = broker_configs().define("acme.tier", ConfigType.STRING, "gold", mv_validators={
     ...     31: validators.in_list(["gold", "silver"])})
-    >>> [str(one) for one in own.violations("acme.tier", "tin", 33)]
+    >>> [str(violation) for violation in own.violations("acme.tier", "tin", 33)]
     ['acme.tier=tin: must be one of gold, silver']
     >>> dict(collect_static_configs("node.id=1\\nssl.key.password=secret"))["ssl.key.password"] is None
     True

@@ -163,9 +163,9 @@ def _from_python(path: Path) -> Constraints:
     if not isinstance(given, Iterable):
         raise ConfigError(path.name, "CONSTRAINTS must be a list of them")
     constraints = tuple(given)
-    for one in constraints:
-        if not isinstance(one, Constraint):
-            raise ConfigError(path.name, f"CONSTRAINTS has a {type(one).__name__}, which is no Constraint")
+    for constraint in constraints:
+        if not isinstance(constraint, Constraint):
+            raise ConfigError(path.name, f"CONSTRAINTS has a {type(constraint).__name__}, which is no Constraint")
     own = tuple((of, _step(path.name, of, names[of])) for of in get_args(Resource) if callable(names.get(of)))
     return Constraints(constraints, own)
 
@@ -241,7 +241,7 @@ class _Table:
 
     def _makers(self) -> Mapping[str, Callable[[Any], Validator]]:
         def texts(value: Any) -> list[str]:
-            if not isinstance(value, list) or not value or not all(isinstance(one, str) for one in value):
+            if not isinstance(value, list) or not value or not all(isinstance(element, str) for element in value):
                 raise self.error("one_of and each_of are lists of texts")
             return value
 
@@ -308,7 +308,7 @@ def _own(table: _Table) -> tuple[Resource, _Step]:
 def describe(constraints: Iterable[Constraint]) -> list[str]:
     """One line for each constraint, with what it says and where it comes from."""
     return [
-        f"{one.resource} {one.config} from metadata.version {one.level}: {one.validator.rule}"
-        + (f" ({one.source})" if one.source else "")
-        for one in constraints
+        f"{rule.resource} {rule.config} from metadata.version {rule.level}: {rule.validator.rule}"
+        + (f" ({constraint.source})" if constraint.source else "")
+        for constraint in constraints
     ]

@@ -276,7 +276,7 @@ class ConfigDef:
                 return [Violation(name, shown, (error.rule,))]
         plain = _plain(value)
         asked = (key.validator, key.mv_validator_at(metadata_version))
-        rules = tuple(one.rule for one in asked if one is not None and refuses(one, plain))
+        rules = tuple(check.rule for check in asked if check is not None and refuses(check, plain))
         return [Violation(name, shown, rules)] if rules else []
 
 

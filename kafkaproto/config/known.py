@@ -89,7 +89,7 @@ def broker_fallbacks(topic_config: str) -> Mapping[str, int]:
     They have other units. The number says how many milliseconds one unit is.
     """
     fact = config_facts("topic").get(topic_config)
-    return {one["name"]: one["ms"] for one in fact.get("broker_fallbacks", ())} if fact else {}
+    return {fallback["name"]: fallback["ms"] for fallback in fact.get("broker_fallbacks", ())} if fact else {}
 
 
 def synonyms(broker_config: str) -> tuple[str, ...]:
@@ -161,7 +161,7 @@ def _is_offset_reset(value: ConfigValue) -> bool:
         return False
     sign = -1 if found[1] == "-" else 1
     parts = [sign * int(part or 0) * seconds for part, seconds in zip(found.groups()[1:5], _SECONDS, strict=True)]
-    if any(abs(one) >= _MOST_SECONDS for one in (*parts, sum(parts))):
+    if any(abs(number) >= _MOST_SECONDS for number in (*parts, sum(parts))):
         return False
     fraction = int(found[6] or 0) and (-sign if (found[5] or "").startswith("-") else sign)
     # A negative fraction makes the seconds fewer.

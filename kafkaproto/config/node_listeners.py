@@ -19,7 +19,7 @@ PROTOCOLS = "listener.security.protocol.map"
 
 def split_list(text: str) -> list[str]:
     """The entries of a comma-separated value."""
-    return [one.strip() for one in text.split(",") if one.strip()]
+    return [entry.strip() for entry in text.split(",") if entry.strip()]
 
 
 def addresses(properties: Mapping[str, str], setting: str) -> dict[str, Address]:
@@ -28,10 +28,10 @@ def addresses(properties: Mapping[str, str], setting: str) -> dict[str, Address]
     Of two with one name the later counts. Raises ``ConfigError``.
     """
     found = {}
-    for one in split_list(properties.get(setting, "")):
-        name, separator, address = one.partition("://")
+    for entry in split_list(properties.get(setting, "")):
+        name, separator, address = entry.partition("://")
         if not separator:
-            raise ConfigError(setting, f"{one!r} is no listener, as CONTROLLER://host:9093")
+            raise ConfigError(setting, f"{entry!r} is no listener, as CONTROLLER://host:9093")
         try:
             found[name.upper()] = Address.parse(address)
         except ValueError as error:
@@ -41,7 +41,7 @@ def addresses(properties: Mapping[str, str], setting: str) -> dict[str, Address]
 
 def controller_listeners(properties: Mapping[str, str]) -> list[str]:
     """The names of those listeners that are for controllers."""
-    return [one.upper() for one in split_list(properties.get(OF_CONTROLLERS, ""))]
+    return [name.upper() for name in split_list(properties.get(OF_CONTROLLERS, ""))]
 
 
 def protocols(
@@ -54,6 +54,6 @@ def protocols(
     """
     given = split_list(properties.get(PROTOCOLS, ""))
     if not given:
-        return dict.fromkeys(controllers, otherwise) | {one: one for one in SecurityProtocol.__members__}
-    pairs = (one.partition(":") for one in given)
+        return dict.fromkeys(controllers, otherwise) | {member: member for member in SecurityProtocol.__members__}
+    pairs = (entry.partition(":") for entry in given)
     return {name.strip().upper(): protocol.strip().upper() for name, _, protocol in pairs}

@@ -64,12 +64,12 @@ def _places(message: Message, form: object) -> Sequence[tuple[dict[str, JsonValu
             elif isinstance(value, list | tuple) and value and isinstance(value[0], Struct):
                 elements = shape[spec.json_name]
                 assert isinstance(elements, list)
-                for one, its_shape in zip(value, elements, strict=True):
-                    visit(one, its_shape, around, spec.attribute)
+                for child, its_shape in zip(value, elements, strict=True):
+                    visit(child, its_shape, around, spec.attribute)
 
     visit(message, form, (), "")
     return found
 
 
 def _nearest(around: Sequence[Struct], name: str) -> object:
-    return next((getattr(one, name) for one in around if name in one.FIELDS), None)
+    return next((getattr(parent, name) for parent in around if name in parent.FIELDS), None)

@@ -81,7 +81,7 @@ def at_most(high: float) -> Validator:
 
 def in_list(allowed: Sequence[str], *, ignore_case: bool = False) -> Validator:
     """One of the allowed texts. A missing value is refused."""
-    names = frozenset(one.lower() if ignore_case else one for one in allowed)
+    names = frozenset(choice.lower() if ignore_case else choice for choice in allowed)
     rule = f"must be one of {', '.join(allowed)}" + (" (in any case)" if ignore_case else "")
     return Check(rule, lambda value: isinstance(value, str) and (value.lower() if ignore_case else value) in names)
 
@@ -147,7 +147,7 @@ def list_of(
         if not isinstance(value, tuple) or (not value and not empty) or "" in value:
             return False
         return (duplicates or len(set(value)) == len(value)) and (
-            each is None or all(each.accepts(one) for one in value)
+            each is None or all(each.accepts(element) for element in value)
         )
 
     return (Check if duplicates else DistinctEntries)(", ".join(parts), accepts)
@@ -155,7 +155,9 @@ def list_of(
 
 def either(*choices: Validator) -> Validator:
     """A value that any of the choices accepts."""
-    return Check(" or ".join(one.rule for one in choices), lambda value: any(one.accepts(value) for one in choices))
+    return Check(
+        " or ".join(choice.rule for choice in choices), lambda value: any(choice.accepts(value) for choice in choices)
+    )
 
 
 def equal_to(expected: ConfigValue) -> Validator:
@@ -165,7 +167,7 @@ def equal_to(expected: ConfigValue) -> Validator:
 
 def both(*parts: Validator) -> Validator:
     """A value that all of the parts accept."""
-    return Check(" and ".join(one.rule for one in parts), lambda value: all(one.accepts(value) for one in parts))
+    return Check(" and ".join(part.rule for part in parts), lambda value: all(part.accepts(value) for part in parts))
 
 
 def refuses(validator: Validator, value: ConfigValue) -> bool:

@@ -107,18 +107,18 @@ def _table(rows: Rows, full: bool, show_secrets: bool, width: int | None) -> Ite
     columns = list(range(len(_HEADS) - 1))
     widest = min(max(len("  ".join(filter(None, row[-2:]))) for row in cells), _ENOUGH_ROOM)
     for column in _LESS_IMPORTANT:
-        if width is not None and sum(widths[one] + 2 for one in columns) + widest > width:
+        if width is not None and sum(widths[column] + 2 for column in columns) + widest > width:
             columns.remove(column)
-    start = sum(widths[one] + 2 for one in columns)
+    start = sum(widths[column] + 2 for column in columns)
     room = None if width is None else max(width - start, _LEAST_ROOM)
 
     def padded(row: Sequence[str]) -> Iterator[str]:
-        for one in columns:
-            yield (row[one].rjust if one in _NUMBERS else row[one].ljust)(widths[one]) + "  "
+        for column in columns:
+            yield (row[column].rjust if column in _NUMBERS else row[column].ljust)(widths[column]) + "  "
 
     yield [Segment("head", "".join(padded(_HEADS)) + _HEADS[-1])]
     for row in cells:
-        line = [Segment(_STYLES[one], text) for one, text in zip(columns, padded(row), strict=True)]
+        line = [Segment(_STYLES[column], text) for column, text in zip(columns, padded(row), strict=True)]
         for more in _folded([Segment("value", row[-2]), Segment("note", row[-1])], room):
             yield line + more
             line = [Segment("", " " * start)]

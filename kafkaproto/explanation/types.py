@@ -45,7 +45,10 @@ def _fields(node: nodes.Node, path: str) -> Iterator[tuple[str, nodes.Field, int
         yield from _fields(struct.element, f"{path}[]")
     if isinstance(struct, nodes.Struct):
         tagged = () if struct.tags is None else struct.tags.fields
-        for field, tag in (*((one, None) for one in struct.fields), *((one.field, one.tag) for one in tagged)):
+        for field, tag in (
+            *((field, None) for field in struct.fields),
+            *((tagged_field.field, tagged_field.tag) for tagged_field in tagged),
+        ):
             below = f"{path}.{field.attribute}" if path else field.attribute
             yield below, field, tag
             yield from _fields(field.node, below)

@@ -66,7 +66,9 @@ def _calls() -> Iterator[Any]:
 def _method(tree: ast.AsyncFunctionDef, *, blocks: bool) -> str:
     assert tree.returns is not None
     arguments = tree.args
-    given = [one.arg for one in arguments.args[1:]] + [f"{one.arg}={one.arg}" for one in arguments.kwonlyargs]
+    given = [parameter.arg for parameter in arguments.args[1:]] + [
+        f"{keyword.arg}={keyword.arg}" for keyword in arguments.kwonlyargs
+    ]
     doc = textwrap.indent(f'"""{ast.get_docstring(tree)}\n"""', "        ")
     define, wait = ("def", "") if blocks else ("async def", "await ")
     return f"""
@@ -79,7 +81,9 @@ def _method(tree: ast.AsyncFunctionDef, *, blocks: bool) -> str:
 def _imports(tree: ast.AsyncFunctionDef, names: dict[str, Any]) -> Iterator[str]:
     """What the annotations need."""
     assert tree.returns is not None
-    annotations = [one.annotation for one in (*tree.args.args[1:], *tree.args.kwonlyargs) if one.annotation]
+    annotations = [
+        parameter.annotation for parameter in (*tree.args.args[1:], *tree.args.kwonlyargs) if parameter.annotation
+    ]
     for annotation in (*annotations, tree.returns, *tree.args.kw_defaults):
         for node in ast.walk(annotation) if annotation else ():
             if isinstance(node, ast.Name) and not hasattr(builtins, node.id):

@@ -42,7 +42,7 @@ def _package(overlay: str) -> str:
 
 
 def _definitions(folder: Path) -> Iterator[tuple[str, MessageSchema]]:
-    for path in sorted(folder.rglob("*.json"), key=lambda one: one.stem):
+    for path in sorted(folder.rglob("*.json"), key=lambda file: file.stem):
         file = path.relative_to(folder).as_posix()
         yield file, parse_message(path.read_text(encoding="utf-8"), f"{folder.name}/{file}")
 
@@ -102,10 +102,13 @@ def _exports(definitions: list[tuple[str, MessageSchema]], package: str, overlay
         "import typing as _typing",
         "",
         "if _typing.TYPE_CHECKING:",
-        *(f"    from {package}.{snake_case(one.name)} import {one.name} as {one.name}" for _, one in definitions),
+        *(
+            f"    from {package}.{snake_case(definition.name)} import {definition.name} as {definition.name}"
+            for _, definition in definitions
+        ),
         "",
         "_MODULES = {",
-        *(f'    "{one.name}": "{snake_case(one.name)}",' for _, one in definitions),
+        *(f'    "{definition.name}": "{snake_case(definition.name)}",' for _, definition in definitions),
         "}",
         "",
         "",
@@ -146,7 +149,7 @@ def _api_keys(facts: ReleaseFacts) -> str:
 
 
 def _error_codes(facts: ReleaseFacts) -> str:
-    retriable = ", ".join(str(one.code) for one in facts.errors.values() if one.retriable)
+    retriable = ", ".join(str(error.code) for error in facts.errors.values() if error.retriable)
     return "\n".join(
         [
             f'"""Error codes of Kafka {facts.full}, {_NOTE}"""',
@@ -159,7 +162,7 @@ def _error_codes(facts: ReleaseFacts) -> str:
             "class ErrorCode(IntEnum):",
             '    """Number of each error on the wire."""',
             "",
-            *(f"    {one.name} = {one.code}" for one in facts.errors.values()),
+            *(f"    {error.name} = {error.code}" for error in facts.errors.values()),
             "",
             "    @property",
             "    def retriable(self) -> bool:",

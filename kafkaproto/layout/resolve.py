@@ -32,7 +32,9 @@ from kafkaproto.schema.model import (
 
 _BLANKS = {DefaultForm.EMPTY_ARRAY: Blank.EMPTY_ARRAY, DefaultForm.NEW_STRUCT: Blank.NEW_STRUCT}
 _SCALARS = {
-    primitive: Scalar(primitive.value) for primitive in Primitive if primitive.value in {one.value for one in Scalar}
+    primitive: Scalar(primitive.value)
+    for primitive in Primitive
+    if primitive.value in {scalar.value for scalar in Scalar}
 }
 
 
@@ -55,9 +57,9 @@ class _Resolver:
         plain: list[FieldSpec] = []
         tagged: list[FieldSpec] = []
         absent: list[FieldSpec] = []
-        for one in spec.fields:
-            place = tagged if self.version in one.tagged else plain if self.version in one.versions else absent
-            place.append(one)
+        for field in spec.fields:
+            place = tagged if self.version in field.tagged else plain if self.version in field.versions else absent
+            place.append(field)
         return Struct(
             spec.name,
             tuple(map(self._field, plain)),
@@ -66,10 +68,10 @@ class _Resolver:
         )
 
     def _tag_section(self, spec: StructSpec, tagged: list[FieldSpec]) -> TagSection:
-        here = {one.tag: one for one in tagged if one.tag is not None}
+        here = {tagged_field.tag: tagged_field for tagged_field in tagged if tagged_field.tag is not None}
         return TagSection(
             tuple(TaggedField(tag, self._field(here[tag], tagged=True)) for tag in sorted(here)),
-            frozenset(one.tag for one in spec.fields if one.tag is not None and one.tag not in here),
+            frozenset(field.tag for field in spec.fields if field.tag is not None and field.tag not in here),
         )
 
     def _field(self, spec: FieldSpec, *, tagged: bool = False) -> Field:

@@ -72,7 +72,7 @@ def frame_writer(
     """
     assert not (header.root.tags and header.root.tags.fields)
     expressions = [values[field.attribute] for field in header.root.fields]
-    given = tuple(None if one.isidentifier() else int(one) for one in expressions)
+    given = tuple(None if expression.isidentifier() else int(expression) for expression in expressions)
     return _native.Program(_struct(body.root, classes[1]), _struct(header.root, classes[0]), given)
 
 
@@ -80,11 +80,12 @@ def _struct(node: nodes.Struct, classes: Classes) -> _Struct:
     tags = node.tags or nodes.TagSection((), frozenset())
     return _Struct(
         classes[node.name],
-        tuple(_Field(one.attribute, _node(one.node, classes)) for one in node.fields),
+        tuple(_Field(field.attribute, _node(field.node, classes)) for field in node.fields),
         tuple(
-            _Field(one.attribute, None, *_blank(one.default, one.struct, classes), one.ignorable) for one in node.absent
+            _Field(absent.attribute, None, *_blank(absent.default, absent.struct, classes), absent.ignorable)
+            for absent in node.absent
         ),
-        tuple(_tagged(one, classes) for one in tags.fields),
+        tuple(_tagged(field, classes) for field in tags.fields),
         tuple(tags.elsewhere),
         node.tags is not None,
     )

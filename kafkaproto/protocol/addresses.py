@@ -55,7 +55,9 @@ def parse_addresses(addresses: str | Iterable[str]) -> tuple[Address, ...]:
     if an entry is wrong, or if there is none.
     """
     texts = (
-        addresses.split(",") if isinstance(addresses, str) else [part for one in addresses for part in one.split(",")]
+        addresses.split(",")
+        if isinstance(addresses, str)
+        else [part for address in addresses for part in address.split(",")]
     )
     # Clients try the addresses in their order, which a dict keeps.
     found = dict.fromkeys(

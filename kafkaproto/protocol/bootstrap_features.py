@@ -19,7 +19,7 @@ def bootstrap_feature_levels(
     levels = {METADATA_VERSION: metadata_version}
     for name, feature in sorted(facts.features.items()):
         level = max(
-            (one.level for one in feature.levels if one.bootstrap_metadata_version <= metadata_version), default=0
+            (level.level for level in feature.levels if level.bootstrap_metadata_version <= metadata_version), default=0
         )
         level = (chosen or {}).get(name, level)
         if level > 0 and name != KRAFT_VERSION:

@@ -24,8 +24,8 @@ def _codes(value: Struct, schema: MessageSchema, struct: str) -> Iterator[int]:
         elif found is not None:
             child = schema.struct_of(field)
             assert child is not None
-            for one in found if isinstance(field.type, ArrayType) else [found]:
-                yield from _codes(one, schema, child.name)
+            for element in found if isinstance(field.type, ArrayType) else [found]:
+                yield from _codes(element, schema, child.name)
 
 
 @cache
@@ -39,4 +39,4 @@ def leads_to_error(field: FieldSpec, schema: MessageSchema) -> bool:
     child = schema.struct_of(field)
     if child is None:
         return field.name == ERROR_CODE
-    return any(leads_to_error(one, schema) for one in child.fields)
+    return any(leads_to_error(field, schema) for field in child.fields)

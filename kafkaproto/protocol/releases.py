@@ -93,7 +93,7 @@ class ReleaseFacts(NamedTuple):
     @property
     def latest_production_metadata_version(self) -> MetadataVersionFacts:
         """The highest level that a cluster can finalize without enabling unstable versions."""
-        return next(one for one in reversed(self.metadata_versions) if one.production)
+        return next(version for version in reversed(self.metadata_versions) if version.production)
 
     def metadata_version(self, text: str) -> MetadataVersionFacts:
         """Find a metadata.version by its level (``15``), its name (``3.7-IV0``) or a release (``3.7``).
@@ -101,9 +101,11 @@ class ReleaseFacts(NamedTuple):
         For a release, it is the latest one for production. Raises ``ValueError`` if this release doesn't know it.
         """
         wanted = str(text).strip()
-        found = [one for one in self.metadata_versions if wanted in (str(one.level), one.version)]
+        found = [version for version in self.metadata_versions if wanted in (str(version.level), version.version)]
         if not found:
-            found = [one for one in self.metadata_versions if one.release == wanted and one.production][-1:]
+            found = [version for version in self.metadata_versions if version.release == wanted and version.production][
+                -1:
+            ]
         if not found:
             low, high = self.metadata_versions[0], self.metadata_versions[-1]
             raise ValueError(
@@ -120,7 +122,9 @@ class ReleaseFacts(NamedTuple):
         """
         lowest = self.metadata_versions[0].level
         ranges = {METADATA_VERSION: (lowest, self.latest_production_metadata_version.level)}
-        ranges.update((one.name, (one.min, one.max)) for one in self.features.values() if one.max > 0)
+        ranges.update(
+            (feature.name, (feature.min, feature.max)) for feature in self.features.values() if feature.max > 0
+        )
         return ranges
 
 
@@ -142,21 +146,21 @@ def load_facts(path: Path) -> ReleaseFacts:
 
 def _facts(raw: Mapping[str, Any]) -> ReleaseFacts:
     apis = {
-        one["key"]: ApiFacts(
-            one["key"], one["name"], one["min"], one["max"], one["max_unstable"], tuple(one["listeners"]),
-            one["forwardable"], one["cluster_action"],
+        api["key"]: ApiFacts(
+            api["key"], api["name"], api["min"], api["max"], api["max_unstable"], tuple(api["listeners"]),
+            api["forwardable"], api["cluster_action"],
         )
-        for one in raw["apis"]
+        for api in raw["apis"]
     }  # fmt: skip
     features = {
-        one["name"]: FeatureFacts(
-            one["name"], one["min"], one["max"],
+        feature["name"]: FeatureFacts(
+            feature["name"], feature["min"], feature["max"],
             tuple(
                 FeatureLevelFacts(at["level"], at["bootstrap_metadata_version"], MappingProxyType(dict(at["depends"])))
-                for at in one["levels"]
+                for at in feature["levels"]
             ),
         )
-        for one in raw["features"]
+        for feature in raw["features"]
     }  # fmt: skip
     return ReleaseFacts(
         release=".".join(raw["release"].split(".")[:2]),
@@ -164,13 +168,13 @@ def _facts(raw: Mapping[str, Any]) -> ReleaseFacts:
         apis=MappingProxyType(apis),
         metadata_versions=tuple(
             MetadataVersionFacts(
-                one["level"], one["version"], one["release"], one["production"], one["metadata_changed"]
+                level["level"], level["version"], level["release"], level["production"], level["metadata_changed"]
             )
-            for one in raw["metadata_versions"]
+            for level in raw["metadata_versions"]
         ),
         features=MappingProxyType(features),
         errors=MappingProxyType(
-            {one["code"]: ErrorFacts(one["code"], one["name"], one["retriable"]) for one in raw["errors"]}
+            {error["code"]: ErrorFacts(error["code"], error["name"], error["retriable"]) for error in raw["errors"]}
         ),
     )
 

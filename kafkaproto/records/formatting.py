@@ -60,7 +60,7 @@ def write_first_snapshot(
         epoch=0,
         timestamp=timestamp,
         kraft_version=KRaftVersionRecord(kraft_version=kraft_version) if kraft_version else None,
-        voters=VotersRecord(voters=sorted(voters, key=lambda one: one.voter_id)) if voters else None,
+        voters=VotersRecord(voters=sorted(voters, key=lambda voter: voter.voter_id)) if voters else None,
     )
     with writer:
         for record in feature_level_records(levels):

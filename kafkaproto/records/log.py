@@ -62,7 +62,7 @@ def read_log(
                     batch = file.read()
                 except BatchError as error:
                     # A power cut may take the end of a segment that only empty ones follow.
-                    if tail is None or any(one.stat().st_size for one in segments[index + 1 :]):
+                    if tail is None or any(later_segment.stat().st_size for later_segment in segments[index + 1 :]):
                         raise LogError(str(error), path, file.position) from error
                     tail.append(file.broken_end(str(error)))
                     break
@@ -86,8 +86,8 @@ def cut_log(folder: Path, offset: int) -> int:
         while end < offset and (found := next(batches, None)) and found[1].last_offset < offset:
             position, end = file.position, found[1].last_offset + 1
     # The last segment goes first, so that there is no gap if the machine stops meanwhile.
-    for one in reversed(later):
-        remove_segment(one)
+    for later_segment in reversed(later):
+        remove_segment(later_segment)
     truncate_segment(path, position)
     return end
 

@@ -124,8 +124,8 @@ def _common(found: bytes, wanted: bytes) -> int:
     """How many bytes are the same in both, from the beginning on."""
     if found == wanted:
         return len(found)
-    for index, (one, other) in enumerate(zip(found, wanted, strict=False)):
-        if one != other:
+    for index, (actual, other) in enumerate(zip(found, wanted, strict=False)):
+        if actual != other:
             return index
     return min(len(found), len(wanted))
 

@@ -36,7 +36,7 @@ def field_default(field: nodes.Field, classes: Classes) -> Any:
 def to_object(node: nodes.Node, value: Any, classes: Classes) -> Any:
     """Convert what the tree parsed to the value in the message object."""
     if isinstance(node, nodes.Array):
-        return value if value is None else [to_object(node.element, one, classes) for one in value]
+        return value if value is None else [to_object(node.element, item, classes) for item in value]
     if isinstance(node, nodes.NullableStruct):
         return value if value is None else to_object(node.struct, value, classes)
     if not isinstance(node, nodes.Struct):
@@ -73,7 +73,7 @@ class Writer:
         set that the version lacks.
         """
         if isinstance(node, nodes.Array) and isinstance(node.element, nodes.Struct) and isinstance(value, list | tuple):
-            return [self.to_container(node.element, one, f"{path}[{index}]") for index, one in enumerate(value)]
+            return [self.to_container(node.element, item, f"{path}[{index}]") for index, item in enumerate(value)]
         if isinstance(node, nodes.NullableStruct):
             return value if value is None else self.to_container(node.struct, value, path)
         if not isinstance(node, nodes.Struct):
@@ -106,12 +106,12 @@ class Writer:
     def _unknown(self, value: Struct, path: str) -> list[tuple[int, bytes]]:
         unknown: list[tuple[int, bytes]] = []
         held: object = value.unknown_tagged_fields or ()
-        for one in held if isinstance(held, list | tuple) else [held]:
-            match one:
+        for item in held if isinstance(held, list | tuple) else [held]:
+            match item:
                 case (int() as tag, bytes() | bytearray() | memoryview() as data):
                     unknown.append((tag, bytes(data)))
                 case _:
-                    reason = f"{_shown(one)} among the unknown tagged fields, where a tag and its bytes belong"
+                    reason = f"{_shown(item)} among the unknown tagged fields, where a tag and its bytes belong"
                     raise EncodeError(reason, path, message=self.layout.message)
         return unknown
 

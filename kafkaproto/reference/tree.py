@@ -60,6 +60,6 @@ def _(node: nodes.NullableStruct) -> Any:
 def _(node: nodes.Struct) -> Any:
     parts: list[Any] = [cs.Renamed(construct_of(field.node), newname=field.attribute) for field in node.fields]
     if node.tags is not None:
-        known = {one.tag: (one.field.attribute, construct_of(one.field.node)) for one in node.tags.fields}
+        known = {field.tag: (field.field.attribute, construct_of(field.field.node)) for field in node.tags.fields}
         parts.append(cs.Renamed(TagSection(known, node.tags.elsewhere), newname=TAGGED))
     return cs.Struct(*parts)

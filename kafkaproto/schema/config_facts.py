@@ -60,4 +60,4 @@ def listener_suffix(name: str) -> str:
     if not name.startswith(_LISTENER_PREFIX):
         return ""
     rest = name.removeprefix(_LISTENER_PREFIX).partition(".")[2]
-    return next((one for one in _MECHANISM_CONFIGS if rest.endswith("." + one)), rest)
+    return next((suffix for suffix in _MECHANISM_CONFIGS if rest.endswith("." + suffix)), rest)

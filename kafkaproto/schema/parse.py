@@ -126,7 +126,7 @@ class _Parser:
 
     def _listeners(self, raw: Mapping[str, object]) -> tuple[str, ...]:
         listeners = raw.get("listeners", [])
-        if not isinstance(listeners, list) or not all(isinstance(one, str) for one in listeners):
+        if not isinstance(listeners, list) or not all(isinstance(listener, str) for listener in listeners):
             self.fail("listeners is a list of texts")
         return tuple(listeners)
 
@@ -192,9 +192,9 @@ class _Parser:
     def _fields(self, raw: Mapping[str, object], parent: Versions) -> tuple[FieldSpec, ...]:
         fields: list[FieldSpec] = []
         attributes: set[str] = set()
-        for one in self._objects(raw, "fields", required=bool(parent)):
-            self.path.append(self._name(one))
-            fields.append(self._field(one, parent))
+        for raw_field in self._objects(raw, "fields", required=bool(parent)):
+            self.path.append(self._name(raw_field))
+            fields.append(self._field(raw_field, parent))
             if fields[-1].attribute in attributes:
                 self.fail("a field of this name stands here already")
             attributes.add(fields[-1].attribute)
@@ -344,7 +344,7 @@ class _Parser:
         self, raw: Mapping[str, object], key: str, *, required: bool = False
     ) -> Iterable[Mapping[str, object]]:
         value = raw.get(key, None if required else [])
-        if not isinstance(value, list) or not all(isinstance(one, dict) for one in value):
+        if not isinstance(value, list) or not all(isinstance(element, dict) for element in value):
             self.fail(f"{key} is a list of objects")
         return value
 

@@ -81,7 +81,7 @@ def password_login(username: str, password: str, mechanisms: Collection[str]) ->
 
     There are none if no mechanism takes a password.
     """
-    mechanism = next((one for one in _MODULES if one in mechanisms), None)
+    mechanism = next((module for module in _MODULES if module in mechanisms), None)
     if mechanism is None:
         return {}
     module = f"org.apache.kafka.common.security.{_MODULES[mechanism]}"

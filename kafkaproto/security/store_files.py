@@ -73,7 +73,7 @@ def identity(settings: Mapping[str, str]) -> Identity | None:
     found = _open_pkcs12(store)
     if found.key is None or found.cert is None:
         raise store.source.error("has no private key with a certificate")
-    others = [one.certificate for one in found.additional_certs]
+    others = [cert.certificate for cert in found.additional_certs]
     return Identity(store.source, found.key, _in_order(found.cert.certificate, others))
 
 
@@ -93,7 +93,7 @@ def trusted(settings: Mapping[str, str]) -> Trusted | None:
     entries = [*([found.cert] if found.cert else []), *found.additional_certs]
     if not entries:
         raise store.source.error("has no certificate")
-    return Trusted(store.source, [one.certificate.public_bytes(Encoding.DER) for one in entries])
+    return Trusted(store.source, [entry.certificate.public_bytes(Encoding.DER) for entry in entries])
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -195,7 +195,7 @@ def _in_order(first: Certificate, others: Sequence[Certificate]) -> Sequence[Cer
     """The certificates in the order in which TLS sends them. Those that signed none of the others are left out."""
     chain, left = [first], list(others)
     while chain[-1].issuer != chain[-1].subject:
-        signer = next((one for one in left if one.subject == chain[-1].issuer), None)
+        signer = next((candidate for candidate in left if candidate.subject == chain[-1].issuer), None)
         if signer is None:
             break
         left.remove(signer)

@@ -75,13 +75,13 @@ def _checks_names(settings: Mapping[str, str]) -> bool:
 
 
 def _names(settings: Mapping[str, str], name: str) -> Sequence[str]:
-    return [one.strip() for one in given(settings, name).split(",") if one.strip()]
+    return [entry.strip() for entry in given(settings, name).split(",") if entry.strip()]
 
 
 def _set_versions(context: ssl.SSLContext, settings: Mapping[str, str]) -> None:
     name = "ssl.enabled.protocols"
     names = _names(settings, name) or list(_VERSIONS)
-    versions = [_VERSIONS[one] for one in names if one in _VERSIONS]
+    versions = [_VERSIONS[name] for name in names if name in _VERSIONS]
     if not versions or not {*names} <= _VERSIONS.keys() | _SWITCHED_OFF:
         raise ConfigError(name, f"must have {' or '.join(_VERSIONS)}, or both")
     context.minimum_version, context.maximum_version = min(versions), max(versions)
@@ -129,7 +129,7 @@ def _use_identity(context: ssl.SSLContext, own: Identity) -> None:
     password = secrets.token_hex()
     encryption = BestAvailableEncryption(password.encode())
     parts = [own.key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption)]
-    parts += [one.public_bytes(Encoding.PEM) for one in own.chain]
+    parts += [certificate.public_bytes(Encoding.PEM) for certificate in own.chain]
     descriptor, name = tempfile.mkstemp(suffix=".pem")
     try:
         with os.fdopen(descriptor, "wb") as file:

@@ -35,7 +35,7 @@ class _Commands(dict[str, Any]):
     def _whole(self, name: object) -> str:
         if super().__contains__(name):
             return str(name)
-        found = [one for one in self if one.startswith(str(name))]
+        found = [choice for choice in self if choice.startswith(str(name))]
         return found[0] if len(found) == 1 else ""
 
 
@@ -122,7 +122,7 @@ class DiscreetParser(argparse.ArgumentParser):
         name = word.partition("=")[0]
         if not name.startswith("--") or not re.fullmatch(_OPTION, name):
             return False
-        return not any(one == name or (self.allow_abbrev and one.startswith(name)) for one in self.options())
+        return not any(option == name or (self.allow_abbrev and option.startswith(name)) for option in self.options())
 
     def _too_early(self) -> list[str]:
         """Options of a command that stand in front of that command."""
@@ -169,7 +169,7 @@ def unrecognized(words: Sequence[str], options: Iterable[str], in_front: Collect
         hint = f" ({' '.join(misplaced)} must stand in front of the command)"
     else:
         others = {*options}.difference(names)
-        near = dict.fromkeys(one for name in names for one in get_close_matches(name, others, n=1, cutoff=0.75))
+        near = dict.fromkeys(match for name in names for match in get_close_matches(name, others, n=1, cutoff=0.75))
         hint = f" (did you mean {' '.join(near)}?)" if near else ""
     return f"unrecognized arguments: {without_words(words)}{hint}"
 

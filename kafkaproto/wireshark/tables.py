@@ -53,15 +53,15 @@ def _table(name: str, rows: Iterable[str]) -> Iterator[str]:
 
 
 def _names(which: type[IntEnum]) -> str:
-    return "{" + ",".join(f'[{one.value}]="{one.name}"' for one in which) + "}"
+    return "{" + ",".join(f'[{member.value}]="{member.name}"' for member in which) + "}"
 
 
 def _api_keys(schemas: SchemaSet) -> set[int]:
     found = (schemas.schema(name) for name in schemas.names)
     return {
-        one.api_key
-        for one in found
-        if one.kind is MessageKind.REQUEST and one.api_key is not None and one.valid_versions
+        definition.api_key
+        for definition in found
+        if definition.kind is MessageKind.REQUEST and definition.api_key is not None and definition.valid_versions
     }
 
 
@@ -106,9 +106,12 @@ class _Tables:
         return self._struct(resolve(schema, version).root, around)
 
     def _struct(self, struct: nodes.Struct, around: int) -> int:
-        fields = ",".join(self._node(one.node, one.attribute, around) for one in struct.fields)
+        fields = ",".join(self._node(field.node, field.attribute, around) for field in struct.fields)
         tagged = () if struct.tags is None else struct.tags.fields
-        tags = ",".join(f"[{one.tag}]={self._node(one.field.node, one.field.attribute, around)}" for one in tagged)
+        tags = ",".join(
+            f"[{tagged_field.tag}]={self._node(tagged_field.field.node, tagged_field.field.attribute, around)}"
+            for tagged_field in tagged
+        )
         row = f"{{{{{fields}}}}}" if struct.tags is None else f"{{{{{fields}}},{{{tags}}}}}"
         return self._structs.setdefault(row, len(self._structs) + 1)
 

@@ -40,7 +40,8 @@ class Import:
         found = definitions.from_texts(definition_texts(distribution.jars, release))
         texts = texts_by_message(schemas, release)
         texted = {
-            file: definitions.with_abouts(one, texts.get(str(one["name"]), {})) for file, one in sorted(found.items())
+            file: definitions.with_abouts(item, texts.get(str(item["name"]), {}))
+            for file, item in sorted(found.items())
         }
         return cls(schemas, release, texted, facts.ask(distribution), base_of(schemas, release))
 

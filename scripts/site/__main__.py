@@ -78,10 +78,10 @@ def _reference() -> Iterator[str]:
         module = import_module(name)
         yield f"\n## {title}\n"
         yield f"```{{eval-rst}}\n.. automodule:: {name}\n"
-        for one in module.__all__:
-            found = getattr(module, one)
+        for exported in module.__all__:
+            found = getattr(module, exported)
             kind = "class" if isclass(found) else "function" if callable(found) else "data"
-            yield f".. auto{kind}:: {name}.{one}"
+            yield f".. auto{kind}:: {name}.{exported}"
             # What every number or exception has is no news.
             yield "   :members:\n   :inherited-members: int, BaseException\n" if kind == "class" else ""
         yield "```"

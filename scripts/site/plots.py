@@ -45,7 +45,7 @@ def _draw(panel: pyplot.Axes, operation: str, rows: Sequence[Mapping[str, object
         places = [cases.index(case) + number * height for case in found]
         panel.barh(places, list(found.values()), height, label=library)
     panel.set(title=f"{operation}: µs of processor time", xscale="log")
-    panel.set_yticks([one + 0.4 - height / 2 for one in range(len(cases))], cases)
+    panel.set_yticks([position + 0.4 - height / 2 for position in range(len(cases))], cases)
 
 
 if __name__ == "__main__":

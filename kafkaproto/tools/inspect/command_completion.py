@@ -27,8 +27,8 @@ def _print_scripts(arguments: argparse.Namespace, _: SchemaSet) -> int:
     from kafkaproto.tools.inspect import dump_log
 
     modules = {
-        one.name: import_module(one.module)
-        for one in distribution("kafkaproto").entry_points.select(group="console_scripts")
+        script.name: import_module(script.module)
+        for script in distribution("kafkaproto").entry_points.select(group="console_scripts")
     }
     parsers: dict[str, argparse.ArgumentParser] = {name: module.build_parser() for name, module in modules.items()}
     for name, module in modules.items():

@@ -103,13 +103,13 @@ def _show_message(arguments: argparse.Namespace, schemas: SchemaSet, explanation
 def _print(arguments: argparse.Namespace, shown: Sequence[Explanation]) -> None:
     """The explanations as text, with an empty line between them."""
     options = {"full": arguments.full, "show_secrets": arguments.show_secrets, "width": terminal_width()}
-    views = (lines(one, **options) for one in shown)
+    views = (lines(explanation, **options) for explanation in shown)
     print_lines(islice(chain.from_iterable(([], *view) for view in views), 1, None))
 
 
 def _end(arguments: argparse.Namespace, shown: Sequence[Explanation]) -> int:
-    tell_of_hidden(TOOL, 0 if arguments.show_secrets else sum(one.hidden for one in shown))
-    return int(any(one.fault is not None for one in shown))
+    tell_of_hidden(TOOL, 0 if arguments.show_secrets else sum(explanation.hidden for explanation in shown))
+    return int(any(explanation.fault is not None for explanation in shown))
 
 
 def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, capture: Capture) -> int:
@@ -140,12 +140,12 @@ def _show_exchange(arguments: argparse.Namespace, schemas: SchemaSet, teller: Te
             return _show_message(arguments, schemas, _of_frames(arguments, schemas)(data))
         return _show_fits(arguments, schemas, list(answers_that_fit(schemas, data)), data)
     request, answer = teller.explain(exchange)
-    shown = [one for one in (request, answer) if one is not None]
+    shown = [explanation for explanation in (request, answer) if explanation is not None]
     if arguments.format == "json":
         names = {"request": request, "answer": answer}
         forms = {
-            name: None if one is None else one.to_json(show_secrets=arguments.show_secrets)
-            for name, one in names.items()
+            name: None if part is None else part.to_json(show_secrets=arguments.show_secrets)
+            for name, part in names.items()
         }
         print(json_text(forms, indent=1))
     else:

@@ -146,8 +146,8 @@ def _tell_of_unknown_tags(messages: Sequence[Message]) -> None:
 
 def _structs(value: object) -> Iterator[Struct]:
     if isinstance(value, list):
-        for one in value:
-            yield from _structs(one)
+        for element in value:
+            yield from _structs(element)
     elif isinstance(value, Struct):
         yield value
         for name in value.FIELDS:

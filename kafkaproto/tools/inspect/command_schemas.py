@@ -52,20 +52,20 @@ def add_schemas(parser: argparse.ArgumentParser, add_sources: Callable[[argparse
     shown.add_argument("message", metavar="NAME")
     shown.add_argument("version", metavar="VERSION", nargs="?", type=int)
     shown.set_defaults(command=_show)
-    for one in (listed, shown):
-        add_sources(one)
+    for subparser in (listed, shown):
+        add_sources(subparser)
     compared = commands.add_parser("diff", help="what differs between two sets", epilog=_DIFF_NOTES)
     compared.add_argument("a", metavar="A")
     compared.add_argument("b", metavar="B")
     compared.set_defaults(command=_diff)
-    for one in (listed, shown, compared):
-        add_format(one)
+    for subparser in (listed, shown, compared):
+        add_format(subparser)
 
 
 def _list(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     messages = [schemas.schema(name) for name in schemas.names]
     if arguments.format == "json":
-        _print_json([facts(one) for one in messages])
+        _print_json([facts(message) for message in messages])
     else:
         print_lines(list_lines(messages))
     return 0
@@ -77,7 +77,7 @@ def _show(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         raise UsageError(f"VERSION: {schema.name} has the versions {schema.valid_versions}, not {version}")
     if arguments.format == "json":
         wanted = tuple(schema.valid_versions) if version is None else (version,)
-        layouts = [layout_json(resolve(schema, one)) for one in wanted]
+        layouts = [layout_json(resolve(schema, message_name)) for message_name in wanted]
         _print_json(layouts[0] if version is not None else {**facts(schema), "layouts": layouts})
     elif version is None:
         print_lines(definition_lines(schema))

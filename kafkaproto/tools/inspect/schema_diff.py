@@ -57,7 +57,7 @@ class MessageChange:
         return {
             "name": self.name,
             "facts": {key: list(both) for key, both in self.facts.items()},
-            "fields": [one.to_json() for one in self.fields],
+            "fields": [field.to_json() for field in self.fields],
         }
 
 
@@ -75,9 +75,9 @@ class SetDiff:
     def to_json(self) -> dict[str, JsonValue]:
         """For ``json.dumps``."""
         return {
-            "removed": [facts(one) for one in self.removed],
-            "added": [facts(one) for one in self.added],
-            "changed": [one.to_json() for one in self.changed],
+            "removed": [facts(name) for name in self.removed],
+            "added": [facts(name) for name in self.added],
+            "changed": [change.to_json() for change in self.changed],
         }
 
 
@@ -88,7 +88,7 @@ def compare(first: SchemaSet, second: SchemaSet) -> SetDiff:
     return SetDiff(
         tuple(first.schema(name) for name in sorted(before - after)),
         tuple(second.schema(name) for name in sorted(after - before)),
-        tuple(one for one in changed if one.facts or one.fields),
+        tuple(change for change in changed if change.facts or change.fields),
     )
 
 
@@ -101,10 +101,11 @@ def _compare(before: MessageSchema, after: MessageSchema) -> MessageChange:
         base = (after, version - 1) if is_new else (before, version)
         if base[1] not in base[0].valid_versions:
             continue
-        for path, one, other in _layout_changes(resolve(*base), resolve(after, version)):
-            found.setdefault((path, one, other, is_new), []).append(version)
+        for path, change, other in _layout_changes(resolve(*base), resolve(after, version)):
+            found.setdefault((path, change, other, is_new), []).append(version)
     fields = tuple(
-        FieldChange(path, one, other, tuple(versions), is_new) for (path, one, other, is_new), versions in found.items()
+        FieldChange(path, difference, other, tuple(versions), is_new)
+        for (path, difference, other, is_new), versions in found.items()
     )
     return MessageChange(after.name, changed, fields)
 

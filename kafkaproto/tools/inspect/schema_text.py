@@ -52,13 +52,13 @@ def list_lines(schemas: Iterable[MessageSchema]) -> Iterator[Line]:
     """A line for each message."""
     rows = (
         (
-            one.name,
-            one.kind.value,
-            "" if one.api_key is None else str(one.api_key),
-            str(one.valid_versions),
-            str(one.flexible_versions),
+            schema.name,
+            schema.kind.value,
+            "" if schema.api_key is None else str(schema.api_key),
+            str(schema.valid_versions),
+            str(schema.flexible_versions),
         )
-        for one in schemas
+        for schema in schemas
     )
     styles = ("name", "type", "value", "value", "value")
     return table(("name", "type", "key", "versions", "flexible"), rows, styles)
@@ -168,8 +168,8 @@ def layout_json(layout: nodes.Layout) -> dict[str, JsonValue]:
 def _struct_json(struct: nodes.Struct) -> dict[str, JsonValue]:
     shown: dict[str, JsonValue] = {"fields": [_field_json(field) for field in struct.fields]}
     if struct.tags is not None:
-        shown["tagged"] = [{"tag": one.tag, **_field_json(one.field)} for one in struct.tags.fields]
-    shown["absent"] = [{"name": one.name, "ignorable": one.ignorable} for one in struct.absent]
+        shown["tagged"] = [{"tag": field.tag, **_field_json(field.field)} for field in struct.tags.fields]
+    shown["absent"] = [{"name": absent.name, "ignorable": absent.ignorable} for absent in struct.absent]
     return shown
 
 

@@ -64,10 +64,10 @@ class NewController:
         endpoints = tuple(listeners[name] for name in names if name in listeners)
         if not endpoints:
             raise ToolError(f"{path}: none of the controller.listener.names ({', '.join(names)}) is among listeners")
-        for one in endpoints:
-            if one.port == 0:
+        for endpoint in endpoints:
+            if endpoint.port == 0:
                 raise ToolError(
-                    f"{path}: listener {one.listener} has port 0; advertised.listeners must say the real one"
+                    f"{path}: listener {endpoint.listener} has port 0; advertised.listeners must say the real one"
                 )
         return cls(node_id, directory_id, endpoints)
 

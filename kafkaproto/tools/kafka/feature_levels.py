@@ -26,12 +26,12 @@ def metadata_version(text: str) -> MetadataVersionFacts:
     """
     match = _PARTS.fullmatch(text)
     name = text if match is None else match[1]
-    found = next((one for one in FACTS.metadata_versions if one.version == name), None)
+    found = next((version for version in FACTS.metadata_versions if version.version == name), None)
     if found is None:
-        of_it = [one for one in FACTS.metadata_versions if one.release == name and one.production]
+        of_it = [version for version in FACTS.metadata_versions if version.release == name and version.production]
         found = of_it[-1] if of_it else None
     if found is None:
-        known = ", ".join(one.version for one in FACTS.metadata_versions)
+        known = ", ".join(version.version for version in FACTS.metadata_versions)
         raise ToolError(f"there is no metadata.version {text!r}; known are {known}")
     return found
 
@@ -43,7 +43,9 @@ def latest() -> MetadataVersionFacts:
 
 def metadata_version_name(level: int) -> str:
     """The name of a level, such as ``3.9-IV0`` for 21."""
-    return next((one.version for one in FACTS.metadata_versions if one.level == level), f"UNKNOWN [{level}]")
+    return next(
+        (version.version for version in FACTS.metadata_versions if version.level == level), f"UNKNOWN [{level}]"
+    )
 
 
 def level_text(feature: str, level: int) -> str:
@@ -54,7 +56,7 @@ def level_text(feature: str, level: int) -> str:
 def default_levels(version: MetadataVersionFacts) -> dict[str, int]:
     """The levels of all other features in a cluster that was formatted at this metadata.version, even if they are 0."""
     return {
-        name: max(one.level for one in feature.levels if one.bootstrap_metadata_version <= version.level)
+        name: max(level.level for level in feature.levels if level.bootstrap_metadata_version <= version.level)
         for name, feature in FACTS.features.items()
     }
 
@@ -88,12 +90,12 @@ def _with_name(feature: str, level: int) -> str:
 
 def _dependencies(feature: str, level: int) -> Mapping[str, int]:
     if feature == METADATA_VERSION:
-        if all(one.level != level for one in FACTS.metadata_versions):
+        if all(version.level != level for version in FACTS.metadata_versions):
             raise ToolError(f"there is no metadata.version {level}")
         return {}
     if feature not in FACTS.features:
         raise ToolError(f"there is no feature {feature!r}")
-    found = next((one for one in FACTS.features[feature].levels if one.level == level), None)
+    found = next((known for known in FACTS.features[feature].levels if known.level == level), None)
     if found is None:
         raise ToolError(f"feature {feature} has no level {level}")
     return found.depends

@@ -177,7 +177,7 @@ async def _decommission_controller(admin: ClusterAdmin, arguments: argparse.Name
 def _refused(controller_id: int, error: AdminError) -> str:
     reason = error.server_message.rstrip(". ") or "no reason given"
     refused = f"controller {controller_id} is not decommissioned: {error.name} ({error.code}): {reason}"
-    if error.code == 42 and any(one in reason for one in _INSTRUCTIONS):
+    if error.code == 42 and any(instruction in reason for instruction in _INSTRUCTIONS):
         return refused
     return f"{refused}; {_WHAT_TO_DO.get(error.code, 'nothing was changed')}"
 

@@ -123,7 +123,7 @@ def _resolve(parser: ToolParser, arguments: argparse.Namespace) -> None:
         parser.error(f"a node is named by its id, a whole number, and not by {arguments.entity!r}")
     if arguments.entity is None and arguments.entity_type == LOGGERS:
         parser.error("of which node? Loggers are each node's own: --entity-name says its id")
-    given = [one for one in (arguments.add_config, arguments.add_config_file, arguments.delete_config) if one]
+    given = [option for option in (arguments.add_config, arguments.add_config_file, arguments.delete_config) if option]
     if arguments.describe:
         if given:
             parser.error("--describe changes nothing; --add-config and --delete-config go with --alter")
@@ -252,9 +252,9 @@ def entry_line(resource: Resource, entry: ConfigEntry) -> str:
 
     # A synonym with another name is a config of brokers.
     synonyms = ", ".join(
-        f"{one.source.name}:{one_line(one.name)}={text(one.name, one.value, kind)}"
-        for one in entry.synonyms
-        for kind in (resource.type if one.name == entry.name else ConfigResourceType.BROKER,)
+        f"{synonym.source.name}:{one_line(synonym.name)}={text(synonym.name, synonym.value, kind)}"
+        for synonym in entry.synonyms
+        for kind in (resource.type if synonym.name == entry.name else ConfigResourceType.BROKER,)
     )
     return (
         f"  {one_line(entry.name)}={text(entry.name, entry.value, resource.type)} "

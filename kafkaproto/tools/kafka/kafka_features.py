@@ -143,7 +143,9 @@ def description_lines(found: NodeApiVersions) -> Sequence[str]:
     epoch = str(found.finalized_features_epoch) if found.finalized_features_epoch >= 0 else "-"
     lines = []
     for name, (lowest, highest) in sorted(found.supported_features.items()):
-        low, high, level = (level_text(name, one) for one in (lowest, highest, found.finalized_features.get(name, 0)))
+        low, high, level = (
+            level_text(name, level) for level in (lowest, highest, found.finalized_features.get(name, 0))
+        )
         lines.append(
             f"Feature: {one_line(name):<42}SupportedMinVersion: {low:<17}SupportedMaxVersion: {high:<17}"
             f"FinalizedVersionLevel: {level:<17}Epoch: {epoch}"
@@ -246,15 +248,15 @@ async def _update(
         found = dict.fromkeys(levels, refusal)
     reasons = {name: _reason(error) for name, error in found.items() if error is not None}
     common = len(updates) > 1 and len(reasons) == len(updates) and len({*reasons.values()}) == 1
-    for one in updates:
-        to = f" to {one.level}" if with_level else ""
-        if one.feature not in reasons:
+    for update in updates:
+        to = f" to {update.level}" if with_level else ""
+        if update.feature not in reasons:
             success = f"can be {done}" if arguments.dry_run else f"was {done}"
-            print(f"{one_line(one.feature)} {success}{to}.")
+            print(f"{one_line(update.feature)} {success}{to}.")
         else:
             failure = "Can not" if arguments.dry_run else "Could not"
-            reason = "" if common else f" {reasons[one.feature]}"
-            print(f"{failure} {verb} {one_line(one.feature)}{to}.{reason}")
+            reason = "" if common else f" {reasons[update.feature]}"
+            print(f"{failure} {verb} {one_line(update.feature)}{to}.{reason}")
     if not reasons:
         return SUCCESS
     if common:

@@ -139,7 +139,7 @@ async def _add(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
     new = NewController.from_file(arguments.command_config)
     what = (
         f"controller {new.node_id} with directory id {uuid_to_text(new.directory_id)} and endpoints: "
-        f"{', '.join(str(one) for one in new.endpoints)}"
+        f"{', '.join(str(endpoint) for endpoint in new.endpoints)}"
     )
     if arguments.dry_run:
         print(f"DRY RUN of adding {what}")

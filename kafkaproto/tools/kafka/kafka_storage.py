@@ -41,8 +41,8 @@ def build_parser() -> ToolParser:
 
     info = add("info", "Shows what the log directories of this node hold.", _info)
     format_ = add("format", "Formats the log directories of this node, or none of them.", _format)
-    for one in (info, format_):
-        one.add_argument("--config", "-c", metavar="FILE", required=True, help="the node's server.properties")
+    for subparser in (info, format_):
+        subparser.add_argument("--config", "-c", metavar="FILE", required=True, help="the node's server.properties")
     format_.add_argument("--cluster-id", "-t", metavar="ID", required=True, help="id of the cluster")
     format_.add_argument("--ignore-formatted", "-g", action="store_true",
                          help="leave directories that are formatted as they are, and format the others")  # fmt: skip
@@ -92,9 +92,9 @@ def _format(arguments: argparse.Namespace) -> int:
     version, _ = chosen_levels(arguments, properties)
     broken = violations(properties, definitions(arguments.config_constraints), version.level)
     if broken:
-        for one in broken:
-            given = "" if one.config in properties.texts else " (the default)"
-            print_error(TOOL, f"{one.config}={one.value}{given}: {one.rule}")
+        for violation in broken:
+            given = "" if violation.config in properties.texts else " (the default)"
+            print_error(TOOL, f"{violation.config}={violation.value}{given}: {violation.rule}")
         count = "1 config" if len(broken) == 1 else f"{len(broken)} configs"
         raise ToolError(
             f"{arguments.config}: {count} can't be so at metadata.version {version.version} ({version.level}); "

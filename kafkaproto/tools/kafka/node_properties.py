@@ -61,7 +61,7 @@ class NodeProperties:
                 f"{path}: the quorum can't be found: controller.quorum.bootstrap.servers (dynamic) or "
                 "controller.quorum.voters (static) must be set"
             )
-        log_dirs = [Path(one) for one in split_list(value("log.dirs", "log.dir") or _DEFAULT_LOG_DIR)]
+        log_dirs = [Path(entry) for entry in split_list(value("log.dirs", "log.dir") or _DEFAULT_LOG_DIR)]
         metadata_dir = Path(value("metadata.log.dir") or log_dirs[0])
         return cls(path, texts, node_id, frozenset(roles), tuple(dict.fromkeys(log_dirs)), metadata_dir)
 

@@ -37,7 +37,7 @@ def contradictions(properties: NodeProperties) -> Iterator[str]:
     yield from _ids_and_quorum(properties)
     yield from _listeners(properties)
     yield from _cordoned(properties)
-    retention = next((one for one in _RETENTION if _text(properties, one)), None)
+    retention = next((key for key in _RETENTION if _text(properties, key)), None)
     if retention is not None and int(_text(properties, retention)) == 0:
         yield f"{retention} is 0, and must be -1, for ever, or at least 1"
 
@@ -47,7 +47,7 @@ def _text(properties: NodeProperties, name: str) -> str:
 
 
 def _ids_and_quorum(properties: NodeProperties) -> Iterator[str]:
-    ids = [_text(properties, one) for one in ("node.id", "broker.id")]
+    ids = [_text(properties, key) for key in ("node.id", "broker.id")]
     if all(ids) and int(ids[0]) != int(ids[1]):
         yield "node.id and broker.id are two names of one id, and differ"
     if servers := _text(properties, _BOOTSTRAP):
@@ -87,8 +87,8 @@ def _listeners(properties: NodeProperties) -> Iterator[str]:
             yield f"{LISTENERS} has {shared[0]}, which is a controller's, and process.roles has no controller"
         yield from _between_brokers(properties, (advertised or own).keys() - controllers)
     by_port: dict[int, list[str]] = {}
-    for one in own.values():
-        by_port.setdefault(one.port, []).append(one.host)
+    for endpoint in own.values():
+        by_port.setdefault(endpoint.port, []).append(endpoint.host)
     for port, hosts in by_port.items():
         if port and len(hosts) > 1 and sorted(map(_family, hosts)) != [4, 6]:
             yield f"{LISTENERS} has the port {port} more than once, and not for an address of IPv4 and one of IPv6"
@@ -117,7 +117,7 @@ def _protocols(properties: NodeProperties, names: AbstractSet[str], controllers:
     for name, protocol in mapped.items():
         if protocol not in SecurityProtocol.__members__:
             yield f"{PROTOCOLS}: {name} has no security protocol: {', '.join(sorted(SecurityProtocol.__members__))}"
-    between = {one for one in [_text(properties, _BETWEEN_BROKERS).upper()] if one}
+    between = {listener for listener in [_text(properties, _BETWEEN_BROKERS).upper()] if listener}
     for name in sorted((names | between) - mapped.keys()):
         yield f"{PROTOCOLS} has no {name}, which is a listener"
 

@@ -16,7 +16,7 @@ _HEADERS = (
 def status_lines(cluster_id: str | None, quorum: QuorumInfo) -> Iterator[str]:
     """Eight lines, each with a name and a value."""
     leader = _leader(quorum)
-    last = min(quorum.voters, key=lambda one: one.log_end_offset, default=None)
+    last = min(quorum.voters, key=lambda voter: voter.log_end_offset, default=None)
     values = {
         "ClusterId": cluster_id,
         "LeaderId": quorum.leader_id,
@@ -39,20 +39,22 @@ def replication_lines(quorum: QuorumInfo, now_ms: int | None) -> Iterator[str]:
     leader = _leader(quorum)
     end = leader.log_end_offset if leader is not None else quorum.high_watermark
     rows: list[tuple[str, ...]] = [_HEADERS]
-    followers = [one for one in quorum.voters if one is not leader]
+    followers = [voter for voter in quorum.voters if voter is not leader]
     for status, replicas in (
         ("Leader", [leader] if leader is not None else []),
         ("Follower", followers),
         ("Observer", quorum.observers),
     ):
-        rows += [_row(one, end, now_ms, status) for one in replicas]
+        rows += [_row(replica, end, now_ms, status) for replica in replicas]
     widths = [max(len(row[column]) for row in rows) for column in range(len(_HEADERS))]
     return ("".join(f"{text:<{width}}\t" for text, width in zip(row, widths, strict=True)) for row in rows)
 
 
 def _leader(quorum: QuorumInfo) -> Replica | None:
     # A leader that was removed from the voters still leads for a moment.
-    return next((one for one in (*quorum.voters, *quorum.observers) if one.replica_id == quorum.leader_id), None)
+    return next(
+        (replica for replica in (*quorum.voters, *quorum.observers) if replica.replica_id == quorum.leader_id), None
+    )
 
 
 def _lag_ms(leader: Replica, last: Replica) -> int:
@@ -65,12 +67,12 @@ def _lag_ms(leader: Replica, last: Replica) -> int:
 
 def _nodes(replicas: Sequence[Replica], endpoints: Mapping[int, Sequence[RaftEndpoint]]) -> str:
     found: list[dict[str, object]] = []
-    for one in replicas:
-        node: dict[str, object] = {"id": one.replica_id}
-        if one.directory_id != NO_DIRECTORY:
-            node["directoryId"] = uuid_to_text(one.directory_id)
-        if endpoints.get(one.replica_id):
-            node["endpoints"] = [str(endpoint) for endpoint in endpoints[one.replica_id]]
+    for replica in replicas:
+        node: dict[str, object] = {"id": replica.replica_id}
+        if replica.directory_id != NO_DIRECTORY:
+            node["directoryId"] = uuid_to_text(replica.directory_id)
+        if endpoints.get(replica.replica_id):
+            node["endpoints"] = [str(endpoint) for endpoint in endpoints[replica.replica_id]]
         found.append(node)
     return json_text(found)
 

@@ -48,8 +48,8 @@ def violations(properties: NodeProperties, configs: ConfigDef, metadata_version:
     texts = {name: key.default_text for name, key in configs.keys.items()}
     texts.update(properties.texts)
     # In Kafka, each of the two is the default of the other.
-    for one, other in ((_NODE_ID, _OLD_NODE_ID), (_OLD_NODE_ID, _NODE_ID)):
-        if one not in properties.texts and other in properties.texts:
-            texts[one] = properties.texts[other]
+    for alias, other in ((_NODE_ID, _OLD_NODE_ID), (_OLD_NODE_ID, _NODE_ID)):
+        if alias not in properties.texts and other in properties.texts:
+            texts[alias] = properties.texts[other]
     level = metadata_version if properties.is_broker else None
     return [found for name in sorted(texts) for found in configs.violations(name, texts[name], level)]

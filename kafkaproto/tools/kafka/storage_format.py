@@ -52,7 +52,7 @@ class Format:
 
     @property
     def is_voter(self) -> bool:
-        return any(one.voter_id == self.properties.node_id for one in self.voters)
+        return any(voter.voter_id == self.properties.node_id for voter in self.voters)
 
     def kind(self, folder: Path) -> str:
         """What Kafka calls this kind of folder."""
@@ -121,7 +121,7 @@ def chosen_levels(
             )
         version = metadata_version(arguments.release_version)
     elif level is not None:
-        found = next((one for one in FACTS.metadata_versions if one.level == level), None)
+        found = next((version for version in FACTS.metadata_versions if version.level == level), None)
         if found is None:
             ends = FACTS.metadata_versions[0].level, FACTS.metadata_versions[-1].level
             raise ToolError(f"there is no metadata.version {level}; levels are {ends[0]} to {ends[1]}")
@@ -138,7 +138,7 @@ def chosen_levels(
 def _check_level(name: str, wanted: int, version: MetadataVersionFacts, chosen: Mapping[str, int]) -> None:
     if name not in FACTS.features:
         raise ToolError(f"there is no feature {name!r}; known are {', '.join(sorted(FACTS.features))}")
-    found = next((one for one in FACTS.features[name].levels if one.level == wanted), None)
+    found = next((known for known in FACTS.features[name].levels if known.level == wanted), None)
     if found is None:
         raise ToolError(f"feature {name} has no level {wanted}")
     levels = {METADATA_VERSION: version.level, **chosen}
@@ -168,7 +168,7 @@ def _voters(
         return directory_id, [first_voter(properties.node_id, directory_id, found.listener, found.host, found.port)]
     if arguments.initial_controllers is not None:
         voters = parse_voters(arguments.initial_controllers, properties.controller_listener)
-        own = next((one.voter_directory_id for one in voters if one.voter_id == properties.node_id), None)
+        own = next((voter.voter_directory_id for voter in voters if voter.voter_id == properties.node_id), None)
         return own or random_uuid(source), voters
     if properties.is_controller and not properties.has_static_voters and not arguments.no_initial_controllers:
         raise ToolError(
@@ -206,7 +206,7 @@ def _host(text: str) -> str:
         address = ipaddress.IPv6Address(host)
     except ValueError:
         return host
-    return str(address.ipv4_mapped or ":".join(f"{int(one, 16):x}" for one in address.exploded.split(":")))
+    return str(address.ipv4_mapped or ":".join(f"{int(group, 16):x}" for group in address.exploded.split(":")))
 
 
 def _kraft_version(chosen: Mapping[str, int], properties: NodeProperties) -> int:
@@ -256,7 +256,7 @@ def _folders_to_format(arguments: argparse.Namespace, properties: NodeProperties
 
 def _check_place(folder: Path) -> None:
     """Raise ``ToolError`` if a folder can't be made or written there."""
-    there = next(one for one in (folder, *folder.absolute().parents) if one.exists())
+    there = next(ancestor for ancestor in (folder, *folder.absolute().parents) if ancestor.exists())
     if not there.is_dir():
         raise ToolError(f"{folder}: {there} is not a directory")
     if not os.access(there, os.W_OK | os.X_OK):

@@ -43,9 +43,9 @@ def info(properties: NodeProperties) -> tuple[list[str], bool]:
     return lines, not problems
 
 
-def _section(title: str, one: str, more: str, entries: list[str]) -> Iterator[str]:
+def _section(title: str, singular: str, more: str, entries: list[str]) -> Iterator[str]:
     if entries:
-        yield title + (one if len(entries) == 1 else more)
+        yield title + (singular if len(entries) == 1 else more)
         yield from (f"  {entry}" for entry in entries)
         yield ""
 

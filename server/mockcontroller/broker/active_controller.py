@@ -114,7 +114,7 @@ class ActiveController:
 
     async def _find(self) -> Address:
         async with ClusterAdmin(
-            bootstrap_controllers=[str(one) for one in self._controllers],
+            bootstrap_controllers=[str(controller) for controller in self._controllers],
             config=self._config,
             connect=self._connect,
             on_retry=lambda error: self.note(str(error)),

@@ -14,8 +14,10 @@ def registration_request(settings: BrokerSettings, cluster_id: str, version: int
         cluster_id=cluster_id,
         incarnation_id=settings.incarnation_id,
         listeners=[
-            Listener(name=one.name, host=one.host, port=one.port, security_protocol=one.security_protocol)
-            for one in settings.listeners
+            Listener(
+                name=listener.name, host=listener.host, port=listener.port, security_protocol=listener.security_protocol
+            )
+            for listener in settings.listeners
         ],
         features=[
             Feature(name=name, min_supported_version=lowest, max_supported_version=highest)

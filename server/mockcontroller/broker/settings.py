@@ -124,10 +124,11 @@ class BrokerSettings:
             controllers=_controllers(bootstrap_controller),
             listeners=tuple(_listeners(properties)),
             features=facts.feature_ranges(),
-            log_dirs=tuple(one.directory_id for one in directories),
+            log_dirs=tuple(directory.directory_id for directory in directories),
             cordoned_log_dirs=tuple(_cordoned(properties, directories)),
             incarnation_id=uuid.uuid4(),
-            cluster_id=cluster_id or next((one.cluster_id for one in directories if one.cluster_id), None),
+            cluster_id=cluster_id
+            or next((directory.cluster_id for directory in directories if directory.cluster_id), None),
             rack=properties.get("broker.rack"),
             static_configs=_static_configs(properties, config_constraints)
             if max_version >= STATIC_CONFIGS_VERSION
@@ -180,7 +181,7 @@ def _number(properties: Mapping[str, str], name: str, default: int, lowest: int 
 
 
 def _broker_id(properties: Mapping[str, str]) -> int:
-    name = next((one for one in ("node.id", "broker.id") if one in properties), None)
+    name = next((key for key in ("node.id", "broker.id") if key in properties), None)
     if name is None:
         raise ConfigError("which broker it is: give --id, or node.id in --config")
     return _number(properties, name, 0, lowest=0)
@@ -204,7 +205,7 @@ def _listeners(properties: Mapping[str, str]) -> Iterator[Endpoint]:
     """The broker's listeners, as it tells them. Listeners of controllers may be in the same file, and are left out."""
     controllers = controller_listeners(properties)
     by_name = protocols(properties, controllers)
-    setting = next((one for one in (ADVERTISED, LISTENERS) if properties.get(one)), None)
+    setting = next((key for key in (ADVERTISED, LISTENERS) if properties.get(key)), None)
     told = {LISTENERS: DEFAULT_LISTENER} if setting is None else properties
     for name, (host, port) in addresses(told, setting or LISTENERS).items():
         if name not in controllers:
@@ -253,7 +254,7 @@ def _cordoned(properties: Mapping[str, str], directories: Iterable[_Directory]) 
 
     As in Kafka, each has to be written exactly as in log.dirs.
     """
-    ids = {one.folder: one.directory_id for one in directories}
+    ids = {directory.folder: directory.directory_id for directory in directories}
     named = dict.fromkeys(split_list(properties.get(CORDONED_LOG_DIRS, "")))
     if list(named) == ["*"]:
         named = dict.fromkeys(ids)

@@ -125,7 +125,9 @@ def build_parser() -> argparse.ArgumentParser:
     group.add_argument("--html", metavar="FILE", help="write a page too, which shows what was asked up to each fault")
     for heading, options in GROUPS.items():
         usable = [
-            one._replace(otherwise=_DEFAULTS.get(one.name, one.otherwise)) for one in options if one.name in USABLE
+            option._replace(otherwise=_DEFAULTS.get(option.name, option.otherwise))
+            for option in options
+            if option.name in USABLE
         ]
         if usable:
             add_options(parser.add_argument_group(heading), usable)
@@ -138,8 +140,8 @@ def _run(tries: Callable[[], Awaitable[Report]]) -> Report:
 
     async def until_signal(scope: trio.CancelScope) -> None:
         with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
-            async for one in signals:
-                ended.append(one)
+            async for received in signals:
+                ended.append(received)
                 scope.cancel()
 
     async def run() -> None:
@@ -185,8 +187,8 @@ def _tell(
 ) -> None:
     again = _without(own, "--faults", "--pairs", "--repeat", "--format", "--junit-xml", "--html")
     commands = {
-        one.name: shlex.join([PROGRAM, COMMAND, "--faults", one.name, *_often(one), *again, "--", *command])
-        for one in report.results
+        result.name: shlex.join([PROGRAM, COMMAND, "--faults", result.name, *_often(result), *again, "--", *command])
+        for result in report.results
     }
     if junit_xml is not None:
         from mockcontroller.failure_points.report import write_junit
@@ -207,9 +209,9 @@ def _tell(
     report.print_to(Console(width=width, highlight=False), commands)
 
 
-def _often(one: Result) -> Sequence[str]:
+def _often(result: Result) -> Sequence[str]:
     """What goes wrong only now and then takes several tries."""
-    return () if one.wrong == one.tries else ("--repeat", "10")
+    return () if result.wrong == result.tries else ("--repeat", "10")
 
 
 def _without(words: Sequence[str], *options: str) -> list[str]:

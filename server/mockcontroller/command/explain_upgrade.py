@@ -201,7 +201,7 @@ def _read_cluster(options: argparse.Namespace, line: ProgressLine) -> _Metadata:
 
 def _ids(text: str) -> tuple[int, ...]:
     try:
-        return tuple(int(one) for one in text.split(",")) if text else ()
+        return tuple(int(entry) for entry in text.split(",")) if text else ()
     except ValueError:
         _fail(f"--static-voters {text}: must be ids, with commas between them")
 

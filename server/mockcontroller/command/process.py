@@ -49,8 +49,8 @@ class Process:
 
         from mockcontroller.listener import logs
 
-        own = [one for one in OPTIONS.values() if one.scope is Scope.PROCESS]
-        self._said = {one.name: said.pop(one.name, one.default) for one in own}
+        own = [option for option in OPTIONS.values() if option.scope is Scope.PROCESS]
+        self._said = {option.name: said.pop(option.name, option.default) for option in own}
         logs.configure(self._said["log_format"], level=getattr(logging, self._said["log_level"].upper()))
         if self._said["control"] is not None:
             try:

@@ -34,7 +34,7 @@ example:
 def build_parser() -> OneLineParser:
     """The parser for the words of the command."""
     parser = OneLineParser(prog=f"{PROGRAM} {COMMAND}", description=_DESCRIPTION, epilog=_EPILOG, allow_abbrev=False)
-    add_options(parser, [one for one in OPTIONS.values() if one.scope is Scope.PROCESS])
+    add_options(parser, [option for option in OPTIONS.values() if option.scope is Scope.PROCESS])
     parser.set_defaults(control="127.0.0.1:0")
     return parser
 

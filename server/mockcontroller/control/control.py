@@ -48,8 +48,8 @@ class Control:
     def stop(self) -> None:
         """Serve no more. The clusters answer what has come to them, and end."""
         self._serving.cancel()
-        for one in self._mocks():
-            one.cluster.stop()
+        for mock in self._mocks():
+            mock.cluster.stop()
 
     @property
     def ready_facts(self) -> dict[str, object]:
@@ -59,7 +59,7 @@ class Control:
 
     def take_unmet_faults(self) -> list[str]:
         """See `Cluster.take_unmet_faults`."""
-        return [fault for one in self._mocks() for fault in one.cluster.take_unmet_faults()]
+        return [fault for mock in self._mocks() for fault in mock.cluster.take_unmet_faults()]
 
     def _mocks(self) -> list[AsyncMockCluster]:
         return [] if self._clusters is None else list(self._clusters.values())

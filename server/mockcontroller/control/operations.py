@@ -156,7 +156,7 @@ async def start_node(clusters: Clusters, number: int, node_id: int) -> ClusterSh
 @_serves("GET", "/clusters/{number}/faults")
 async def list_faults(clusters: Clusters, number: int) -> list[FaultShape]:
     """The faults that requests may meet."""
-    return [fault_shape(one) for one in _mock(clusters, number).cluster.faults.values()]
+    return [fault_shape(fault) for fault in _mock(clusters, number).cluster.faults.values()]
 
 
 class FaultBody(FaultWords, total=False):
@@ -226,7 +226,7 @@ async def list_requests(
 
     def find() -> list[RequestShape]:
         came = enumerate(mock.received[offset:], offset)
-        return [request_shape(index, one) for index, one in came if key in (None, one.api_key)]
+        return [request_shape(index, request) for index, request in came if key in (None, request.api_key)]
 
     return await _found(mock, find, wait, api or "request")
 
@@ -268,7 +268,7 @@ async def list_records(
     mock = _mock(clusters, number)
 
     def find() -> list[RecordShape]:
-        return [one for one in record_shapes(mock.cluster, offset) if type in (None, one["type"])]
+        return [record for record in record_shapes(mock.cluster, offset) if type in (None, record["type"])]
 
     return await _found(mock, find, wait, type or "record")
 

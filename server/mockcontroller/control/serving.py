@@ -85,8 +85,10 @@ async def serve(
     try:
         while True:
             # A server takes its sockets along when it ends, so it gets copies.
-            sockets = [os.dup(one.socket.fileno()) for one in opened.sockets if isinstance(one, trio.SocketListener)]
-            config.bind = [f"fd://{one}" for one in sockets]
+            sockets = [
+                os.dup(socket.socket.fileno()) for socket in opened.sockets if isinstance(socket, trio.SocketListener)
+            ]
+            config.bind = [f"fd://{socket}" for socket in sockets]
             try:
                 await serve_http(_app(clusters, guard), config)  # type: ignore[arg-type]
             except Exception:
@@ -123,7 +125,7 @@ def _app(clusters: Clusters, guard: Guard) -> Starlette:
     return Starlette(
         routes=[
             route("/openapi.json", "GET", describe),
-            *(route(one.path, one.method, partial(answer, one)) for one in OPERATIONS),
+            *(route(operation.path, operation.method, partial(answer, operation)) for operation in OPERATIONS),
             Mount("/", _Page(directory=PAGE, html=True)),
         ],
         exception_handlers={Exception: _failed, HTTPException: _refused, **dict.fromkeys(_STATUS, _refused)},
@@ -148,11 +150,13 @@ async def _failed(_: Request, error: Exception) -> Response:
 
 async def _arguments(run: Callable[..., object], request: Request) -> dict[str, Any]:
     """What the function is called with, by the names of its arguments."""
-    types = {name: one for name, one in get_type_hints(run).items() if name not in ("clusters", "return")}
+    types = {name: annotation for name, annotation in get_type_hints(run).items() if name not in ("clusters", "return")}
     said: dict[str, Any] = {**request.path_params}
     for name, value in request.query_params.multi_items():
         if name not in types or name == "body" or name in said:
-            known = ", ".join(one for one in types if one != "body" and one not in request.path_params)
+            known = ", ".join(
+                annotation for annotation in types if annotation != "body" and annotation not in request.path_params
+            )
             raise ConfigError(f"{name}: not a word of this query; {f'it has {known}' if known else 'it has none'}")
         said[name] = value
     found = {name: _read(name, value, types[name]) for name, value in said.items()}

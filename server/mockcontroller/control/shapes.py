@@ -160,5 +160,5 @@ def upgrade_shape(cluster: Cluster, release_version: str | None) -> UpgradeShape
         levels = upgrade_levels(release_version or node.facts.latest_production_metadata_version.version)
     except ToolError as error:
         raise ConfigError(f"release_version: {error}") from None
-    report = why_blocked(situation_of(node), [Update(*one) for one in levels.items()], Surroundings.of(node))
+    report = why_blocked(situation_of(node), [Update(*item) for item in levels.items()], Surroundings.of(node))
     return {"blocked": report.blocked, "lines": list(report.lines()), "obstacles": report.as_json()["obstacles"]}

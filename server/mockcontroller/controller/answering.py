@@ -102,7 +102,10 @@ class Answering:
         if found.to_leader:
             return self._ask_leader(found, promise)
         inner = _Inner(
-            promise, lambda one: Reply(found.wrap(one.body, one.version), version, forwarded=(found.context, one))
+            promise,
+            lambda inner_reply: Reply(
+                found.wrap(inner_reply.body, inner_reply.version), version, forwarded=(found.context, inner_reply)
+            ),
         )
         answer = self.answer(found.context, inner)
         if isinstance(answer, Reply):

@@ -82,18 +82,18 @@ class Campaign:
     async def _elected(self, epoch: int) -> bool:
         node, raft = self._state, self._state.raft
         # Of several nodes here one is enough.
-        first = min((one for one in raft.members if one in node.voter_ids), default=NO_LEADER)
+        first = min((member for member in raft.members if member in node.voter_ids), default=NO_LEADER)
         if not node.may_lead or raft.leader is not None or node.node_id != first:
             return False
         # The epoch begins here only with a majority: nodes that ask must not hear of one without a leader.
-        votes = {one for one in node.voter_ids if one not in raft.real | raft.dead}
+        votes = {voter_id for voter_id in node.voter_ids if voter_id not in raft.real | raft.dead}
         if self.needed:
             votes |= await self._elsewhere.votes(epoch)
         if raft.epoch >= epoch:
             # Another candidate got this node's vote for that epoch meanwhile.
             return False
         if 2 * len(votes) <= len(node.voter_ids):
-            missing = ", ".join(str(one) for one in node.voter_ids if one not in votes)
+            missing = ", ".join(str(voter_id) for voter_id in node.voter_ids if voter_id not in votes)
             logger.warning("this node can't lead: it needs votes of the voters %s, which run elsewhere", missing)
             return False
         await self._task.do(partial(self._lead, epoch))

@@ -122,8 +122,8 @@ class CommitPipeline:
         self.log.truncate(self._state.committed.end_offset)
         self._state.pending = self._state.committed.clone()
         waiting, self._waiting = self._waiting, deque()
-        for one in waiting:
-            one.lost()
+        for waiter in waiting:
+            waiter.lost()
 
     def follow(self, high_watermark: int) -> None:
         """Replay what another node committed as the leader. On a follower both images are equal."""

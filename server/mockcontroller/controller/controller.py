@@ -102,7 +102,7 @@ class Controller:
         self._registration = SelfRegistration(self._state, self._task, self._leadership)
         self._watches = [
             BrokerFencing(self._state, self._task, self._pipeline).watch,
-            *(one.watch for one in elections_of(self._state, self._task, self._pipeline)),
+            *(election.watch for election in elections_of(self._state, self._task, self._pipeline)),
         ]
         self._own_brokers: OwnBrokers | None = None
         if self._state.raft.brokers:

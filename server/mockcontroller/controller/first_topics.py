@@ -18,13 +18,13 @@ NO_LEADER = -1
 def topic_batch(node: NodeState, topics: Iterable[FirstTopic]) -> Draft:
     """The records of these topics. No broker can have a replica yet, so no partition has a leader."""
     records: list[Message] = []
-    for one in topics:
+    for topic in topics:
         topic_id = random_uuid(node.random)
-        records.append(messages.TopicRecord(name=one.name, topic_id=topic_id))
+        records.append(messages.TopicRecord(name=topic.name, topic_id=topic_id))
         records += [
             messages.PartitionRecord(
                 topic_id=topic_id, partition_id=index, leader=NO_LEADER, leader_epoch=0, partition_epoch=0
             )
-            for index in range(one.partitions)
+            for index in range(topic.partitions)
         ]
     return data_batch(node, *records)

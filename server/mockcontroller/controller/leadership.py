@@ -263,11 +263,13 @@ class Leadership:
         if node.committed.quorum.kraft_version == 0:
             return True
         own = (node.node_id, node.raft.directory_id(node.node_id, node.random))
-        return any((one.voter_id, one.directory_id) == own for one in node.committed.quorum.recorded_voters)
+        return any((voter.voter_id, voter.directory_id) == own for voter in node.committed.quorum.recorded_voters)
 
     def _first_voters(self) -> tuple[Voter, ...]:
         config, raft = self._state.config, self._state.raft
-        addresses = {one.node_id: (one.host, one.port) for one in config.registrations} | raft.addresses
+        addresses = {
+            registration.node_id: (registration.host, registration.port) for registration in config.registrations
+        } | raft.addresses
 
         def voter(voter_id: int) -> Voter:
             endpoint = (config.listener_name, *addresses.get(voter_id, UNKNOWN_ADDRESS))
@@ -275,7 +277,7 @@ class Leadership:
                 return Voter(voter_id, endpoints=(endpoint,))
             return Voter(voter_id, raft.directory_id(voter_id, self._state.random), endpoints=(endpoint,))
 
-        return tuple(voter(one) for one in config.voters)
+        return tuple(voter(voter_id) for voter_id in config.voters)
 
     def _activate(self) -> None:
         node = self._state
@@ -292,7 +294,7 @@ class Leadership:
 
             while drafts := changes(node):
                 self._pipeline.append(drafts)
-        topics = [one for one in node.config.configs.topics if node.pending.topics.id_of(one.name) is None]
+        topics = [topic for topic in node.config.configs.topics if node.pending.topics.id_of(topic.name) is None]
         if topics:
             from mockcontroller.controller.first_topics import topic_batch
 
@@ -312,7 +314,7 @@ class Leadership:
             if voter.voter_id not in node.raft.members or voter.voter_id not in node.raft.addresses:
                 return voter
             own = (name, *node.raft.addresses[voter.voter_id])
-            return voter._replace(endpoints=(own, *(one for one in voter.endpoints if one[0] != name)))
+            return voter._replace(endpoints=(own, *(endpoint for endpoint in voter.endpoints if endpoint[0] != name)))
 
         return tuple(map(there, node.pending.quorum.recorded_voters))
 
@@ -325,12 +327,12 @@ class Leadership:
         drafts = [bootstrap.bootstrap_batch(node.facts, config.metadata_version)]
         records = [
             bootstrap.registration_record(
-                one.node_id,
+                registration.node_id,
                 random_uuid(node.random),
-                registered_features(one.release),
-                [Endpoint(config.listener_name, one.host, one.port)],
+                registered_features(registration.release),
+                [Endpoint(config.listener_name, registration.host, registration.port)],
             )
-            for one in config.registrations
+            for registration in config.registrations
         ]
         return [*drafts, Draft.data(*records)] if records else drafts
 

@@ -57,9 +57,9 @@ class VotersElsewhere:
             cluster_id=self._state.cluster_id, topics=[FetchTopic(topic_id=METADATA_TOPIC_ID, partitions=[partition])]
         )
         answers = await self._ask_all(lambda _: request, FetchResponse)
-        heard = [one for answer in answers.values() for one in _leaders(answer)]
+        heard = [leader for answer in answers.values() for leader in _leaders(answer)]
         self.reached = len(heard)
-        return max(heard, default=Heard(0), key=lambda one: one[:2])
+        return max(heard, default=Heard(0), key=lambda leader: leader[:2])
 
     async def votes(self, epoch: int) -> set[int]:
         """The ids of those that vote for this node in that epoch."""
@@ -105,10 +105,10 @@ class VotersElsewhere:
 
 
 def _leaders(answer: FetchResponse) -> list[Heard]:
-    addresses = {one.node_id: (one.host, one.port) for one in answer.node_endpoints}
-    leaders = [one.current_leader for topic in answer.responses for one in topic.partitions]
-    return [Heard(one.leader_epoch, one.leader_id, addresses.get(one.leader_id)) for one in leaders]
+    addresses = {endpoint.node_id: (endpoint.host, endpoint.port) for endpoint in answer.node_endpoints}
+    leaders = [partition.current_leader for topic in answer.responses for partition in topic.partitions]
+    return [Heard(leader.leader_epoch, leader.leader_id, addresses.get(leader.leader_id)) for leader in leaders]
 
 
 def _granted(answer: VoteResponse) -> bool:
-    return any(one.vote_granted for topic in answer.topics for one in topic.partitions)
+    return any(partition.vote_granted for topic in answer.topics for partition in topic.partitions)

@@ -43,8 +43,13 @@ def refuses_unknown_in(filters: Iterable[WireFilter]) -> str | None:
     """The same for the codes in these filters."""
     return refuses_unknown(
         code
-        for one in filters
-        for code in (one.resource_type_filter, one.pattern_type_filter, one.operation, one.permission_type)
+        for acl_filter in filters
+        for code in (
+            acl_filter.resource_type_filter,
+            acl_filter.pattern_type_filter,
+            acl_filter.operation,
+            acl_filter.permission_type,
+        )
     )
 
 

@@ -67,14 +67,14 @@ def alter_loggers(
     try:
         _check_node(node, resource)
         found = loggers()
-        for one in changes:
-            _check_change(one, found)
+        for change in changes:
+            _check_change(change, found)
     except RefusedError as error:
         return error.refusal
     if not dry_run:
-        for one in changes:
-            deleted = one.config_operation == ConfigOperation.DELETE
-            found[one.name].setLevel(logging.NOTSET if deleted else LEVELS[one.value or ""])
+        for change in changes:
+            deleted = change.config_operation == ConfigOperation.DELETE
+            found[change.name].setLevel(logging.NOTSET if deleted else LEVELS[change.value or ""])
     return None
 
 
@@ -84,19 +84,19 @@ def _check_node(node: NodeState, resource: Resource) -> None:
         raise RefusedError(ErrorCode.INVALID_REQUEST, text)
 
 
-def _check_change(one: AlterableConfig, found: Mapping[str, logging.Logger]) -> None:
-    if one.config_operation not in (ConfigOperation.SET, ConfigOperation.DELETE):
+def _check_change(change: AlterableConfig, found: Mapping[str, logging.Logger]) -> None:
+    if change.config_operation not in (ConfigOperation.SET, ConfigOperation.DELETE):
         raise RefusedError(ErrorCode.INVALID_REQUEST, "a level is set or deleted")
-    if one.name not in found:
-        raise RefusedError(ErrorCode.INVALID_CONFIG, f"there is no logger {one.name}")
-    if one.config_operation == ConfigOperation.DELETE:
-        if one.name == ROOT:
+    if change.name not in found:
+        raise RefusedError(ErrorCode.INVALID_CONFIG, f"there is no logger {change.name}")
+    if change.config_operation == ConfigOperation.DELETE:
+        if change.name == ROOT:
             raise RefusedError(ErrorCode.INVALID_REQUEST, "the level of the root logger can't be deleted")
-    elif one.value is None:
-        raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR, f"no level for {one.name}")
-    elif one.value not in LEVELS:
+    elif change.value is None:
+        raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR, f"no level for {change.name}")
+    elif change.value not in LEVELS:
         # The refused text isn't repeated, since it may be a secret that came here by mistake (C8).
-        text = f"{one.name}: the level must be one of {', '.join(sorted(LEVELS))}"
+        text = f"{change.name}: the level must be one of {', '.join(sorted(LEVELS))}"
         raise RefusedError(ErrorCode.INVALID_CONFIG, text)
 
 

@@ -22,7 +22,7 @@ def current_broker(node: NodeState, broker_id: int, broker_epoch: int) -> Broker
 def data_batch(node: NodeState, *records: Message) -> Draft:
     """A batch of records, each in the version that the finalized metadata.version asks for."""
     level = node.pending.features.metadata_version or 0
-    return Draft(tuple(Record(one, record_version(one, level)) for one in records))
+    return Draft(tuple(Record(record, record_version(record, level)) for record in records))
 
 
 def fencing_record(broker: BrokerRegistration, change: int) -> messages.BrokerRegistrationChangeRecord:

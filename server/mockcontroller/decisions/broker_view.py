@@ -35,7 +35,7 @@ def authorized_operations(node: NodeState, context: RequestContext, resource: Ac
     if not node.permits(context, AclOperation.DESCRIBE, resource, quietly=True):
         return 0
     operations = _ON_CLUSTER if resource == CLUSTER else _ON_TOPIC
-    return sum(1 << one for one in operations if node.permits(context, one, resource, quietly=True))
+    return sum(1 << operation for operation in operations if node.permits(context, operation, resource, quietly=True))
 
 
 def may_describe(node: NodeState, context: RequestContext, topic: str, *, quietly: bool = False) -> bool:
@@ -56,10 +56,12 @@ class BrokerView:
     def __init__(self, node: NodeState, context: RequestContext) -> None:
         self._node = node
         registered, ours = node.committed.brokers, node.raft.brokers.get(node.node_id, ())
-        listener = next((one for one in ours if one.name == context.client.listener), None)
-        found = {one: _endpoint(broker, listener) for one, broker in registered.items()}
-        self.brokers: Mapping[int, Endpoint] = {one: there for one, there in found.items() if there is not None}
-        self.alive = {one: there for one, there in self.brokers.items() if not registered[one].fenced}
+        listener = next((listener for listener in ours if listener.name == context.client.listener), None)
+        found = {registration: _endpoint(broker, listener) for registration, broker in registered.items()}
+        self.brokers: Mapping[int, Endpoint] = {
+            endpoint: there for endpoint, there in found.items() if there is not None
+        }
+        self.alive = {broker_id: there for broker_id, there in self.brokers.items() if not registered[broker_id].fenced}
 
     @property
     def controller_id(self) -> int:
@@ -74,7 +76,7 @@ class BrokerView:
 
     def offline(self, partition: PartitionRecord) -> list[int]:
         """The replicas that can't be reached."""
-        return [one for one in partition.replicas if not self._is_online(partition, one)]
+        return [replica for replica in partition.replicas if not self._is_online(partition, replica)]
 
     def _is_online(self, partition: PartitionRecord, broker_id: int) -> bool:
         return broker_id in self.alive and has_online_directory(
@@ -89,8 +91,8 @@ def _endpoint(broker: BrokerRegistration, ours: Endpoint | None) -> Endpoint | N
     first one with the same security protocol is taken. Nobody is told where a broker of a copied cluster was, as they
     would write to that cluster.
     """
-    reached = [one for one in broker.endpoints if one.host != LEFT_OUT_HOST]
+    reached = [endpoint for endpoint in broker.endpoints if endpoint.host != LEFT_OUT_HOST]
     if ours is None:
         return next(iter(reached), None)
-    alike = [one for one in reached if one.security_protocol == ours.security_protocol]
-    return next((one for one in reached if one.name == ours.name), next(iter(alike), None))
+    alike = [endpoint for endpoint in reached if endpoint.security_protocol == ours.security_protocol]
+    return next((endpoint for endpoint in reached if endpoint.name == ours.name), next(iter(alike), None))

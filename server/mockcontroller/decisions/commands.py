@@ -24,5 +24,5 @@ def upgrade_feature(feature: str, level: int) -> str:
 
 def remove_voter(quorum: QuorumState, voter_id: int | None) -> str:
     """For a voter of a dynamic quorum."""
-    directory = next(uuid_to_text(one.directory_id) for one in quorum.recorded_voters if one.voter_id == voter_id)
+    directory = next(uuid_to_text(voter.directory_id) for voter in quorum.recorded_voters if voter.voter_id == voter_id)
     return f"kafka-metadata-quorum remove-controller --controller-id {voter_id} --controller-directory-id {directory}"

@@ -108,16 +108,18 @@ def audit(image: Image, rules: ConfigRules, level: int) -> Audit:
             omissions.append(Omission(broker_id, level, untold))
         for name, value in broker.static_configs:
             if value is not None:
-                findings += [Finding(owner, True, one) for one in violations(ConfigResourceType.BROKER, name, value)]
+                findings += [
+                    Finding(owner, True, violation) for violation in violations(ConfigResourceType.BROKER, name, value)
+                ]
     for resource, configs in image.configs.items():
         if resource.type not in (ConfigResourceType.BROKER, ConfigResourceType.TOPIC):
             continue
         for name, value in sorted(configs.items()):
-            findings += [Finding(resource, False, one) for one in violations(resource.type, name, value)]
+            findings += [Finding(resource, False, violation) for violation in violations(resource.type, name, value)]
     return Audit(tuple(findings), tuple(omissions))
 
 
 def change_of_level(situation: Situation, updates: Sequence[Update]) -> Update | None:
     """The update that gives the cluster another metadata.version. ``None`` if there is none."""
-    found = next((one for one in in_kafkas_order(updates) if one.feature == METADATA_VERSION), None)
+    found = next((update for update in in_kafkas_order(updates) if update.feature == METADATA_VERSION), None)
     return None if found is None or found.level == situation.level(METADATA_VERSION) else found

@@ -90,8 +90,8 @@ def outcome_of(
 
 def _results(resources: Sequence[Resource], decision: Decision) -> Iterator[Result]:
     found = {
-        (one, None if one.type in decision.merged else place): refusal
-        for place, (one, refusal) in enumerate(zip(resources, decision.refusals, strict=True))
+        (resource, None if resource.type in decision.merged else place): refusal
+        for place, (resource, refusal) in enumerate(zip(resources, decision.refusals, strict=True))
     }
     for (resource, _), refusal in found.items():
         code, text = (ErrorCode.NONE, None) if refusal is None else refusal
@@ -145,7 +145,7 @@ def cleared_elr(node: NodeState, records: Iterable[ConfigRecord]) -> list[ClearE
     """
     if not node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0):
         return []
-    changed = dict.fromkeys(one.resource_name for one in records if one.name == MIN_INSYNC_REPLICAS)
+    changed = dict.fromkeys(record.resource_name for record in records if record.name == MIN_INSYNC_REPLICAS)
     return [ClearElrRecord(topic_name=name) for name in changed]
 
 
@@ -190,8 +190,8 @@ def _records(current: Mapping[str, str], resource: Resource, values: NewValues) 
 def _check_result(node: NodeState, resource: Resource, records: Sequence[ConfigRecord]) -> None:
     eligible_replicas = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
     if eligible_replicas and resource.type == ConfigResourceType.BROKER:
-        for one in records:
-            if one.name == MIN_INSYNC_REPLICAS and (resource.name or one.value is None):
+        for record in records:
+            if record.name == MIN_INSYNC_REPLICAS and (resource.name or record.value is None):
                 what = "of one broker can't be altered" if resource.name else "of the cluster can't be taken away"
                 text = f"{MIN_INSYNC_REPLICAS} {what} while {ELIGIBLE_LEADER_REPLICAS_VERSION} is finalized"
                 raise RefusedError(ErrorCode.INVALID_CONFIG, text)
@@ -199,8 +199,12 @@ def _check_result(node: NodeState, resource: Resource, records: Sequence[ConfigR
         raise RefusedError(ErrorCode.INVALID_REQUEST, "topics have no default configs of their own")
     check_name(resource)
     current = node.pending.configs.get(resource, {})
-    changed = {one.name: one.value for one in records if one.value is not None and current.get(one.name) != one.value}
-    result = {**current, **{one.name: one.value for one in records}}
+    changed = {
+        record.name: record.value
+        for record in records
+        if record.value is not None and current.get(record.name) != record.value
+    }
+    result = {**current, **{record.name: record.value for record in records}}
     check_values(node, resource, {name: value for name, value in result.items() if value is not None}, changed)
     _check_exists(node, resource)
 
@@ -244,12 +248,12 @@ def check_values(node: NodeState, resource: Resource, result: Mapping[str, str],
         code = ErrorCode.INVALID_REQUEST if metrics else ErrorCode.INVALID_CONFIG
         raise RefusedError(code, f"no {part.replace('_', ' ')} has a config {unknown[0]}")
     level = node.pending.features.metadata_version if settings.validation else None
-    violations = [one for name, value in looked_at.items() for one in known.violations(name, value, level)]
+    violations = [violation for name, value in looked_at.items() for violation in known.violations(name, value, level)]
     if violations:
-        out_of_range = metrics and any(one.config == INTERVAL for one in violations)
-        parsed = all(_is_parsed(known, one.config, looked_at[one.config]) for one in violations)
+        out_of_range = metrics and any(violation.config == INTERVAL for violation in violations)
+        parsed = all(_is_parsed(known, violation.config, looked_at[violation.config]) for violation in violations)
         code = ErrorCode.INVALID_REQUEST if out_of_range and parsed else ErrorCode.INVALID_CONFIG
-        raise RefusedError(code, "; ".join(str(one) for one in violations))
+        raise RefusedError(code, "; ".join(str(violation) for violation in violations))
     if resource.type == ConfigResourceType.TOPIC:
         _check_together(known, result, looked_at)
 

@@ -38,29 +38,29 @@ def check_and_forward(
 ) -> Outcome | Forwarded:
     """Forward the resources of the request for which ``check`` returns nothing. ``respond`` makes the whole answer."""
     asked: list[Any] = context.request.body.resources  # type: ignore[attr-defined]
-    resources = [Resource(one.resource_type, one.resource_name) for one in asked]
+    resources = [Resource(entry.resource_type, entry.resource_name) for entry in asked]
     counts = Counter(resources)
     answered: dict[int, Refusal] = {}
-    for place, (resource, one) in enumerate(zip(resources, asked, strict=True)):
+    for place, (resource, entry) in enumerate(zip(resources, asked, strict=True)):
         try:
-            found = _TWICE if counts[resource] > 1 else check(resource, one)
+            found = _TWICE if counts[resource] > 1 else check(resource, entry)
         except RefusedError as error:
             found = error.refusal
         if found is not None:
             answered[place] = found
 
     def answer(forwarded: Mapping[Resource, Refusal]) -> Message:
-        found = [answered.get(place) or forwarded[one] for place, one in enumerate(resources)]
-        return respond((one, int(code), text) for one, (code, text) in zip(resources, found, strict=True))
+        found = [answered.get(place) or forwarded[resource] for place, resource in enumerate(resources)]
+        return respond((entry, int(code), text) for entry, (code, text) in zip(resources, found, strict=True))
 
     def wrap(body: Any, _: int) -> Message:
-        rows = {Resource(one.resource_type, one.resource_name): one for one in body.responses}
-        return answer({key: (one.error_code, one.error_message) for key, one in rows.items()})
+        rows = {Resource(response.resource_type, response.resource_name): response for response in body.responses}
+        return answer({key: (row_result.error_code, row_result.error_message) for key, row_result in rows.items()})
 
     if len(answered) == len(resources):
         return Outcome.refuses(answer({}))
     request: Any = copy(context.request.body)
-    request.resources = [one for place, one in enumerate(asked) if place not in answered]
+    request.resources = [entry for place, entry in enumerate(asked) if place not in answered]
     return Forwarded(for_leader(context, request), wrap, to_leader=True)
 
 
@@ -70,12 +70,12 @@ def check_names(
     """Raise ``RefusedError`` for what no broker forwards, whatever the values are."""
     if resource.type not in KNOWN_TYPES:
         raise RefusedError(ErrorCode.INVALID_REQUEST, f"there is no resource type {resource.type}")
-    for name, count in Counter(one.name for one in configs).items():
+    for name, count in Counter(config.name for config in configs).items():
         if count > 1:
             raise RefusedError(ErrorCode.INVALID_REQUEST, f"{name} stands twice")
-    for one in configs:
-        if one.value is None and not deletes(one):
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"no value for {one.name}")
+    for config in configs:
+        if config.value is None and not deletes(config):
+            raise RefusedError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")
 
 
 def check_broker(node: NodeState, resource: Resource, wanted: Callable[[], NewValues]) -> None:

@@ -148,10 +148,10 @@ class NodeConfigs:
                 names = {synonym: 1, **broker_fallbacks(name)} if synonym else {}
                 found = [Candidate(name, own[name], ConfigSource.DYNAMIC_TOPIC_CONFIG)] if name in own else []
                 found += [
-                    Candidate(one, _times(values[one], unit), source)
+                    Candidate(entry, _times(values[entry], unit), source)
                     for values, source in sources
-                    for one, unit in names.items()
-                    if one in values
+                    for entry, unit in names.items()
+                    if entry in values
                 ]
                 yield Entry(name, key, found[0].value if found else key.default_text, found)
 
@@ -163,14 +163,14 @@ class NodeConfigs:
         suffix = listener_suffix(name)
         names = (name, suffix) if suffix else synonyms(name)
         found = [
-            Candidate(one, values[one], source) for values, source in self._values for one in names if one in values
+            Candidate(name, values[name], source) for values, source in self._values for name in names if name in values
         ]
-        for one in names:
-            key = self._broker.keys.get(one)
+        for config_name in names:
+            key = self._broker.keys.get(config_name)
             if key is not None and key.default_text is not None:
-                found.append(Candidate(one, key.default_text, ConfigSource.DEFAULT_CONFIG))
+                found.append(Candidate(config_name, key.default_text, ConfigSource.DEFAULT_CONFIG))
         # As in Kafka, synonyms that come before the config's own name are left out.
-        return found[next((place for place, one in enumerate(found) if one.name == name), len(found)) :]
+        return found[next((place for place, candidate in enumerate(found) if candidate.name == name), len(found)) :]
 
     def in_force(self, name: str) -> str | None:
         """The value of a broker config. ``None`` if it has none."""
@@ -222,7 +222,7 @@ def fault_of(broker: ConfigDef, name: str, value: str, *, for_all: bool = False)
         return "each broker has its own"
     violations = broker.violations(name, value, None)
     if violations:
-        return "; ".join(str(one) for one in violations)
+        return "; ".join(str(violation) for violation in violations)
     return "an entry stands twice" if _has_repeats(broker, name, value) else None
 
 

@@ -27,10 +27,10 @@ def update_batches(situation: Situation, updates: Sequence[Update], voters: Sequ
     wanted = in_kafkas_order(updates)
     batches = []
     if raises_kraft_version(situation, wanted):
-        level = next(one.level for one in wanted if one.feature == KRAFT_VERSION)
+        level = next(update.level for update in wanted if update.feature == KRAFT_VERSION)
         batches.append(
             Draft.control_batch(
-                KRaftVersionRecord(kraft_version=level), VotersRecord(voters=[one.entry() for one in voters])
+                KRaftVersionRecord(kraft_version=level), VotersRecord(voters=[voter.entry() for voter in voters])
             )
         )
     records = [*_safety_records(situation.image.configs, wanted), *_level_records(wanted)]
@@ -41,14 +41,14 @@ def update_batches(situation: Situation, updates: Sequence[Update], voters: Sequ
 
 def raises_kraft_version(situation: Situation, updates: Sequence[Update]) -> bool:
     """Whether a static quorum becomes dynamic."""
-    return any(one.feature == KRAFT_VERSION and one.level > situation.level(KRAFT_VERSION) for one in updates)
+    return any(update.feature == KRAFT_VERSION and update.level > situation.level(KRAFT_VERSION) for update in updates)
 
 
 def _level_records(updates: Sequence[Update]) -> Iterator[Message]:
-    for one in updates:
-        if one.feature != KRAFT_VERSION:
-            yield FeatureLevelRecord(name=one.feature, feature_level=one.level)
-        elif one.upgrade_type == UpgradeType.UPGRADE:
+    for update in updates:
+        if update.feature != KRAFT_VERSION:
+            yield FeatureLevelRecord(name=update.feature, feature_level=update.level)
+        elif update.upgrade_type == UpgradeType.UPGRADE:
             yield NoOpRecord()
 
 
@@ -56,7 +56,7 @@ def _safety_records(configs: Configs, updates: Sequence[Update]) -> Iterator[Con
     """With eligible leader replicas the cluster's min.insync.replicas must be known to the controllers, and no broker
     may have its own (KIP-966).
     """
-    if not any(one.feature == ELIGIBLE_LEADER_REPLICAS_VERSION and one.level > 0 for one in updates):
+    if not any(update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION and update.level > 0 for update in updates):
         return
     if MIN_INSYNC_REPLICAS not in configs.get(ALL_BROKERS, {}):
         yield _config(ALL_BROKERS, DEFAULT_MIN_INSYNC_REPLICAS)

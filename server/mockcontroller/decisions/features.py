@@ -33,7 +33,7 @@ LACKS_IT = (0, 0)
 """The range of a node that does not have the feature. A node that says 0–0 is treated the same."""
 
 
-_UPGRADE_TYPES = frozenset(int(one) for one in UpgradeType)
+_UPGRADE_TYPES = frozenset(int(upgrade_type) for upgrade_type in UpgradeType)
 
 
 class Cause(StrEnum):
@@ -93,7 +93,11 @@ class Situation:
         """Registered controllers that don't count, because they are decommissioned. In ascending order."""
         if not self.asks_controllers:
             return ()
-        return tuple(one for one in self.image.registrations if one != self.node_id and not self.counts(one))
+        return tuple(
+            registration
+            for registration in self.image.registrations
+            if registration != self.node_id and not self.counts(registration)
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,7 +165,7 @@ def refusals(situation: Situation, updates: Sequence[Update]) -> Iterator[Refusa
     named.
     """
     wanted = in_kafkas_order(updates)
-    proposed = {**situation.image.features, **{one.feature: one.level for one in wanted}}
+    proposed = {**situation.image.features, **{update.feature: update.level for update in wanted}}
     asked = list(_asked(situation))
     for update in wanted:
         found = False
@@ -178,11 +182,11 @@ def in_kafkas_order(updates: Iterable[Update]) -> list[Update]:
     The order decides which refusal is the first, and in which order the records are written. If a feature is there
     twice, the last update counts.
     """
-    last = {one.feature: one for one in updates}
+    last = {update.feature: update for update in updates}
     buckets = 16
     while len(last) > buckets * 3 // 4:
         buckets *= 2
-    return sorted(last.values(), key=lambda one: _spread(one.feature) & (buckets - 1))
+    return sorted(last.values(), key=lambda update: _spread(update.feature) & (buckets - 1))
 
 
 def _spread(text: str) -> int:
@@ -232,7 +236,7 @@ def _asked(situation: Situation) -> Iterator[_Asked]:
 
 def _supported(features: Iterable[FeatureRange]) -> Mapping[str, tuple[int, int]]:
     """What a registration says by feature; of a repeated name the last entry counts, as in Kafka's map."""
-    return {one.name: (one.lowest, one.highest) for one in features}
+    return {feature.name: (feature.lowest, feature.highest) for feature in features}
 
 
 def _against_rules(situation: Situation, update: Update, proposed: Mapping[str, int]) -> Iterator[Refusal]:
@@ -258,13 +262,13 @@ def _against_rules(situation: Situation, update: Update, proposed: Mapping[str, 
 
 
 def _depends(facts: ReleaseFacts, update: Update, needs: tuple[str, int]) -> Refusal:
-    known = (one.version for one in facts.metadata_versions if needs == (METADATA_VERSION, one.level))
+    known = (version.version for version in facts.metadata_versions if needs == (METADATA_VERSION, version.level))
     return Refusal(update, Cause.DEPENDENCY, needs=needs, needs_version=next(known, ""))
 
 
 def _dependencies(facts: ReleaseFacts, update: Update) -> Mapping[str, int]:
     levels = facts.features[update.feature].levels
-    return next((one.depends for one in levels if one.level == update.level), {})
+    return next((level.depends for level in levels if level.level == update.level), {})
 
 
 def has_way_back(facts: ReleaseFacts, feature: str, current: int, level: int) -> bool:
@@ -279,4 +283,4 @@ def has_way_back(facts: ReleaseFacts, feature: str, current: int, level: int) ->
 
 def metadata_changed(facts: ReleaseFacts, lower: int, higher: int) -> bool:
     """Whether the form of metadata changed anywhere from ``lower`` (exclusive) to ``higher`` (inclusive)."""
-    return any(one.metadata_changed for one in facts.metadata_versions if lower < one.level <= higher)
+    return any(version.metadata_changed for version in facts.metadata_versions if lower < version.level <= higher)

@@ -41,7 +41,9 @@ def answer_as_voter(
     """
     request: Any = context.request.body
     response: Any = response_type()
-    asked = [(topic.topic_name, [one.partition_index for one in topic.partitions]) for topic in request.topics]
+    asked = [
+        (topic.topic_name, [partition.partition_index for partition in topic.partitions]) for topic in request.topics
+    ]
     refusal = not_for_this_log(node, request.cluster_id, asked)
     if refusal is not None:
         response.error_code = int(refusal)

@@ -36,8 +36,8 @@ from mockcontroller.state.node import NodeState
 def changes(node: NodeState) -> Sequence[Draft]:
     """The next batch that is needed until the right nodes are brokers. There is none once they are."""
     brokers = node.pending.brokers
-    own = {broker_id for broker_id, one in brokers.items() if node.is_own(one)}
-    real = [one.broker_id for one in brokers.values() if one.broker_id not in own and _serves(one)]
+    own = {broker_id for broker_id, registered_id in brokers.items() if node.is_own(registered_id)}
+    real = [broker.broker_id for broker in brokers.values() if broker.broker_id not in own and _serves(broker)]
     if own and real:
         return [data_batch(node, *_handed_over(node, own, real))]
     for broker_id, endpoints in node.raft.brokers.items() if not real else ():
@@ -56,7 +56,7 @@ def _serves(broker: BrokerRegistration) -> bool:
 
 
 def _is_copied(broker: BrokerRegistration) -> bool:
-    return all(one.host == LEFT_OUT_HOST for one in broker.endpoints)
+    return all(endpoint.host == LEFT_OUT_HOST for endpoint in broker.endpoints)
 
 
 def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Iterator[Message]:
@@ -93,8 +93,8 @@ def _unregistered(node: NodeState, broker_id: int) -> UnregisterBrokerRecord:
 
 def _handed_over(node: NodeState, own: set[int], real: Sequence[int]) -> Iterator[Message]:
     """Real brokers get what only nodes of the mock have."""
-    for number, found in enumerate(one for one in partitions(node) if not own.isdisjoint(one.partition.replicas)):
-        replicas = [one for one in found.partition.replicas if one not in own] or [real[number % len(real)]]
+    for number, found in enumerate(state for state in partitions(node) if not own.isdisjoint(state.partition.replicas)):
+        replicas = [replica for replica in found.partition.replicas if replica not in own] or [real[number % len(real)]]
         yield _moved(node, found, replicas, real)
     for broker_id in sorted(own):
         yield _unregistered(node, broker_id)
@@ -103,13 +103,15 @@ def _handed_over(node: NodeState, own: set[int], real: Sequence[int]) -> Iterato
 def _moved(node: NodeState, found: Found, replicas: Sequence[int], alive: Collection[int]) -> PartitionChangeRecord:
     """The partition with other replicas. There was no message in it, so one that is alive is in sync."""
     topic_id, old = found
-    isr = [one for one in old.isr if one in replicas] or [one for one in replicas if one in alive]
+    isr = [replica for replica in old.isr if replica in replicas] or [
+        replica for replica in replicas if replica in alive
+    ]
     change = PartitionChangeRecord(
         topic_id=topic_id,
         partition_id=old.partition_id,
         replicas=list(replicas),
         isr=isr,
-        leader=next((one for one in isr if one in alive), NO_LEADER),
+        leader=next((replica for replica in isr if replica in alive), NO_LEADER),
     )
     if old.removing_replicas or old.adding_replicas:
         change.removing_replicas = change.adding_replicas = []
@@ -117,5 +119,5 @@ def _moved(node: NodeState, found: Found, replicas: Sequence[int], alive: Collec
         change.eligible_leader_replicas = change.last_known_elr = []
     if node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL):
         known = dict(zip(old.replicas, old.directories, strict=False))
-        change.directories = [known.get(one) or directory_of(node, one) for one in replicas]
+        change.directories = [known.get(replica) or directory_of(node, replica) for replica in replicas]
     return change

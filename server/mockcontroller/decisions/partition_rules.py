@@ -84,7 +84,7 @@ def change(old: PartitionRecord, topic_id: uuid.UUID, wish: Wish, around: Surrou
     if elected and not clean:
         isr, eligible, recovery_state = [leader], [], RECOVERING
     elif leader in eligible:
-        isr, eligible = [leader], [one for one in eligible if one != leader]
+        isr, eligible = [leader], [replica for replica in eligible if replica != leader]
     if not isr and not around.elr:
         # Without eligible leader replicas the last one in sync is remembered in the ISR.
         isr = old.isr
@@ -107,7 +107,7 @@ def change(old: PartitionRecord, topic_id: uuid.UUID, wish: Wish, around: Surrou
     if around.metadata_version >= DIRECTORY_ASSIGNMENT_LEVEL:
         before = old.directories or [ZERO_UUID] * len(old.replicas)
         known = {**dict(zip(old.replicas, before, strict=True)), **wish.directories}
-        directories = [known[one] if one in known else around.directory_of(one) for one in replicas]
+        directories = [known[replica] if replica in known else around.directory_of(replica) for replica in replicas]
         if directories != before:
             found["directories"] = directories
     if not found:
@@ -124,8 +124,8 @@ def reassigned(old: PartitionRecord, target: Sequence[int]) -> Wish:
 
 def given_up(old: PartitionRecord, election: Election) -> Wish:
     """Ask for the replicas from before the reassignment. If none of them is in sync, the first one leads."""
-    replicas = [one for one in old.replicas if one not in old.adding_replicas]
-    isr = [one for one in old.isr if one not in old.adding_replicas] or replicas[:1]
+    replicas = [replica for replica in old.replicas if replica not in old.adding_replicas]
+    isr = [replica for replica in old.isr if replica not in old.adding_replicas] or replicas[:1]
     return Wish(isr=isr, replicas=replicas, removing=[], adding=[], election=election)
 
 
@@ -154,8 +154,8 @@ def _finished(placed: _Placement) -> _Placement:
     isr, replicas, removing, adding = placed
     if not removing and not adding:
         return placed
-    isr = [one for one in isr if one not in removing]
-    replicas = [one for one in replicas if one not in removing]
+    isr = [replica for replica in isr if replica not in removing]
+    replicas = [replica for replica in replicas if replica not in removing]
     awaited = set(adding) if len(adding) >= len(removing) else {*adding, *replicas}
     return _Placement(isr, replicas, [], []) if isr and replicas and awaited <= set(isr) else placed
 
@@ -180,9 +180,9 @@ def _elected(
 ) -> tuple[int, bool]:
     """The leader, and whether it has everything that was committed."""
     preferred = replicas[:1] if election is Election.PREFERRED else ()
-    for one in (*preferred, old.leader, *replicas):
-        if one in (isr or eligible) and around.may_lead(one):
-            return one, True
+    for replica in (*preferred, old.leader, *replicas):
+        if replica in (isr or eligible) and around.may_lead(replica):
+            return replica, True
     last_known = old.last_known_elr or ()
     if around.elr and not isr and not eligible and len(last_known) == 1:
         (last,) = last_known

@@ -40,7 +40,7 @@ class Found(NamedTuple):
 def partitions(node: NodeState) -> Iterator[Found]:
     """Every partition of the pending image."""
     topics = node.pending.topics
-    return (Found(topic_id, one) for topic_id in topics for one in topics.partitions(topic_id).values())
+    return (Found(topic_id, partition) for topic_id in topics for partition in topics.partitions(topic_id).values())
 
 
 def partition_named(node: NodeState, topic: str, index: int) -> Found:
@@ -61,9 +61,11 @@ class PartitionChanges:
     def __init__(self, node: NodeState, *, gone: int | None = None, back: int | None = None) -> None:
         self._node = node
         self._gone = gone
-        active = [one for one in node.pending.brokers.values() if one.active or one.broker_id == back]
+        active = [broker for broker in node.pending.brokers.values() if broker.active or broker.broker_id == back]
         # A broker that registered before directories counted has told none.
-        self._directories = {one.broker_id: frozenset(one.log_dirs) for one in active if one.broker_id != gone}
+        self._directories = {
+            broker.broker_id: frozenset(broker.log_dirs) for broker in active if broker.broker_id != gone
+        }
         self._elr = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
         self._min_isr = cache(partial(_min_isr, node))
         self.election_of = cache(partial(_election_of, node))
@@ -87,7 +89,7 @@ class PartitionChanges:
         records = []
         for found in concerned:
             wish = Wish(
-                isr=[one for one in found.partition.isr if one != self._gone],
+                isr=[replica for replica in found.partition.isr if replica != self._gone],
                 crashed=self._gone if crashed else None,
                 election=election or self.election_of(found.topic_id),
             )
@@ -111,12 +113,14 @@ def has_online_directory(partition: PartitionRecord, broker_id: int, online: Col
 
 def leads(node: NodeState, broker_id: int) -> bool:
     """Whether the broker leads a partition."""
-    return any(one.partition.leader == broker_id for one in partitions(node))
+    return any(state.partition.leader == broker_id for state in partitions(node))
 
 
 def broker_leaves(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
     """Other brokers lead, and the broker is in no ISR any more."""
-    return PartitionChanges(node, gone=broker_id).of(one for one in partitions(node) if broker_id in one.partition.isr)
+    return PartitionChanges(node, gone=broker_id).of(
+        state for state in partitions(node) if broker_id in state.partition.isr
+    )
 
 
 def broker_returns(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
@@ -127,33 +131,35 @@ def broker_returns(node: NodeState, broker_id: int) -> list[PartitionChangeRecor
 def broker_crashed(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
     """The broker may have lost the end of its logs, so it is no eligible leader replica any more."""
     concerned = (
-        one
-        for one in partitions(node)
-        if broker_id in one.partition.isr or broker_id in (one.partition.eligible_leader_replicas or ())
+        state
+        for state in partitions(node)
+        if broker_id in state.partition.isr or broker_id in (state.partition.eligible_leader_replicas or ())
     )
     return PartitionChanges(node, gone=broker_id).of(concerned, crashed=True)
 
 
 def directories_lost(node: NodeState, broker_id: int, lost: Collection[uuid.UUID]) -> list[PartitionChangeRecord]:
     """The broker can't read these directories any more, so others lead what is in them."""
-    concerned = (one for one in partitions(node) if any(directory in lost for directory in one.partition.directories))
+    concerned = (
+        state for state in partitions(node) if any(directory in lost for directory in state.partition.directories)
+    )
     return PartitionChanges(node, gone=broker_id).of(concerned)
 
 
 def elect_preferred(node: NodeState) -> list[PartitionChangeRecord]:
     """First replicas lead where they can."""
-    concerned = (one for one in partitions(node) if one.partition.replicas[:1] != [one.partition.leader])
+    concerned = (state for state in partitions(node) if state.partition.replicas[:1] != [state.partition.leader])
     return PartitionChanges(node).of(concerned, election=Election.PREFERRED)
 
 
 def elect_unclean(node: NodeState) -> list[PartitionChangeRecord]:
     """Some replica that lives leads where nobody does, if the topic allows that."""
     changes = PartitionChanges(node)
-    return changes.of(one for one in _leaderless(node) if changes.election_of(one.topic_id) is Election.UNCLEAN)
+    return changes.of(state for state in _leaderless(node) if changes.election_of(state.topic_id) is Election.UNCLEAN)
 
 
 def _leaderless(node: NodeState) -> Iterator[Found]:
-    return (one for one in partitions(node) if one.partition.leader == NO_LEADER)
+    return (state for state in partitions(node) if state.partition.leader == NO_LEADER)
 
 
 def directory_of(node: NodeState, broker_id: int) -> uuid.UUID:

@@ -43,14 +43,17 @@ class Placer:
     def __init__(self, node: NodeState) -> None:
         brokers = node.pending.brokers
         self._registered = frozenset(brokers)
-        self._active = frozenset(one for one, broker in brokers.items() if broker.active)
-        self._cordoned = frozenset(one for one, broker in brokers.items() if _is_cordoned(broker))
+        self._active = frozenset(broker_id for broker_id, broker in brokers.items() if broker.active)
+        self._cordoned = frozenset(broker_id for broker_id, broker in brokers.items() if _is_cordoned(broker))
         takers: dict[str, list[int]] = {}
-        for one, broker in brokers.items():
-            if not broker.in_controlled_shutdown and one not in self._cordoned:
-                takers.setdefault(broker.rack or "", []).append(one)
+        for broker_id, broker in brokers.items():
+            if not broker.in_controlled_shutdown and broker_id not in self._cordoned:
+                takers.setdefault(broker.rack or "", []).append(broker_id)
         self._racks = [
-            _Rack([one for one in ids if one in self._active], [one for one in ids if one not in self._active])
+            _Rack(
+                [broker_id for broker_id in ids if broker_id in self._active],
+                [broker_id for broker_id in ids if broker_id not in self._active],
+            )
             for _, ids in sorted(takers.items())
         ]
         self._takers = [sum(len(rack[at]) for rack in self._racks) for at in (0, 1)]
@@ -74,7 +77,7 @@ class Placer:
         leading = next(at for at in self._from(first) if self._racks[at].unfenced)
         found: list[int] = []
         for number in count():
-            for at in chain([leading], (one for one in self._from(first) if one != leading)):
+            for at in chain([leading], (broker_id for broker_id in self._from(first) if broker_id != leading)):
                 broker = self._racks[at].broker(number, turn)
                 if broker is not None:
                     found.append(broker)
@@ -109,7 +112,7 @@ class Placer:
     def records(self, topic_id: uuid.UUID, first: int, placed: Iterable[Sequence[int]]) -> Iterator[PartitionRecord]:
         """New partitions with these replicas. The first one that is unfenced leads."""
         for index, replicas in enumerate(placed, first):
-            in_sync = [one for one in replicas if one in self._active]
+            in_sync = [replica for replica in replicas if replica in self._active]
             yield PartitionRecord(
                 topic_id=topic_id,
                 partition_id=index,
@@ -118,7 +121,7 @@ class Placer:
                 leader=in_sync[0],
                 leader_epoch=0,
                 partition_epoch=0,
-                directories=[self._directory_of(one) for one in replicas] if self._has_directories else [],
+                directories=[self._directory_of(replica) for replica in replicas] if self._has_directories else [],
             )
 
 

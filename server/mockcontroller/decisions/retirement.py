@@ -35,7 +35,7 @@ def marked(registration: ControllerRegistration, encoding: str, facts: ReleaseFa
     No name is written twice. If the registration repeats a name, the last range counts, as on real nodes, which keep
     features in a map.
     """
-    features = {one.name: one for one in registration.features}
+    features = {feature.name: feature for feature in registration.features}
     if encoding == "A+G":
         ranges = facts.feature_ranges()
         for name in (METADATA_VERSION, *facts.features):

@@ -45,7 +45,7 @@ class Step:
         return {
             "command": self.command, "about": self.about or None, "feature": None if update is None else update.feature,
             "from": self.before, "to": None if update is None else update.level, "done": not self.obstacles,
-            "wayBack": self.has_way_back, "obstacles": [one.as_json() for one in self.obstacles],
+            "wayBack": self.has_way_back, "obstacles": [obstacle.as_json() for obstacle in self.obstacles],
         }  # fmt: skip
 
 
@@ -112,10 +112,10 @@ class UpgradePlan:
         """``done``, or what blocks: an obstacle to the whole by its number, any other in full."""
         if not step.obstacles:
             return "done"
-        numbers = {_what(one): number for number, alike in enumerate(self.whole.groups(), 1) for one in alike}
-        known = sorted({numbers[_what(one)] for one in step.obstacles if _what(one) in numbers})
+        numbers = {_what(obstacle): number for number, alike in enumerate(self.whole.groups(), 1) for obstacle in alike}
+        known = sorted({numbers[_what(obstacle)] for obstacle in step.obstacles if _what(obstacle) in numbers})
         found = [f"obstacle {', '.join(map(str, known))}"] if known else []
-        found += [one.text for one in step.obstacles if _what(one) not in numbers]
+        found += [obstacle.text for obstacle in step.obstacles if _what(obstacle) not in numbers]
         return f"blocked by {'; '.join(found)}"
 
     def _warning(self) -> Iterator[str]:
@@ -152,10 +152,14 @@ def _levels_to(situation: Situation, updates: Sequence[Update]) -> Iterator[tupl
 
     metadata.version comes first, as other features need it.
     """
-    for update in sorted(updates, key=lambda one: one.feature != METADATA_VERSION):
+    for update in sorted(updates, key=lambda change: change.feature != METADATA_VERSION):
         current = situation.level(update.feature)
         if current != update.level:
-            between = [one for one in _levels(situation.facts, update.feature) if current < one < update.level]
+            between = [
+                step_level
+                for step_level in _levels(situation.facts, update.feature)
+                if current < step_level < update.level
+            ]
             for before, level in pairwise([current, *between, update.level]):
                 yield Update(update.feature, level), before
 
@@ -163,8 +167,8 @@ def _levels_to(situation: Situation, updates: Sequence[Update]) -> Iterator[tupl
 def _levels(facts: ReleaseFacts, feature: str) -> Iterator[int]:
     """The levels that a feature can have, in ascending order."""
     if feature == METADATA_VERSION:
-        return (one.level for one in facts.metadata_versions if one.production)
-    return (one.level for one in facts.features[feature].levels)
+        return (version.level for version in facts.metadata_versions if version.production)
+    return (known.level for known in facts.features[feature].levels)
 
 
 class _Trial:
@@ -179,12 +183,16 @@ class _Trial:
     def take(self, update: Update, before: int) -> Iterator[Step]:
         """Raise the feature if nothing blocks it any more once the controllers that are gone are retired."""
         situation, feature = self._situation, update.feature
-        for one in why_blocked(situation, [update], self._around).obstacles:
-            yield from self._retire(one)
+        for obstacle in why_blocked(situation, [update], self._around).obstacles:
+            yield from self._retire(obstacle)
         report = why_blocked(situation, [update], self._around)
         if not report.blocked:
-            self._write(*update_batches(situation, [update], [Voter(one) for one in sorted(self._around.voters)]))
-        names = {one.level: one.version for one in situation.facts.metadata_versions if feature == METADATA_VERSION}
+            self._write(*update_batches(situation, [update], [Voter(voter) for voter in sorted(self._around.voters)]))
+        names = {
+            version.level: version.version
+            for version in situation.facts.metadata_versions
+            if feature == METADATA_VERSION
+        }
         yield Step(
             commands.upgrade_feature(feature, update.level),
             names.get(update.level, ""),
@@ -206,7 +214,7 @@ class _Trial:
             return
         if role is Role.GONE_VOTER:
             yield Step(commands.remove_voter(quorum, controller_id), str(role))
-            self._write(voters_batch(one for one in quorum.recorded_voters if one.voter_id != controller_id))
+            self._write(voters_batch(voter for voter in quorum.recorded_voters if voter.voter_id != controller_id))
             self._around = replace(self._around, voters=self._around.voters - {controller_id})
         yield Step(command, str(role))
         record = retirement(self._image.registrations[controller_id], behaviour, level, self._situation.facts)

@@ -77,14 +77,14 @@ def uncommitted(node: NodeState) -> Refusal | None:
 
 def never_committed(node: NodeState, voters: Sequence[Voter]) -> Refusal | None:
     """7: too many of the voters that these would be are dead.  A real leader tries until the client gives up."""
-    if node.raft.has_majority([one.voter_id for one in voters]):
+    if node.raft.has_majority([voter.voter_id for voter in voters]):
         return None
     return ErrorCode.REQUEST_TIMED_OUT, f"no majority of the voters {shown(voters)} would acknowledge the change"
 
 
 def first_refusal(*refusals: Refusal | None) -> Refusal | None:
     """The first refusal, in the order of the checks. All checks were made, since they are cheap."""
-    return next((one for one in refusals if one is not None), None)
+    return next((refusal for refusal in refusals if refusal is not None), None)
 
 
 def endpoints(listeners: Iterable[AddListener | UpdateListener]) -> tuple[tuple[str, str, int], ...]:
@@ -92,7 +92,11 @@ def endpoints(listeners: Iterable[AddListener | UpdateListener]) -> tuple[tuple[
 
     Names are in capitals. If a name is there twice, the last endpoint counts.
     """
-    return tuple({one.name.upper(): (one.name.upper(), one.host, one.port) for one in listeners}.values())
+    return tuple(
+        {
+            listener.name.upper(): (listener.name.upper(), listener.host, listener.port) for listener in listeners
+        }.values()
+    )
 
 
 def endpoint_of(node: NodeState, found: Iterable[tuple[str, str, int]]) -> tuple[str, int] | None:
@@ -108,4 +112,4 @@ def voters_batch(voters: Iterable[Voter]) -> Draft:
 
 def shown(voters: Iterable[Voter]) -> str:
     """The ids of the voters, for messages."""
-    return ", ".join(str(one.voter_id) for one in voters)
+    return ", ".join(str(voter.voter_id) for voter in voters)

@@ -66,7 +66,7 @@ class Surroundings:
     @classmethod
     def of(cls, node: NodeState) -> Surroundings:
         """What a running node knows of them."""
-        voters = frozenset(one.voter_id for one in node.live_voters())
+        voters = frozenset(voter.voter_id for voter in node.live_voters())
         return cls(voters, node.config.behaviour, node.is_connected, rules_if_checked(node.config.configs))
 
 
@@ -172,11 +172,11 @@ class Report:
         together.
         """
         once: dict[object, Obstacle] = {}
-        for one in self.obstacles:
-            once.setdefault(one.in_the_way, one)
+        for obstacle in self.obstacles:
+            once.setdefault(obstacle.in_the_way, obstacle)
         together: dict[object, list[Obstacle]] = {}
-        for one in once.values():
-            together.setdefault(one.solution, []).append(one)
+        for obstacle in once.values():
+            together.setdefault(obstacle.solution, []).append(obstacle)
         return list(together.values())
 
     @property
@@ -205,7 +205,7 @@ class Report:
                 yield from lines
 
     def _heading(self, count: int) -> str:
-        wanted = ", ".join(f"{one.feature}={one.level}" for one in self.updates)
+        wanted = ", ".join(f"{update.feature}={update.level}" for update in self.updates)
         plural = "" if count == 1 and not self.or_more else "s"
         verdict = f"blocked by {count}{self.or_more} obstacle{plural}" if count else "not blocked"
         return f"update of {wanted}: {verdict}"
@@ -220,10 +220,10 @@ class Report:
     def as_json(self) -> dict[str, Any]:
         return {
             "blocked": self.blocked,
-            "updates": [{"feature": one.feature, "level": one.level} for one in self.updates],
-            "obstacles": [one.as_json() for one in self.obstacles],
-            "skipped": [{"nodeId": one, "reason": "decommissioned"} for one in self.skipped],
-            "notAudited": [one.as_json() for one in self.omissions],
+            "updates": [{"feature": update.feature, "level": update.level} for update in self.updates],
+            "obstacles": [obstacle.as_json() for obstacle in self.obstacles],
+            "skipped": [{"nodeId": omission, "reason": "decommissioned"} for omission in self.skipped],
+            "notAudited": [omission.as_json() for omission in self.omissions],
         }
 
 
@@ -235,8 +235,10 @@ def escaped(text: str) -> str:
 def _text(alike: Sequence[Obstacle]) -> str:
     """One line for obstacles with the same remedy."""
     first = alike[0]
-    text = first.update.refused("; ".join(one.found.reason for one in alike))
-    others = [str(one) for one in dict.fromkeys(one.node_id for one in alike) if one != first.node_id]
+    text = first.update.refused("; ".join(obstacle.found.reason for obstacle in alike))
+    others = [
+        str(obstacle) for obstacle in dict.fromkeys(obstacle.node_id for obstacle in alike) if obstacle != first.node_id
+    ]
     if first.role is not None:
         text += f" [{'each: ' * bool(others)}{first.role}]"
     if first.remedy:

@@ -94,8 +94,8 @@ class _Maker:
         items: dict[Hashable, Struct] = {}
         nameless = self._nameless(child)
         for field in self._sources(child, asked_struct):
-            for one in getattr(asked, field.attribute) or ():
-                item = self._item(child, field, one)
+            for element in getattr(asked, field.attribute) or ():
+                item = self._item(child, field, element)
                 # A result that names nothing belongs to its request by its place alone.
                 items.setdefault(len(items) if item == nameless else _content(item), item)
         return list(items.values())
@@ -111,7 +111,11 @@ class _Maker:
     def _sources(self, child: StructSpec, asked_struct: str) -> list[FieldSpec]:
         """The arrays of the request that have most fields in common with the results."""
         names = {field.name for field in self._fields(self.schema, child.name)}
-        arrays = [one for one in self._fields(self.request_schema, asked_struct) if isinstance(one.type, ArrayType)]
+        arrays = [
+            candidate
+            for candidate in self._fields(self.request_schema, asked_struct)
+            if isinstance(candidate.type, ArrayType)
+        ]
         common = {}
         for array in arrays:
             element = self.request_schema.struct_of(array)
@@ -148,15 +152,15 @@ class _Maker:
                 setattr(made, field.attribute, value)
                 copied = True
             elif child is not None and other_child is not None and isinstance(value, list):
-                setattr(made, field.attribute, [self._twin(child, one, other_child) for one in value])
+                setattr(made, field.attribute, [self._twin(child, element, other_child) for element in value])
                 copied = True
         if not copied and theirs:
             first = next(iter(theirs.values()))
             self._name(made, self.schema.struct(struct), first, getattr(asked, first.attribute))
 
-    def _twin(self, child: StructSpec, one: Struct, other_child: StructSpec) -> Struct:
+    def _twin(self, child: StructSpec, element: Struct, other_child: StructSpec) -> Struct:
         twin = self.response_type.STRUCTS[child.name]()
-        self._copy(twin, child.name, one, other_child.name)
+        self._copy(twin, child.name, element, other_child.name)
         return twin
 
     def _name(self, made: Struct, spec: StructSpec, source: FieldSpec, value: object) -> None:

@@ -38,7 +38,7 @@ class Record(NamedTuple):
 
     def __str__(self) -> str:
         """Its type, its first field, which says what it is about and is never secret, and its topic."""
-        about = [*self.fields[:1], *(one for one in self.fields[1:] if one[0] == "topicId")]
+        about = [*self.fields[:1], *(field for field in self.fields[1:] if field[0] == "topicId")]
         return " ".join([self.name, *(f"{name.removesuffix('Id')}={value}" for name, value in about)])
 
 
@@ -59,14 +59,14 @@ def _is_settled(cluster: Cluster) -> bool:
     nodes = cluster.nodes
     leader = nodes.get(cluster.active_id)
     if leader is None or not leader.controller.state.is_active:
-        return not any(one.controller.state.may_lead for one in nodes.values())
+        return not any(node.controller.state.may_lead for node in nodes.values())
     image = leader.controller.state.committed
     return cluster.raft.high_watermark == cluster.raft.log.end_offset and (
         not image.features.at_least(CONTROLLER_REGISTRATION_LEVEL)
         or all(
             node_id in image.registrations
-            and image.registrations[node_id].incarnation_id == one.controller.state.incarnation_id
-            for node_id, one in nodes.items()
+            and image.registrations[node_id].incarnation_id == member_id.controller.state.incarnation_id
+            for node_id, member_id in nodes.items()
         )
     )
 
@@ -76,10 +76,10 @@ def state_of(cluster: Cluster) -> State:
     image = cluster.state.committed
     level = image.features.metadata_version or 0
     codec = SchemaSet.bundled("static-configs")
-    records = [(one.NAME, codec.to_json(one, 0)) for one in image.quorum.records(level)]
-    records += [(one.NAME, codec.to_json(one, record_version(one, level))) for one in image.records()]
+    records = [(record.NAME, codec.to_json(record, 0)) for record in image.quorum.records(level)]
+    records += [(record.NAME, codec.to_json(record, record_version(record, level))) for record in image.records()]
     topics = {str(data["topicId"]): str(data["name"]) for name, data in records if name == "TopicRecord"}
-    own = {one.node_id for one in cluster.plan.nodes}
+    own = {node.node_id for node in cluster.plan.nodes}
     return Counter(Record(name, tuple(_fields(data, topics, own))) for name, data in records)
 
 
@@ -90,10 +90,10 @@ def _fields(data: Mapping[str, Any], topics: Mapping[str, str], own: Collection[
 
 def _plain(data: Any, own: Collection[int]) -> Any:
     if isinstance(data, list):
-        return [_plain(one, own) for one in data]
+        return [_plain(entry, own) for entry in data]
     if not isinstance(data, dict):
         return data
-    is_own = any(data.get(one) in own for one in _NODE_IDS)
+    is_own = any(data.get(key) in own for key in _NODE_IDS)
     return {
         name: _plain(value, own)
         for name, value in data.items()
@@ -107,10 +107,12 @@ class Comparison:
     Of a record that differs, it leaves out the fields that do. The record is known by the fields before them.
     """
 
-    def __init__(self, one: State, other: State) -> None:
+    def __init__(self, actual: State, other: State) -> None:
         """Both are states after such a run."""
         self._left_out: set[tuple[str, tuple[tuple[str, str], ...], str]] = set()
-        for first, second in zip(sorted((one - other).elements()), sorted((other - one).elements()), strict=False):
+        for first, second in zip(
+            sorted((actual - other).elements()), sorted((other - actual).elements()), strict=False
+        ):
             if first.name != second.name:
                 break
             same: list[tuple[str, str]] = []
@@ -127,8 +129,8 @@ class Comparison:
 
     def difference(self, found: State, wanted: State, *, killed: bool = False) -> list[str]:
         """What is there too much, and what is missing, for people."""
-        one, other = self._view(found, killed), self._view(wanted, killed)
-        surplus, missing = sorted((one - other).elements()), sorted((other - one).elements())
+        actual, other = self._view(found, killed), self._view(wanted, killed)
+        surplus, missing = sorted((actual - other).elements()), sorted((other - actual).elements())
         return [f"too much: {record}" for record in surplus] + [f"missing: {record}" for record in missing]
 
     def _view(self, state: State, killed: bool) -> State:

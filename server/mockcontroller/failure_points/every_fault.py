@@ -43,11 +43,11 @@ SETTINGS = Settings._fields
 
 _OF_EACH_CASE = frozenset({"fault", "data_dir", "listen", "advertise", "broker_advertise", "node_id", "tls_dir"})
 USABLE = {
-    name: one
-    for name, one in OPTIONS.items()
+    name: option
+    for name, option in OPTIONS.items()
     if name not in _OF_EACH_CASE
-    and one.scope is not Scope.PROCESS
-    and (one.scope is not Scope.STORAGE or name in ("from_", "from_controller"))
+    and option.scope is not Scope.PROCESS
+    and (option.scope is not Scope.STORAGE or name in ("from_", "from_controller"))
 }
 """The mock's options that make sense here: each case has clusters of its own, in memory, and faults of its own."""
 
@@ -84,4 +84,4 @@ def mock_options(said: Mapping[str, Any]) -> dict[str, Any]:
         if name in OPTIONS and name not in USABLE:
             raise ConfigError(f"{OPTIONS[name].flag}: not possible with every-fault, which sets that for each case")
     own = [str(found.pop(name, default_of(name))) for name in ("release", "behaviour")]
-    return {"nodes": ",".join("/".join((f"{one}={own[0]}", own[1])) for one in TYPICAL_IDS), **found}
+    return {"nodes": ",".join("/".join((f"{node_id}={own[0]}", own[1])) for node_id in TYPICAL_IDS), **found}

@@ -35,7 +35,7 @@ pre { margin: .3rem 0; overflow-x: auto; white-space: pre-wrap; }
 def write_page(report: Report, path: str | PathLike[str], title: str, commands: Mapping[str, str]) -> None:
     """Write it. ``commands`` has what repeats each case, by its name."""
     wrong = f'<span class="bad">{len(report.wrong)} wrong</span>' if report.wrong else "none wrong"
-    cases = "".join(_case(number, one, commands[one.name]) for number, one in enumerate(report.results))
+    cases = "".join(_case(number, result, commands[result.name]) for number, result in enumerate(report.results))
     text = f"""<!doctype html>
 <html lang="en">
 <head>
@@ -59,36 +59,36 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
 
 
 def _tables(report: Report) -> Iterator[str]:
-    links = {one.name: _link(number, one) for number, one in enumerate(report.results)}
-    singles = [one.case[0] for one in report.results if len(one.case) == 1]
-    faults = list(dict.fromkeys(one.fault for one in singles))
+    links = {result.name: _link(number, result) for number, result in enumerate(report.results)}
+    singles = [result.case[0] for result in report.results if len(result.case) == 1]
+    faults = list(dict.fromkeys(single.fault for single in singles))
     if singles:
-        heads = "".join(f"<th>{escape(one)}</th>" for one in ("request", *faults))
+        heads = "".join(f"<th>{escape(heading)}</th>" for heading in ("request", *faults))
         rows = ""
-        for point in dict.fromkeys(one.point for one in singles):
-            cells = (links.get(f"{one}@{point}", "") for one in faults)
-            rows += f"<tr><td>{point}</td>{''.join(f'<td>{one}</td>' for one in cells)}</tr>"
+        for point in dict.fromkeys(single.point for single in singles):
+            cells = (links.get(f"{fault}@{point}", "") for fault in faults)
+            rows += f"<tr><td>{point}</td>{''.join(f'<td>{cell}</td>' for cell in cells)}</tr>"
         yield f'<section><table id="points"><tr>{heads}</tr>{rows}</table></section>'
-    pairs = [one for one in report.results if len(one.case) > 1]
+    pairs = [result for result in report.results if len(result.case) > 1]
     if pairs:
-        rows = "".join(f"<tr><td>{escape(one.name)}</td><td>{links[one.name]}</td></tr>" for one in pairs)
+        rows = "".join(f"<tr><td>{escape(pair.name)}</td><td>{links[pair.name]}</td></tr>" for pair in pairs)
         yield f'<section><table id="pairs"><tr><th>two faults</th><th></th></tr>{rows}</table></section>'
 
 
-def _link(number: int, one: Result) -> str:
-    look = "" if one.outcome is Outcome.NOT_MET else " good" if one.right else " bad"
-    return f'<a class="point{look}" href="#case-{number}">{one.outcome.shown}</a>'
+def _link(number: int, result: Result) -> str:
+    look = "" if result.outcome is Outcome.NOT_MET else " good" if result.right else " bad"
+    return f'<a class="point{look}" href="#case-{number}">{result.outcome.shown}</a>'
 
 
-def _case(number: int, one: Result, command: str) -> str:
-    requests = "".join(map(_request, one.requests)) or "<li>none</li>"
-    output = f"<details><summary>Its output</summary><pre>{escape(one.output.strip())}</pre></details>"
+def _case(number: int, result: Result, command: str) -> str:
+    requests = "".join(map(_request, result.requests)) or "<li>none</li>"
+    output = f"<details><summary>Its output</summary><pre>{escape(result.output.strip())}</pre></details>"
     return f"""
   <section class="case" id="case-{number}">
-    <h2>{escape(one.name)}</h2>
-    <p>{escape(sentence(one))}</p>
-    <pre>{escape(chr(10).join((*one.difference, *last_lines(one.output))))}</pre>
-    {output if one.output.strip() else ""}
+    <h2>{escape(result.name)}</h2>
+    <p>{escape(sentence(result))}</p>
+    <pre>{escape(chr(10).join((*result.difference, *last_lines(result.output))))}</pre>
+    {output if result.output.strip() else ""}
     <p>To repeat it:</p>
     <pre>{escape(command)}</pre>
     <h2>What it asked</h2>
@@ -96,7 +96,7 @@ def _case(number: int, one: Result, command: str) -> str:
   </section>"""
 
 
-def _request(one: RequestShape) -> str:
-    body = escape(json.dumps(one["body"], indent=2))
-    about = f"{one['api']} <span>version {one['version']}, node {one['node']}</span>"
+def _request(request: RequestShape) -> str:
+    body = escape(json.dumps(request["body"], indent=2))
+    about = f"{request['api']} <span>version {request['version']}, node {request['node']}</span>"
     return f"<li><details><summary>{about}</summary><pre>{body}</pre></details></li>"

@@ -35,9 +35,9 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
     def told(report: Report) -> Report:
         if subtests is None and report.wrong:
             pytest.fail(str(report), pytrace=False)
-        for one in report.results if subtests is not None else ():
-            with subtests.test(one.name):
-                _tell(one)
+        for result in report.results if subtests is not None else ():
+            with subtests.test(result.name):
+                _tell(result)
         return report
 
     def run(function: Callable[[Any], object], **options: Any) -> Report:
@@ -53,10 +53,10 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
     return run if request.node.get_closest_marker("trio") is None else run_in_trio
 
 
-def _tell(one: Any) -> None:
+def _tell(result: Any) -> None:
     from mockcontroller.failure_points.report import Outcome, sentence
 
-    if one.outcome is Outcome.NOT_MET:
-        pytest.skip(sentence(one))
-    if not one.right:
-        pytest.fail("\n".join((sentence(one), *one.difference, one.output)), pytrace=False)
+    if result.outcome is Outcome.NOT_MET:
+        pytest.skip(sentence(result))
+    if not result.right:
+        pytest.fail("\n".join((sentence(result), *result.difference, result.output)), pytrace=False)

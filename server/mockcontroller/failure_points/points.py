@@ -115,7 +115,7 @@ def check_faults(text: str) -> None:
 
 
 def _parsed(text: str) -> list[list[_Wanted]]:
-    return [[_Wanted.parse(one) for one in several.split("+")] for several in text.split(",")]
+    return [[_Wanted.parse(part) for part in several.split("+")] for several in text.split(",")]
 
 
 def cases(text: str, seen: Sequence[Seen]) -> list[Case]:
@@ -123,15 +123,15 @@ def cases(text: str, seen: Sequence[Seen]) -> list[Case]:
     found: list[Case] = []
     for several in _parsed(text):
         if len(several) == 1:
-            found += [(one,) for one in several[0].strikes(seen)]
+            found += [(injection,) for injection in several[0].strikes(seen)]
             continue
-        strikes = [strike for one in several if (strike := one.first_strike(seen)) is not None]
+        strikes = [strike for spec in several if (strike := spec.first_strike(seen)) is not None]
         if len(strikes) == len(several):
             found.append(tuple(strikes))
     if not found:
-        came = ", ".join(str(one.point) for one in seen) or "none"
+        came = ", ".join(str(request.point) for request in seen) or "none"
         raise ConfigError(f"--faults {text}: no request can meet that; without faults there are {came}")
-    order = {one.point: number for number, one in enumerate(seen)}
+    order = {request.point: number for number, request in enumerate(seen)}
     return sorted(found, key=lambda case: (len(case), order.get(case[0].point, len(order))))
 
 
@@ -143,7 +143,7 @@ def pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[Case]:
     possible = {
         case_text(case): case
         for first in strikes
-        for second in (*strikes, *(_at_the_next_try(first, one) for one in strikes))
+        for second in (*strikes, *(_at_the_next_try(first, strike) for strike in strikes))
         if first.point != second.point
         for case in [(first, second)]
     }

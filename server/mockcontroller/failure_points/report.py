@@ -64,7 +64,10 @@ class Result(NamedTuple):
 
     def as_json(self) -> dict[str, Any]:
         """For programs. A second fault of the same run is under ``and``."""
-        (first, *others) = ({"fault": one.fault, "api": one.point.api, "nth": one.point.nth} for one in self.case)
+        (first, *others) = (
+            {"fault": injection.fault, "api": injection.point.api, "nth": injection.point.nth}
+            for injection in self.case
+        )
         return {
             **first,
             **({"and": others} if others else {}),
@@ -87,13 +90,13 @@ class Report(NamedTuple):
     @property
     def wrong(self) -> list[Result]:
         """The cases in which the client did wrong."""
-        return [one for one in self.results if not one.right]
+        return [result for result in self.results if not result.right]
 
     def as_json(self) -> dict[str, Any]:
         """For programs."""
         return {
-            "undisturbed": {"exit": 0, "requests": [one.api for one in self.points]},
-            "cases": [one.as_json() for one in self.results],
+            "undisturbed": {"exit": 0, "requests": [point.api for point in self.points]},
+            "cases": [result.as_json() for result in self.results],
             "wrong": len(self.wrong),
         }
 
@@ -110,7 +113,9 @@ class Report(NamedTuple):
         from rich.table import Table
         from rich.text import Text
 
-        singles = {(one.case[0].point, one.case[0].fault): one for one in self.results if len(one.case) == 1}
+        singles = {
+            (result.case[0].point, result.case[0].fault): result for result in self.results if len(result.case) == 1
+        }
         faults = list(dict.fromkeys(fault for _, fault in singles))
         if singles:
             table = Table(box=None, pad_edge=False, padding=(0, 2, 0, 0))
@@ -120,16 +125,16 @@ class Report(NamedTuple):
                 cells = (_cell(singles.get((point, fault))) for fault in faults)
                 table.add_row(str(point), *(Text(text, style) for text, style in cells))
             console.print(table)
-        for one in self.wrong:
+        for result in self.wrong:
             console.print()
-            console.print(Text(f"{one.name}: {sentence(one)}", "red"), soft_wrap=True)
-            for line in (*one.difference[:_SHOWN], *last_lines(one.output)):
+            console.print(Text(f"{result.name}: {sentence(result)}", "red"), soft_wrap=True)
+            for line in (*result.difference[:_SHOWN], *last_lines(result.output)):
                 console.print(Text(f"  {line}", "dim"), soft_wrap=True)
             if commands:
-                console.print(Text(f"  {commands[one.name]}"), soft_wrap=True)
+                console.print(Text(f"  {commands[result.name]}"), soft_wrap=True)
         cases = f"{len(self.results)} case{'s' * (len(self.results) != 1)} in {self.seconds:.1f} s"
         wrong = f"{len(self.wrong)} wrong" if self.wrong else "none wrong"
-        missed = sum(one.outcome is Outcome.NOT_MET for one in self.results)
+        missed = sum(result.outcome is Outcome.NOT_MET for result in self.results)
         told = f", {missed} not met" if missed else ""
         console.print(Text(f"\n{cases}: {wrong}{told}", "bold red" if self.wrong else "bold green"), soft_wrap=True)
 
@@ -156,23 +161,23 @@ def sentence(one: Result) -> str:
     return f"{_MEANINGS[one.outcome]}{exit_code}{often}{_again(one)}"
 
 
-def _again(one: Result) -> str:
-    if one.rerun is None:
+def _again(result: Result) -> str:
+    if result.rerun is None:
         return ""
-    ends = "succeeds" if one.rerun_exit == 0 else "fails"
-    if one.rerun:
-        return f"; run again, it {ends}{'' if one.rerun_exit == 0 else ', but all is as it should be'}"
+    ends = "succeeds" if result.rerun_exit == 0 else "fails"
+    if result.rerun:
+        return f"; run again, it {ends}{'' if result.rerun_exit == 0 else ', but all is as it should be'}"
     return f"; run again, it {ends}, and all is still not as it should be"
 
 
-def _cell(one: Result | None) -> tuple[str, str]:
-    if one is None:
+def _cell(result: Result | None) -> tuple[str, str]:
+    if result is None:
         return "", ""
-    if one.outcome is Outcome.NOT_MET:
-        return one.outcome.value, "dim"
-    if one.right:
-        return one.outcome.shown, "green"
-    return f"{one.outcome.value} {one.wrong}/{one.tries}", "red"
+    if result.outcome is Outcome.NOT_MET:
+        return result.outcome.value, "dim"
+    if result.right:
+        return result.outcome.shown, "green"
+    return f"{result.outcome.value} {result.wrong}/{result.tries}", "red"
 
 
 def last_lines(output: str) -> list[str]:
@@ -185,21 +190,21 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
     """Write the form that CI servers read, a test case for each case."""
     from xml.etree import ElementTree
 
-    missed = [one for one in report.results if one.outcome is Outcome.NOT_MET]
+    missed = [result for result in report.results if result.outcome is Outcome.NOT_MET]
     suite = ElementTree.Element(
         "testsuite", name=name, tests=str(len(report.results)), failures=str(len(report.wrong)),
         skipped=str(len(missed)), time=f"{report.seconds:.3f}",
     )  # fmt: skip
-    for one in report.results:
-        case = ElementTree.SubElement(suite, "testcase", classname=name, name=one.name)
-        if one.outcome is Outcome.NOT_MET:
-            ElementTree.SubElement(case, "skipped", message=sentence(one))
-        elif not one.right:
-            failure = ElementTree.SubElement(case, "failure", type=one.outcome.value, message=sentence(one))
-            failure.text = _xml_text("\n".join((*one.difference, one.output)))
+    for result in report.results:
+        case = ElementTree.SubElement(suite, "testcase", classname=name, name=result.name)
+        if result.outcome is Outcome.NOT_MET:
+            ElementTree.SubElement(case, "skipped", message=sentence(result))
+        elif not result.right:
+            failure = ElementTree.SubElement(case, "failure", type=result.outcome.value, message=sentence(result))
+            failure.text = _xml_text("\n".join((*result.difference, result.output)))
     ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)
 
 
 def _xml_text(text: str) -> str:
     """XML has no control characters."""
-    return "".join(one if one.isprintable() or one in "\n\t" else "�" for one in text)
+    return "".join(character if character.isprintable() or character in "\n\t" else "�" for character in text)

@@ -67,7 +67,7 @@ class Command:
     def __init__(self, words: Sequence[str]) -> None:
         """Raises `ConfigError` if the command names no address of the cluster: it would run on some other one."""
         self.words = words
-        named = {found[1] for one in words for found in _IN_BRACES.finditer(one)}
+        named = {found[1] for word in words for found in _IN_BRACES.finditer(word)}
         if not named & {*ADDRESSES}:
             raise ConfigError(
                 "the command must name the cluster by {bootstrap_controller} or {bootstrap_server}; without that it "
@@ -81,7 +81,7 @@ class Command:
 
     async def run(self, cluster: AsyncMockCluster, seconds: float) -> Ended:
         """Run it in a process group of its own, which ends with it. `ConfigError` if there is no such program."""
-        words = [_IN_BRACES.sub(lambda found: _value(cluster, found), one) for one in self.words]
+        words = [_IN_BRACES.sub(lambda found: _value(cluster, found), word) for word in self.words]
         with tempfile.TemporaryFile() as output:
             try:
                 process = await trio.lowlevel.open_process(
@@ -160,7 +160,7 @@ def _value(cluster: AsyncMockCluster, found: re.Match[str]) -> str:
     # The voters at the start, since the command may run again after it removed one.
     beginning = cluster.cluster.plan.beginning
     image = None if beginning is None else beginning.image
-    voters = {} if image is None else {one.voter_id: one for one in image.quorum.recorded_voters}
+    voters = {} if image is None else {voter.voter_id: voter for voter in image.quorum.recorded_voters}
     if int(found[2]) not in voters:
         raise ConfigError(f"{found[0]}: the voters are {', '.join(map(str, voters)) or 'in no record'}")
     return uuid_to_text(voters[int(found[2])].directory_id)

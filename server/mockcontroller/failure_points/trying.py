@@ -132,7 +132,7 @@ class _Trial:
 
         async def one(number: int, case: Case) -> None:
             results[number] = await self._case(case)
-            self._report(Progress(len(results), len(todo), sum(not one.right for one in results.values())))
+            self._report(Progress(len(results), len(todo), sum(not result.right for result in results.values())))
 
         self._report(Progress(0, len(todo), 0))
         async with trio.open_nursery() as nursery:
@@ -169,27 +169,29 @@ class _Trial:
     async def _case(self, case: Case) -> Result:
         found: list[Result] = []
         while len(found) < self._settings.repeat or (
-            len(found) < _TRIES and any(not one.right or one.outcome is Outcome.NOT_MET for one in found)
+            len(found) < _TRIES and any(not result.right or result.outcome is Outcome.NOT_MET for result in found)
         ):
             found.append(await self._once(case))
-        met = [one for one in found if one.outcome is not Outcome.NOT_MET]
-        wrong = [one for one in met if not one.right]
+        met = [result for result in found if result.outcome is not Outcome.NOT_MET]
+        wrong = [outcome for outcome in met if not outcome.right]
         return next(iter((*wrong, *met, *found)))._replace(wrong=len(wrong), tries=len(met) or len(found))
 
     async def _once(self, case: Case) -> Result:
-        killed = any(one.kills for one in case)
+        killed = any(injection.kills for injection in case)
         async with self._cluster() as cluster:
-            faults = [Fault(one.words) for one in case]
+            faults = [Fault(injection.words) for injection in case]
             for fault in faults:
                 cluster.cluster.faults.add(fault)
             run = await self._run(cluster)
-            asked = [request_shape(number, one) for number, one in enumerate(run.requests)]
+            asked = [request_shape(number, request) for number, request in enumerate(run.requests)]
             difference = self._comparison.difference(run.after, self._wanted, killed=killed)
             exit_code, output = run.ended
             if not all(fault.hits for fault in faults):
                 return Result(case, Outcome.NOT_MET, 0, 1, exit_code, output, asked, difference)
             outcome = self._outcome(run, killed=killed)
-            right = outcome is Outcome.SAME or (outcome is Outcome.CLEAN_FAILURE and any(one.lasts for one in case))
+            right = outcome is Outcome.SAME or (
+                outcome is Outcome.CLEAN_FAILURE and any(injection.lasts for injection in case)
+            )
             rerun, rerun_exit = None, None
             if not right:
                 for fault in faults:
@@ -276,19 +278,21 @@ class _Places:
 def _points(requests: Sequence[ReceivedRequest]) -> list[Point]:
     counts: Counter[str] = Counter()
     found = []
-    for one in requests:
-        counts[one.api] += 1
-        found.append(Point(one.api, counts[one.api]))
+    for request in requests:
+        counts[request.api] += 1
+        found.append(Point(request.api, counts[request.api]))
     return found
 
 
-async def _refusal(cluster: Cluster, one: ReceivedRequest) -> str | None:
+async def _refusal(cluster: Cluster, received: ReceivedRequest) -> str | None:
     """The error by which a follower refuses this request. ``None`` if it doesn't, as brokers never do."""
     follower = next((node for node_id, node in cluster.nodes.items() if node_id != cluster.active_id), None)
-    if follower is None or one.listener == "broker":
+    if follower is None or received.listener == "broker":
         return None
-    header = RequestHeader(request_api_key=one.api_key, request_api_version=one.api_version, client_id=one.client_id)
-    client = Client(one.peer, one.peer.rpartition(":")[0], principal=one.principal)
-    answer = follower.controller.answer(RequestContext(Request(header, 1, one.body), client))
+    header = RequestHeader(
+        request_api_key=received.api_key, request_api_version=received.api_version, client_id=received.client_id
+    )
+    client = Client(received.peer, received.peer.rpartition(":")[0], principal=received.principal)
+    answer = follower.controller.answer(RequestContext(Request(header, 1, received.body), client))
     reply = answer if isinstance(answer, Reply) else await answer
-    return next((ErrorCode(one).name for one in errors_of(reply.body) if one in _REFUSALS), None)
+    return next((ErrorCode(code).name for code in errors_of(reply.body) if code in _REFUSALS), None)

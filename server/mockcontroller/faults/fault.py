@@ -100,5 +100,5 @@ def _contains(found: object, wanted: object) -> bool:
     if isinstance(wanted, Mapping):
         return isinstance(found, Mapping) and all(key in found and _contains(found[key], wanted[key]) for key in wanted)
     if isinstance(wanted, list):
-        return isinstance(found, list) and all(any(_contains(one, item) for one in found) for item in wanted)
+        return isinstance(found, list) and all(any(_contains(element, item) for element in found) for item in wanted)
     return found == wanted

@@ -48,17 +48,17 @@ class Faults(Mapping[int, Fault]):
 
     def whose_turn(self, request: ReceivedRequest) -> Fault | None:
         """The fault that meets this request."""
-        due = [one for one in self._by_id.values() if one.count(request)]
+        due = [fault for fault in self._by_id.values() if fault.count(request)]
         return due[0] if due else None
 
     def clear(self) -> None:
         """Remove all."""
-        for one in list(self._by_id.values()):
-            one.remove()
+        for fault in list(self._by_id.values()):
+            fault.remove()
 
     def take_unmet(self) -> list[Fault]:
         """Remove those that have met no request, though they had to. Returns them."""
-        unmet = [one for one in self._by_id.values() if not (one.hits or one["optional"])]
-        for one in unmet:
-            one.remove()
+        unmet = [fault for fault in self._by_id.values() if not (fault.hits or fault["optional"])]
+        for fault in unmet:
+            fault.remove()
         return unmet

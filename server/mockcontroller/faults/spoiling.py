@@ -18,7 +18,7 @@ _CORRELATION_ID_ENDS = LENGTH_BYTES + 4
 
 def spoilt(reply: Reply, fault: Fault) -> Reply:
     """The same answer, or one that is spoilt as the fault wants it."""
-    drop, throttled, corrupt, truncate = (fault[one] for one in ("drop", "throttle_time_ms", "corrupt", "truncate"))
+    drop, throttled, corrupt, truncate = (fault[name] for name in ("drop", "throttle_time_ms", "corrupt", "truncate"))
     if (drop, throttled, corrupt, truncate) == (None,) * 4:
         return reply
 
@@ -27,7 +27,7 @@ def spoilt(reply: Reply, fault: Fault) -> Reply:
             return b""
         start, rest = frame[:_CORRELATION_ID_ENDS], frame[_CORRELATION_ID_ENDS:]
         if corrupt is not None:
-            rest = bytes(one ^ 0xFF for one in rest[:corrupt]) + rest[corrupt:]
+            rest = bytes(byte ^ 0xFF for byte in rest[:corrupt]) + rest[corrupt:]
         if truncate is not None:
             rest = rest[:-truncate]
         frame = with_length((start + rest)[LENGTH_BYTES:])
@@ -43,7 +43,9 @@ def _throttled(body: Message, version: int, milliseconds: int) -> Message:
     """The same answer with that time, if it has a field for it in that version."""
     schema = body.schema()
     fields = [
-        one for one in schema.struct(body.NAME).fields if one.name == "ThrottleTimeMs" and version in one.versions
+        field
+        for field in schema.struct(body.NAME).fields
+        if field.name == "ThrottleTimeMs" and version in field.versions
     ]
     if not fields:
         return body

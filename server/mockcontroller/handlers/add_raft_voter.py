@@ -68,7 +68,12 @@ def _decide(node: NodeState, request: AddRaftVoterRequest, found: ApiVersionsRes
     if found is None or found.error_code:
         return _refuses(ErrorCode.REQUEST_TIMED_OUT, f"nobody answers as controller {request.voter_id} there")
     lowest, highest = next(
-        ((one.min_version, one.max_version) for one in found.supported_features if one.name == KRAFT_VERSION), (0, 0)
+        (
+            (feature.min_version, feature.max_version)
+            for feature in found.supported_features
+            if feature.name == KRAFT_VERSION
+        ),
+        (0, 0),
     )
     level = node.pending.quorum.kraft_version
     if not lowest <= level <= highest:
@@ -92,7 +97,7 @@ def _decide(node: NodeState, request: AddRaftVoterRequest, found: ApiVersionsRes
 
 def _known(node: NodeState, voter_id: int) -> changes.Refusal | None:
     voters = node.live_voters()
-    if all(one.voter_id != voter_id for one in voters):
+    if all(voter.voter_id != voter_id for voter in voters):
         return None
     return ErrorCode.DUPLICATE_VOTER, f"{voter_id} is a voter already; the voters are {changes.shown(voters)}"
 

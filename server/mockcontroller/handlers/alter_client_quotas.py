@@ -54,11 +54,12 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> Outcome:
     results: dict[Hashable, response.EntryData] = {}
     records: list[Message] = []
     for entry in request.entries:
-        identity = frozenset((one.entity_type, one.entity_name) for one in entry.entity)
+        identity = frozenset((component.entity_type, component.entity_name) for component in entry.entity)
         result = response.EntryData(
             error_message=None,
             entity=[
-                response.EntityData(entity_type=one.entity_type, entity_name=one.entity_name) for one in entry.entity
+                response.EntityData(entity_type=component.entity_type, entity_name=component.entity_name)
+                for component in entry.entity
             ],
         )
         try:
@@ -74,16 +75,16 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> Outcome:
 
 
 def _check(entry: EntryData, *, again: bool) -> None:
-    types = frozenset(one.entity_type for one in entry.entity)
+    types = frozenset(component.entity_type for component in entry.entity)
     known = QUOTAS.get(types)
     fault = ""
     if again:
         fault = "the entity stands twice in the request"
     elif known is None:
         fault = f"there are no quotas for {' and '.join(sorted(types)) or 'nobody'}"
-    elif any(one.entity_name == "" for one in entry.entity):
+    elif any(component.entity_name == "" for component in entry.entity):
         fault = "a name is empty"
-    elif len({one.key for one in entry.ops}) < len(entry.ops):
+    elif len({op.key for op in entry.ops}) < len(entry.ops):
         fault = "a quota stands twice"
     else:
         fault = next(_wrong(entry.ops, known), "")
@@ -92,30 +93,30 @@ def _check(entry: EntryData, *, again: bool) -> None:
 
 
 def _wrong(ops: list[OpData], known: Mapping[str, int | None]) -> Iterator[str]:
-    for one in ops:
-        if one.remove:
+    for op in ops:
+        if op.remove:
             continue
-        if one.key not in known:
-            yield f"such an entity has no quota {one.key}"
-        elif one.value <= 0:
-            yield f"{one.key} has to be above 0"
-        elif (highest := known[one.key]) is not None:
-            if one.value > highest:
-                yield f"{one.key} is {highest} at most"
-            if abs(round(one.value) - one.value) > NEARLY:
-                yield f"{one.key} is a whole number"
+        if op.key not in known:
+            yield f"such an entity has no quota {op.key}"
+        elif op.value <= 0:
+            yield f"{op.key} has to be above 0"
+        elif (highest := known[op.key]) is not None:
+            if op.value > highest:
+                yield f"{op.key} is {highest} at most"
+            if abs(round(op.value) - op.value) > NEARLY:
+                yield f"{op.key} is a whole number"
 
 
 def _records(node: NodeState, entry: EntryData) -> Iterator[ClientQuotaRecord]:
-    for one in entry.ops:
+    for op in entry.ops:
         made = ClientQuotaRecord(
             entity=[_entity(part) for part in entry.entity],
-            key=one.key,
-            value=0.0 if one.remove else one.value,
-            remove=one.remove,
+            key=op.key,
+            value=0.0 if op.remove else op.value,
+            remove=op.remove,
         )
         before = node.pending.quotas.get(node.pending.quotas.key(made))
-        if before != (None if one.remove else made):
+        if before != (None if op.remove else made):
             yield made
 
 

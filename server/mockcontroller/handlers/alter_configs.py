@@ -35,7 +35,7 @@ def alter_configs(node: NodeState, context: RequestContext) -> Outcome:
     """Write what gives each resource the configs of the request."""
     request = context.request.body
     assert isinstance(request, AlterConfigsRequest)
-    resources = [Resource(one.resource_type, one.resource_name) for one in request.resources]
+    resources = [Resource(resource.resource_type, resource.resource_name) for resource in request.resources]
 
     def wanted(place: int) -> NewValues:
         return _values(node, resources[place], request.resources[place].configs)
@@ -52,7 +52,7 @@ def check_and_forward(node: NodeState, context: RequestContext) -> Outcome | For
         if resource.type == ConfigResourceType.BROKER_LOGGER:
             raise RefusedError(ErrorCode.INVALID_REQUEST, "levels of loggers are not altered by this request")
         check_names(resource, asked.configs)
-        check_broker(node, resource, lambda: {one.name: one.value for one in asked.configs})
+        check_broker(node, resource, lambda: {config.name: config.value for config in asked.configs})
 
     return config_forwarding.check_and_forward(node, context, check, _response)
 
@@ -70,12 +70,12 @@ def _response(results: Iterable[Result]) -> AlterConfigsResponse:
 
 def _values(node: NodeState, resource: Resource, configs: Sequence[AlterableConfig]) -> NewValues:
     if node.config.configs.validation:
-        counts = Counter(one.name for one in configs)
-        for one in configs:
-            if counts[one.name] > 1:
-                raise RefusedError(ErrorCode.INVALID_REQUEST, f"{one.name} stands twice")
-            if one.value is None:
-                raise RefusedError(ErrorCode.INVALID_REQUEST, f"no value for {one.name}")
-    named: dict[str, str | None] = {one.name: one.value for one in configs}
+        counts = Counter(config.name for config in configs)
+        for config in configs:
+            if counts[config.name] > 1:
+                raise RefusedError(ErrorCode.INVALID_REQUEST, f"{config.name} stands twice")
+            if config.value is None:
+                raise RefusedError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")
+    named: dict[str, str | None] = {config.name: config.value for config in configs}
     gone = [name for name in node.pending.configs.get(resource, {}) if name not in named]
     return {**named, **dict.fromkeys(gone)}

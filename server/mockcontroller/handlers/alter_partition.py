@@ -56,7 +56,7 @@ def alter_partition(node: NodeState, context: RequestContext) -> Outcome:
         known = node.pending.topics.partitions(topic.topic_id)
         for asked in topic.partitions:
             if context.request.api_version < FIRST_VERSION_WITH_EPOCHS:
-                asked.new_isr_with_epochs = [BrokerState(broker_id=one) for one in asked.new_isr]
+                asked.new_isr_with_epochs = [BrokerState(broker_id=replica) for replica in asked.new_isr]
             partition = known.get(asked.partition_index)
             if topic.topic_id not in node.pending.topics:
                 code = ErrorCode.UNKNOWN_TOPIC_ID
@@ -68,7 +68,7 @@ def alter_partition(node: NodeState, context: RequestContext) -> Outcome:
                 results.append(response.PartitionData(partition_index=asked.partition_index, error_code=int(code)))
                 continue
             wish = Wish(
-                isr=[one.broker_id for one in asked.new_isr_with_epochs],
+                isr=[epoch.broker_id for epoch in asked.new_isr_with_epochs],
                 recovery_state=asked.leader_recovery_state,
                 election=changes.election_of(topic.topic_id),
             )
@@ -91,13 +91,13 @@ def _faults(node: NodeState, broker_id: int, partition: PartitionRecord, asked: 
         yield ErrorCode.INVALID_REQUEST
     if asked.partition_epoch < partition.partition_epoch:
         yield ErrorCode.INVALID_UPDATE_VERSION
-    isr = [one.broker_id for one in asked.new_isr_with_epochs]
+    isr = [epoch.broker_id for epoch in asked.new_isr_with_epochs]
     recovers = asked.leader_recovery_state == RECOVERING
     if len(set(isr)) < len(isr) or not set(isr) <= set(partition.replicas) or partition.leader not in isr:
         yield ErrorCode.INVALID_REQUEST
     if recovers and (len(isr) > 1 or partition.leader_recovery_state == RECOVERED):
         yield ErrorCode.INVALID_REQUEST
-    if not all(_is_eligible(node, one) for one in asked.new_isr_with_epochs):
+    if not all(_is_eligible(node, epoch) for epoch in asked.new_isr_with_epochs):
         yield ErrorCode.INELIGIBLE_REPLICA
 
 

@@ -45,8 +45,8 @@ def alter_user_scram_credentials(node: NodeState, context: RequestContext) -> Ou
     request = context.request.body
     assert isinstance(request, AlterUserScramCredentialsRequest)
     wanted: Iterable[tuple[str, Callable[[], Message]]] = [
-        *((one.name, partial(_deleted, node, one)) for one in request.deletions),
-        *((one.name, partial(_set, one)) for one in request.upsertions),
+        *((deletion.name, partial(_deleted, node, deletion)) for deletion in request.deletions),
+        *((upsertion.name, partial(_set, upsertion)) for upsertion in request.upsertions),
     ]
     results: dict[str, AlterUserScramCredentialsResult] = {}
     made: dict[str, Message] = {}
@@ -77,18 +77,18 @@ def _check_mechanism(mechanism: int) -> None:
         raise RefusedError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, f"there is no mechanism {mechanism}")
 
 
-def _deleted(node: NodeState, one: ScramCredentialDeletion) -> Message:
-    _check_mechanism(one.mechanism)
-    record = RemoveUserScramCredentialRecord(name=one.name, mechanism=one.mechanism)
+def _deleted(node: NodeState, deletion: ScramCredentialDeletion) -> Message:
+    _check_mechanism(deletion.mechanism)
+    record = RemoveUserScramCredentialRecord(name=deletion.name, mechanism=deletion.mechanism)
     if node.pending.credentials.key(record) not in node.pending.credentials:
         raise RefusedError(ErrorCode.RESOURCE_NOT_FOUND, "the user has no such credential")
     return record
 
 
-def _set(one: ScramCredentialUpsertion) -> Message:
-    _check_mechanism(one.mechanism)
-    if one.iterations not in ITERATIONS:
-        text = f"{ITERATIONS.start} to {ITERATIONS.stop - 1} iterations, not {one.iterations}"
+def _set(upsertion: ScramCredentialUpsertion) -> Message:
+    _check_mechanism(upsertion.mechanism)
+    if upsertion.iterations not in ITERATIONS:
+        text = f"{ITERATIONS.start} to {ITERATIONS.stop - 1} iterations, not {upsertion.iterations}"
         raise RefusedError(ErrorCode.UNACCEPTABLE_CREDENTIAL, text)
-    keys = ScramKeys.of_salted(one.salted_password, one.mechanism, one.salt, one.iterations)
-    return UserScramCredentialRecord(name=one.name, mechanism=one.mechanism, **keys._asdict())
+    keys = ScramKeys.of_salted(upsertion.salted_password, upsertion.mechanism, upsertion.salt, upsertion.iterations)
+    return UserScramCredentialRecord(name=upsertion.name, mechanism=upsertion.mechanism, **keys._asdict())

@@ -31,7 +31,9 @@ def begin_quorum_epoch(node: NodeState, context: RequestContext) -> Outcome:
     request = context.request.body
     assert isinstance(request, BeginQuorumEpochRequest)
     listener = node.config.listener_name
-    address = next(((one.host, one.port) for one in request.leader_endpoints if one.name == listener), None)
+    address = next(
+        ((endpoint.host, endpoint.port) for endpoint in request.leader_endpoints if endpoint.name == listener), None
+    )
 
     def decide(leader: Leader) -> PartitionData:
         # The request doesn't have the leader's directory; none but a voter's can lead.

@@ -114,7 +114,7 @@ def _directories(node: NodeState, broker: BrokerRegistration, request: BrokerHea
     features, offline = node.pending.features, set(request.offline_log_dirs)
     if features.at_least(DIRECTORY_ASSIGNMENT_LEVEL) and not offline.isdisjoint(broker.log_dirs):
         yield from directories_lost(node, broker.broker_id, offline & set(broker.log_dirs))
-        online = [one for one in broker.log_dirs if one not in offline]
+        online = [directory for directory in broker.log_dirs if directory not in offline]
         yield BrokerRegistrationChangeRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch, log_dirs=online)
     cordoned = request.cordoned_log_dirs
     if cordoned is None or not features.at_least(CORDONED_LOG_DIRS_LEVEL):

@@ -92,7 +92,10 @@ def _registration(node: NodeState, request: BrokerRegistrationRequest, version: 
         node.pending.end_offset if amended is None else amended.epoch,
         request.incarnation_id,
         endpoints_of(request.listeners),
-        tuple(FeatureRange(one.name, one.min_supported_version, one.max_supported_version) for one in request.features),
+        tuple(
+            FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
+            for feature in request.features
+        ),
         request.rack,
         fenced=amended is None or amended.fenced,
         in_controlled_shutdown=amended is not None and amended.in_controlled_shutdown,
@@ -100,7 +103,7 @@ def _registration(node: NodeState, request: BrokerRegistrationRequest, version: 
         cordoned_log_dirs=(
             tuple(getattr(request, "cordoned_log_dirs", ())) if version >= CORDONED_LOG_DIRS_VERSION else None
         ),
-        static_configs=tuple((one.name, one.value) for one in getattr(request, "static_configs", ())),
+        static_configs=tuple((config.name, config.value) for config in getattr(request, "static_configs", ())),
     )
 
 
@@ -122,10 +125,10 @@ def _faults(node: NodeState, request: BrokerRegistrationRequest) -> Iterator[Err
     if unrecordable_listener(request.listeners) is not None:
         yield ErrorCode.UNKNOWN_SERVER_ERROR
     finalized = {**node.pending.features, KRAFT_VERSION: node.pending.quorum.kraft_version}
-    for one in request.features:
-        if not one.min_supported_version <= finalized.get(one.name, 0) <= one.max_supported_version:
+    for feature in request.features:
+        if not feature.min_supported_version <= finalized.get(feature.name, 0) <= feature.max_supported_version:
             yield ErrorCode.UNSUPPORTED_VERSION
-    named = {one.name for one in request.features}
+    named = {feature.name for feature in request.features}
     if METADATA_VERSION not in named:
         yield ErrorCode.INVALID_REGISTRATION
     if any(level > 0 and name not in named for name, level in finalized.items()):
@@ -136,7 +139,7 @@ def _valid_directories(node: NodeState, request: BrokerRegistrationRequest) -> b
     directories = set(request.log_dirs)
     return (
         bool(directories)
-        and all(_number(one) not in RESERVED_DIRECTORY_IDS for one in directories)
+        and all(_number(directory) not in RESERVED_DIRECTORY_IDS for directory in directories)
         and len(directories) == len(request.log_dirs)
         and all(
             other.broker_id == request.broker_id or directories.isdisjoint(other.log_dirs)

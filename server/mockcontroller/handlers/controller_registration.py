@@ -68,7 +68,10 @@ def controller_registration(node: NodeState, context: RequestContext) -> Outcome
         request.incarnation_id,
         request.zk_migration_ready,
         endpoints_of(request.listeners),
-        tuple(FeatureRange(one.name, one.min_supported_version, one.max_supported_version) for one in request.features),
+        tuple(
+            FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
+            for feature in request.features
+        ),
     )
     return Outcome.writes(ControllerRegistrationResponse(error_message=""), Draft.data(registration.record()))
 
@@ -76,7 +79,10 @@ def controller_registration(node: NodeState, context: RequestContext) -> Outcome
 def endpoints_of(listeners: Sequence[AnyListener]) -> tuple[Endpoint, ...]:
     """The endpoints of a registration. A name that is there twice keeps its first place, with the later address."""
     return tuple(
-        {one.name: Endpoint(one.name, one.host, one.port, one.security_protocol) for one in listeners}.values()
+        {
+            listener.name: Endpoint(listener.name, listener.host, listener.port, listener.security_protocol)
+            for listener in listeners
+        }.values()
     )
 
 
@@ -86,12 +92,12 @@ def unrecordable_listener(listeners: Sequence[AnyListener]) -> AnyListener | Non
     It has no host, no port, or a security protocol that doesn't exist. If a name is there twice, only the later host
     and port are looked at, since only these would be written.
     """
-    last = {one.name: one for one in listeners}
-    for one in listeners:
-        if one.security_protocol not in _SECURITY_PROTOCOLS:
-            return one
-        if one is last[one.name] and (not one.host or not one.port):
-            return one
+    last = {listener.name: listener for listener in listeners}
+    for listener in listeners:
+        if listener.security_protocol not in _SECURITY_PROTOCOLS:
+            return listener
+        if listener is last[listener.name] and (not listener.host or not listener.port):
+            return listener
     return None
 
 

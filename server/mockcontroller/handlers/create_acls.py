@@ -53,8 +53,13 @@ Refusal = tuple[ErrorCode, str]
 def _refuses_unknown(request: CreateAclsRequest) -> str | None:
     return acl_codes.refuses_unknown(
         code
-        for one in request.creations
-        for code in (one.resource_type, one.resource_pattern_type, one.operation, one.permission_type)
+        for creation in request.creations
+        for code in (
+            creation.resource_type,
+            creation.resource_pattern_type,
+            creation.operation,
+            creation.permission_type,
+        )
     )
 
 
@@ -66,9 +71,9 @@ def create_acls(node: NodeState, context: RequestContext) -> Outcome:
     disabled = acl_codes.security_disabled(node, context)
     if disabled is not None:
         return Outcome.refuses(disabled)
-    if any(_is_filter(one) for one in request.creations):
+    if any(_is_filter(creation) for creation in request.creations):
         return Outcome.refuses(error_response(node.schema_set, context.request, ErrorCode.UNKNOWN_SERVER_ERROR))
-    named: list[Refusal | None] = [_wrong_name(one) for one in request.creations]
+    named: list[Refusal | None] = [_wrong_name(creation) for creation in request.creations]
     elsewhere = _response([refusal or node.not_controller() for refusal in named])
     if not node.is_active:
         return Outcome.refuses(elsewhere)
@@ -99,9 +104,9 @@ def _response(results: list[Refusal | None]) -> CreateAclsResponse:
     )
 
 
-def _acl(one: AclCreation) -> Acl:
-    pattern = AclPattern(one.resource_type, one.resource_name, one.resource_pattern_type)
-    return Acl(pattern, one.principal, one.host, one.operation, one.permission_type)
+def _acl(creation: AclCreation) -> Acl:
+    pattern = AclPattern(creation.resource_type, creation.resource_name, creation.resource_pattern_type)
+    return Acl(pattern, creation.principal, creation.host, creation.operation, creation.permission_type)
 
 
 def _new_id(node: NodeState) -> uuid.UUID:
@@ -111,35 +116,35 @@ def _new_id(node: NodeState) -> uuid.UUID:
     return found
 
 
-def _is_filter(one: AclCreation) -> bool:
+def _is_filter(creation: AclCreation) -> bool:
     return (
-        one.resource_type == AclResourceType.ANY
-        or one.resource_pattern_type in (PatternType.ANY, PatternType.MATCH)
-        or one.operation == AclOperation.ANY
-        or one.permission_type == AclPermission.ANY
+        creation.resource_type == AclResourceType.ANY
+        or creation.resource_pattern_type in (PatternType.ANY, PatternType.MATCH)
+        or creation.operation == AclOperation.ANY
+        or creation.permission_type == AclPermission.ANY
     )
 
 
-def _wrong_name(one: AclCreation) -> Refusal | None:
-    if one.resource_type == AclResourceType.CLUSTER and one.resource_name != CLUSTER_NAME:
+def _wrong_name(creation: AclCreation) -> Refusal | None:
+    if creation.resource_type == AclResourceType.CLUSTER and creation.resource_name != CLUSTER_NAME:
         return _invalid(f"a resource of type CLUSTER has no other name than {CLUSTER_NAME}")
-    return None if one.resource_name else _invalid("the name of the resource is empty")
+    return None if creation.resource_name else _invalid("the name of the resource is empty")
 
 
-def _refusal(node: NodeState, one: AclCreation) -> Refusal | None:
-    if known(AclResourceType, one.resource_type) == AclResourceType.UNKNOWN:
-        return _invalid(f"there is no resource type {one.resource_type}")
-    if known(PatternType, one.resource_pattern_type) == PatternType.UNKNOWN:
-        return _invalid(f"there is no pattern type {one.resource_pattern_type}")
-    if acl_codes.operation(node, one.operation) == AclOperation.UNKNOWN:
-        return _invalid(f"there is no operation {one.operation}")
-    if known(AclPermission, one.permission_type) == AclPermission.UNKNOWN:
-        return _invalid(f"there is no permission {one.permission_type}")
-    if ":" not in one.principal:
-        return _invalid(f"the principal {one.principal!r} has no type, as in User:alice")
+def _refusal(node: NodeState, creation: AclCreation) -> Refusal | None:
+    if known(AclResourceType, creation.resource_type) == AclResourceType.UNKNOWN:
+        return _invalid(f"there is no resource type {creation.resource_type}")
+    if known(PatternType, creation.resource_pattern_type) == PatternType.UNKNOWN:
+        return _invalid(f"there is no pattern type {creation.resource_pattern_type}")
+    if acl_codes.operation(node, creation.operation) == AclOperation.UNKNOWN:
+        return _invalid(f"there is no operation {creation.operation}")
+    if known(AclPermission, creation.permission_type) == AclPermission.UNKNOWN:
+        return _invalid(f"there is no permission {creation.permission_type}")
+    if ":" not in creation.principal:
+        return _invalid(f"the principal {creation.principal!r} has no type, as in User:alice")
     if not is_since(node.config.release, FIRST_RELEASE_WITH_HOST_RANGES):
         return None
-    return _wrong_host(node, one.host)
+    return _wrong_host(node, creation.host)
 
 
 def _wrong_host(node: NodeState, host: str) -> Refusal | None:

@@ -41,11 +41,11 @@ def create_partitions(node: NodeState, context: RequestContext) -> Outcome:
     """Add partitions to the topics that can have more."""
     request = context.request.body
     assert isinstance(request, CreatePartitionsRequest)
-    counts = Counter(one.name for one in request.topics)
+    counts = Counter(topic.name for topic in request.topics)
     placer = Placer(node)
     results = []
     records: list[Message] = []
-    for topic in {one.name: one for one in request.topics}.values():
+    for topic in {topic.name: topic for topic in request.topics}.values():
         result = CreatePartitionsTopicResult(name=topic.name, error_message=None)
         try:
             _check(node, context, topic.name, counts[topic.name])
@@ -78,7 +78,7 @@ def _added(node: NodeState, placer: Placer, topic: CreatePartitionsTopic) -> lis
     if topic.assignments is None:
         placed = placer.place(first, added, replicas)
     else:
-        placed = [one.broker_ids for one in topic.assignments]
+        placed = [assignment.broker_ids for assignment in topic.assignments]
         if len(placed) != added:
             text = f"{len(placed)} partitions are assigned, and {added} are to be added"
             raise RefusedError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, text)

@@ -72,11 +72,11 @@ def create_topics(node: NodeState, context: RequestContext) -> Outcome:
     """Create the topics that can be."""
     request = context.request.body
     assert isinstance(request, CreateTopicsRequest)
-    counts = Counter(one.name for one in request.topics)
+    counts = Counter(topic.name for topic in request.topics)
     any_topic = node.permits(context, AclOperation.CREATE, quietly=True)
     topics = {topic.name: topic for topic in request.topics}
     refusals = {name: _refusal_at_once(node, context, name, counts[name], any_topic=any_topic) for name in topics}
-    asked = [one for one in topics.values() if refusals[one.name] is None]
+    asked = [topic for topic in topics.values() if refusals[topic.name] is None]
     whole = _whole_refusal(node, request.timeout_ms, asked)
     if whole is not None:
         return Outcome.refuses(_refused_as_one(request, whole))
@@ -87,16 +87,16 @@ def create_topics(node: NodeState, context: RequestContext) -> Outcome:
     described = cache(partial(_described, node, itself))
     results = [_refused(name, *refusal) for name, refusal in refusals.items() if refusal is not None]
     records: list[Message] = []
-    for one in asked:
+    for creatable in asked:
         try:
-            new = _new_topic(node, one, known, placer)
+            new = _new_topic(node, creatable, known, placer)
         except RefusedError as error:
-            results.append(_refused(one.name, *error.refusal))
+            results.append(_refused(creatable.name, *error.refusal))
             continue
-        records += _records(node, placer, one.name, new)
-        results.append(_created(node, context, one.name, new, described))
+        records += _records(node, placer, creatable.name, new)
+        results.append(_created(node, context, creatable.name, new, described))
     batches = (data_batch(node, *records),) if records and not request.validate_only else ()
-    waits = any(not one.error_code for one in results)
+    waits = any(not result.error_code for result in results)
     lost = _refused_as_one(request, node.not_controller())
     return Outcome(CreateTopicsResponse(topics=results), batches, waits=waits, lost=lost)
 
@@ -109,18 +109,18 @@ def _whole_refusal(node: NodeState, timeout_ms: int, asked: Sequence[CreatableTo
         return ErrorCode.REQUEST_TIMED_OUT, None
     if not node.is_active:
         return node.not_controller()
-    if sum(_partitions(node, one) for one in asked) > PARTITIONS_MAX:
+    if sum(_partitions(node, creatable) for creatable in asked) > PARTITIONS_MAX:
         return ErrorCode.POLICY_VIOLATION, f"one request may create {PARTITIONS_MAX} partitions"
     return None
 
 
 def _refused_as_one(request: CreateTopicsRequest, refusal: Refusal) -> CreateTopicsResponse:
-    return CreateTopicsResponse(topics=[_refused(one.name, *refusal) for one in request.topics])
+    return CreateTopicsResponse(topics=[_refused(topic.name, *refusal) for topic in request.topics])
 
 
-def _partitions(node: NodeState, one: CreatableTopic) -> int:
+def _partitions(node: NodeState, creatable: CreatableTopic) -> int:
     """How many partitions the topic asks for."""
-    named = len(one.assignments) or one.num_partitions
+    named = len(creatable.assignments) or creatable.num_partitions
     count: int = node.config.values["num_partitions"] if named == DEFAULT else named
     return max(0, count)
 
@@ -138,23 +138,23 @@ def _refusal_at_once(
     return None
 
 
-def _new_topic(node: NodeState, one: CreatableTopic, known: Mapping[str, str], placer: Placer) -> NewTopic:
-    fault = topic_name_fault(one.name)
+def _new_topic(node: NodeState, creatable: CreatableTopic, known: Mapping[str, str], placer: Placer) -> NewTopic:
+    fault = topic_name_fault(creatable.name)
     if fault is not None:
         raise RefusedError(ErrorCode.INVALID_TOPIC_EXCEPTION, fault)
-    if node.pending.topics.id_of(one.name) is not None:
-        raise RefusedError(ErrorCode.TOPIC_ALREADY_EXISTS, f"there is a topic {one.name}")
-    other = known.get(_loosely(one.name))
+    if node.pending.topics.id_of(creatable.name) is not None:
+        raise RefusedError(ErrorCode.TOPIC_ALREADY_EXISTS, f"there is a topic {creatable.name}")
+    other = known.get(_loosely(creatable.name))
     if other is not None:
-        text = f"{one.name} and {other}, which is there, have one name in metrics"
+        text = f"{creatable.name} and {other}, which is there, have one name in metrics"
         raise RefusedError(ErrorCode.INVALID_TOPIC_EXCEPTION, text)
     configs: dict[str, str] = {}
-    for config in one.configs:
+    for config in creatable.configs:
         if config.value is None:
             raise RefusedError(ErrorCode.INVALID_CONFIG, f"no value for {config.name}")
         configs[config.name] = config.value
-    check_values(node, Resource(ConfigResourceType.TOPIC, one.name), configs, configs)
-    replicas = _assigned(placer, one) if one.assignments else _placed(node, placer, one)
+    check_values(node, Resource(ConfigResourceType.TOPIC, creatable.name), configs, configs)
+    replicas = _assigned(placer, creatable) if creatable.assignments else _placed(node, placer, creatable)
     return NewTopic(random_uuid(node.random), replicas, configs)
 
 
@@ -162,29 +162,29 @@ def _loosely(name: str) -> str:
     return name.replace(".", "_")
 
 
-def _assigned(placer: Placer, one: CreatableTopic) -> list[list[int]]:
-    if one.replication_factor != DEFAULT or one.num_partitions != DEFAULT:
+def _assigned(placer: Placer, creatable: CreatableTopic) -> list[list[int]]:
+    if creatable.replication_factor != DEFAULT or creatable.num_partitions != DEFAULT:
         raise RefusedError(ErrorCode.INVALID_REQUEST, "an assignment says how many partitions and replicas there are")
     found = {}
-    for assignment in one.assignments:
+    for assignment in creatable.assignments:
         placer.check(assignment.partition_index, assignment.broker_ids)
         found[assignment.partition_index] = list(assignment.broker_ids)
-    if sorted(found) != list(range(len(one.assignments))):
+    if sorted(found) != list(range(len(creatable.assignments))):
         raise RefusedError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "partitions are numbered from 0, each once")
     if len({len(replicas) for replicas in found.values()}) > 1:
         raise RefusedError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "not all partitions have as many replicas")
     return [found[index] for index in range(len(found))]
 
 
-def _placed(node: NodeState, placer: Placer, one: CreatableTopic) -> list[list[int]]:
-    if one.replication_factor < DEFAULT or one.replication_factor == 0:
+def _placed(node: NodeState, placer: Placer, creatable: CreatableTopic) -> list[list[int]]:
+    if creatable.replication_factor < DEFAULT or creatable.replication_factor == 0:
         raise RefusedError(ErrorCode.INVALID_REPLICATION_FACTOR, "1 replica or more, or -1 for the default")
-    if one.num_partitions < DEFAULT or one.num_partitions == 0:
+    if creatable.num_partitions < DEFAULT or creatable.num_partitions == 0:
         raise RefusedError(ErrorCode.INVALID_PARTITIONS, "1 partition or more, or -1 for the default")
-    replicas = one.replication_factor
+    replicas = creatable.replication_factor
     if replicas == DEFAULT:
         replicas = node.config.values["default_replication_factor"]
-    return placer.place(0, _partitions(node, one), replicas)
+    return placer.place(0, _partitions(node, creatable), replicas)
 
 
 def _records(node: NodeState, placer: Placer, name: str, new: NewTopic) -> Iterable[Message]:

@@ -119,8 +119,10 @@ def fetch(node: NodeState, context: RequestContext) -> Answer:
     response = FetchResponse()
     for topic in request.topics:
         partitions = [
-            PartitionData(partition_index=one.partition, error_code=int(NOT_LEADER), high_watermark=-1, records=b"")
-            for one in topic.partitions
+            PartitionData(
+                partition_index=partition.partition, error_code=int(NOT_LEADER), high_watermark=-1, records=b""
+            )
+            for partition in topic.partitions
         ]
         response.responses.append(
             FetchableTopicResponse(topic=topic.topic, topic_id=topic.topic_id, partitions=partitions)
@@ -148,7 +150,8 @@ def alter_replica_log_dirs(node: NodeState, context: RequestContext) -> Answer:
         AlterReplicaLogDirTopicResult(
             topic_name=topic.name,
             partitions=[
-                AlterReplicaLogDirPartitionResult(partition_index=one, error_code=code) for one in topic.partitions
+                AlterReplicaLogDirPartitionResult(partition_index=partition, error_code=code)
+                for partition in topic.partitions
             ],
         )
         for folder in request.dirs

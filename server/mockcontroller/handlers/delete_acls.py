@@ -54,8 +54,8 @@ def delete_acls(node: NodeState, context: RequestContext) -> Outcome:
     search = AclSearch(node.pending.acls)
     results = []
     gone: dict[uuid.UUID, None] = {}
-    for one in request.filters:
-        wanted = acl_codes.filter_of(node, one)
+    for acl_filter in request.filters:
+        wanted = acl_codes.filter_of(node, acl_filter)
         unknown = _unknown(wanted)
         if unknown is not None:
             results.append(DeleteAclsFilterResult(error_code=ErrorCode.INVALID_REQUEST, error_message=unknown))
@@ -72,8 +72,8 @@ def delete_acls(node: NodeState, context: RequestContext) -> Outcome:
             result.matching_acls.append(_matching(acl))
         results.append(result)
     body = DeleteAclsResponse(filter_results=results)
-    batches = (Draft.data(*(RemoveAccessControlEntryRecord(id=one) for one in gone)),) if gone else ()
-    succeeds = any(not one.error_code for one in results)
+    batches = (Draft.data(*(RemoveAccessControlEntryRecord(id=acl) for acl in gone)),) if gone else ()
+    succeeds = any(not result.error_code for result in results)
     return Outcome(body, batches, waits=succeeds, lost=elsewhere)
 
 

@@ -52,63 +52,65 @@ def delete_topics(node: NodeState, context: RequestContext) -> Outcome:
     request = context.request.body
     assert isinstance(request, DeleteTopicsRequest)
     asked = (
-        [Named(one.name, one.topic_id) for one in request.topics]
+        [Named(topic.name, topic.topic_id) for topic in request.topics]
         if context.request.api_version >= FIRST_VERSION_WITH_IDS
         else [Named(name, ZERO_UUID) for name in request.topic_names]
     )
     all_topics = node.permits(context, AclOperation.DELETE, quietly=True)
-    results = [_result(*one, fault) for one in asked if (fault := _fault(one)) is not None]
-    named = [one for one in asked if _fault(one) is None]
-    counts = Counter(_identity(node, one) for one in named)
-    alone = {one: counts[_identity(node, one)] == 1 for one in named}
-    results += [_result(*one, (ErrorCode.INVALID_REQUEST, "the topic stands twice")) for one in alone if not alone[one]]
-    once = [one for one in alone if alone[one]]
+    results = [_result(*target, fault) for target in asked if (fault := _fault(target)) is not None]
+    named = [target for target in asked if _fault(target) is None]
+    counts = Counter(_identity(node, target) for target in named)
+    alone = {target: counts[_identity(node, target)] == 1 for target in named}
+    results += [
+        _result(*target, (ErrorCode.INVALID_REQUEST, "the topic stands twice")) for target in alone if not alone[target]
+    ]
+    once = [target for target in alone if alone[target]]
     if once and request.timeout_ms <= 0:
         return Outcome.refuses(_refused_as_one(asked, (ErrorCode.REQUEST_TIMED_OUT, None)))
     gone = []
-    for one in once:
-        result = _checked(node, context, one, all_topics=all_topics)
+    for target in once:
+        result = _checked(node, context, target, all_topics=all_topics)
         results.append(result)
         if result.error_code == ErrorCode.NONE:
             gone.append(result.topic_id)
     lost = _refused_as_one(asked, node.not_controller())
     if gone and not node.is_active:
         return Outcome.refuses(lost)
-    batches = (data_batch(node, *(RemoveTopicRecord(topic_id=one) for one in gone)),) if gone else ()
+    batches = (data_batch(node, *(RemoveTopicRecord(topic_id=target) for target in gone)),) if gone else ()
     return Outcome(DeleteTopicsResponse(responses=results), batches, waits=bool(gone), lost=lost)
 
 
 def _refused_as_one(asked: Iterable[Named], refusal: Refusal) -> DeleteTopicsResponse:
-    return DeleteTopicsResponse(responses=[_result(*one, refusal) for one in asked])
+    return DeleteTopicsResponse(responses=[_result(*target, refusal) for target in asked])
 
 
-def _fault(one: Named) -> Refusal | None:
-    if one.name is None and one.topic_id == ZERO_UUID:
+def _fault(target: Named) -> Refusal | None:
+    if target.name is None and target.topic_id == ZERO_UUID:
         return ErrorCode.INVALID_REQUEST, "neither a name nor an id"
-    if one.name is not None and one.topic_id != ZERO_UUID:
+    if target.name is not None and target.topic_id != ZERO_UUID:
         return ErrorCode.INVALID_REQUEST, "a name and an id, where one is enough"
     return None
 
 
-def _identity(node: NodeState, one: Named) -> object:
+def _identity(node: NodeState, target: Named) -> object:
     """The same for a topic that is named and for one that is given by its id."""
-    if one.name is None:
-        return one.topic_id
-    found = node.pending.topics.id_of(one.name)
-    return one.name if found is None else found
+    if target.name is None:
+        return target.topic_id
+    found = node.pending.topics.id_of(target.name)
+    return target.name if found is None else found
 
 
-def _checked(node: NodeState, context: RequestContext, one: Named, *, all_topics: bool) -> DeletableTopicResult:
+def _checked(node: NodeState, context: RequestContext, target: Named, *, all_topics: bool) -> DeletableTopicResult:
     topics = node.pending.topics
-    name = one.name if one.name is not None else topics.get(one.topic_id)
+    name = target.name if target.name is not None else topics.get(target.topic_id)
     if name is not None and not all_topics:
         pattern = AclPattern(AclResourceType.TOPIC, name)
         if not node.permits(context, AclOperation.DELETE, pattern):
-            known = one.name is not None or node.permits(context, AclOperation.DESCRIBE, pattern, quietly=True)
+            known = target.name is not None or node.permits(context, AclOperation.DESCRIBE, pattern, quietly=True)
             text = "the principal may not delete the topic"
-            return _result(name if known else None, one.topic_id, (ErrorCode.TOPIC_AUTHORIZATION_FAILED, text))
+            return _result(name if known else None, target.topic_id, (ErrorCode.TOPIC_AUTHORIZATION_FAILED, text))
     if name is None:
-        return _result(None, one.topic_id, (ErrorCode.UNKNOWN_TOPIC_ID, "no topic has this id"))
+        return _result(None, target.topic_id, (ErrorCode.UNKNOWN_TOPIC_ID, "no topic has this id"))
     topic_id = topics.id_of(name)
     if topic_id is None:
         return _result(name, ZERO_UUID, (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {name}"))

@@ -44,8 +44,8 @@ def describe_client_quotas(node: NodeState, context: RequestContext) -> Answer:
         code, text = error.refusal
         return Answer(DescribeClientQuotasResponse(error_code=int(code), error_message=text, entries=None))
     found: dict[frozenset[tuple[str, str | None]], EntryData] = {}
-    for one in node.committed.quotas.values():
-        record = cast("ClientQuotaRecord", one)
+    for quota in node.committed.quotas.values():
+        record = cast("ClientQuotaRecord", quota)
         entity = {part.entity_type: part.entity_name for part in record.entity}
         if _matches(entity, request.components, strict=request.strict):
             parts = [EntityData(entity_type=kind, entity_name=name) for kind, name in entity.items()]
@@ -58,25 +58,28 @@ def _matches(entity: Entity, components: Sequence[ComponentData], *, strict: boo
     if strict and len(entity) != len(components):
         return False
     return all(
-        one.entity_type in entity
-        and (one.match_type == ANY or entity[one.entity_type] == (one.match if one.match_type == EXACT else None))
-        for one in components
+        component.entity_type in entity
+        and (
+            component.match_type == ANY
+            or entity[component.entity_type] == (component.match if component.match_type == EXACT else None)
+        )
+        for component in components
     )
 
 
 def _check(components: Sequence[ComponentData]) -> None:
     kinds: set[str] = set()
-    for one in components:
-        if not one.entity_type:
+    for component in components:
+        if not component.entity_type:
             raise RefusedError(ErrorCode.INVALID_REQUEST, "a type of entities is empty")
-        if one.entity_type in kinds:
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"{one.entity_type} stands twice")
-        if one.entity_type not in _TYPES:
-            raise RefusedError(ErrorCode.UNSUPPORTED_VERSION, f"there are no quotas by {one.entity_type}")
-        if one.match_type not in (EXACT, DEFAULT, ANY):
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"there is no match type {one.match_type}")
-        if (one.match is None) == (one.match_type == EXACT):
+        if component.entity_type in kinds:
+            raise RefusedError(ErrorCode.INVALID_REQUEST, f"{component.entity_type} stands twice")
+        if component.entity_type not in _TYPES:
+            raise RefusedError(ErrorCode.UNSUPPORTED_VERSION, f"there are no quotas by {component.entity_type}")
+        if component.match_type not in (EXACT, DEFAULT, ANY):
+            raise RefusedError(ErrorCode.INVALID_REQUEST, f"there is no match type {component.match_type}")
+        if (component.match is None) == (component.match_type == EXACT):
             raise RefusedError(ErrorCode.INVALID_REQUEST, "an exact match names the entity, and no other match does")
-        kinds.add(one.entity_type)
+        kinds.add(component.entity_type)
     if _IP in kinds and len(kinds) > 1:
         raise RefusedError(ErrorCode.INVALID_REQUEST, "addresses have quotas of their own, beside no user or client")

@@ -54,7 +54,9 @@ def describe_cluster(node: NodeState, context: RequestContext) -> Answer:
         DescribeClusterResponse(
             endpoint_type=CONTROLLER_ENDPOINTS,
             cluster_id=node.cluster_id,
-            controller_id=node.leader_id if any(one.broker_id == node.leader_id for one in brokers) else NO_LEADER,
+            controller_id=node.leader_id
+            if any(broker.broker_id == node.leader_id for broker in brokers)
+            else NO_LEADER,
             brokers=brokers,
             cluster_authorized_operations=authorized_operations(node, context)
             if request.include_cluster_authorized_operations
@@ -74,13 +76,13 @@ def describe_brokers(node: NodeState, context: RequestContext) -> Answer:
     response = DescribeClusterResponse(cluster_id=node.cluster_id, controller_id=view.controller_id)
     response.brokers = [
         DescribeClusterBroker(
-            broker_id=one,
+            broker_id=node_id,
             host=there.host,
             port=there.port,
-            rack=node.committed.brokers[one].rack,
-            is_fenced=one not in view.alive,
+            rack=node.committed.brokers[node_id].rack,
+            is_fenced=node_id not in view.alive,
         )
-        for one, there in (view.brokers if request.include_fenced_brokers else view.alive).items()
+        for node_id, there in (view.brokers if request.include_fenced_brokers else view.alive).items()
     ]
     if request.include_cluster_authorized_operations:
         response.cluster_authorized_operations = authorized_operations(node, context)
@@ -88,7 +90,9 @@ def describe_brokers(node: NodeState, context: RequestContext) -> Answer:
 
 
 def _endpoints(node: NodeState, listener: str) -> list[DescribeClusterBroker]:
-    found = [(one, registration.endpoint(listener)) for one, registration in node.committed.registrations.items()]
+    found = [
+        (node_id, registration.endpoint(listener)) for node_id, registration in node.committed.registrations.items()
+    ]
     return [
         DescribeClusterBroker(broker_id=controller_id, host=host, port=port)
         for controller_id, endpoint in found

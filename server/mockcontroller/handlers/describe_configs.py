@@ -59,8 +59,8 @@ def describe_configs(node: NodeState, context: RequestContext) -> Answer:
     """The configs of each resource."""
     request = context.request.body
     assert isinstance(request, DescribeConfigsRequest)
-    resources = [Resource(one.resource_type, one.resource_name) for one in request.resources]
-    odd = next((one for one in resources if one.type not in KNOWN_TYPES), None)
+    resources = [Resource(resource.resource_type, resource.resource_name) for resource in request.resources]
+    odd = next((resource for resource in resources if resource.type not in KNOWN_TYPES), None)
     response = DescribeConfigsResponse()
     # A request may name thousands of resources, and most are alike.
     itself = cache(partial(configs_of_itself, node, node.committed.configs))
@@ -73,7 +73,7 @@ def describe_configs(node: NodeState, context: RequestContext) -> Answer:
         try:
             _check_asked(node, context, resource, odd)
             found = described(*_identity(node, resource))
-            result.configs = [one for one in found if one.name in names] if names else found
+            result.configs = [entry for entry in found if entry.name in names] if names else found
         except RefusedError as error:
             result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
         response.results.append(result)
@@ -97,8 +97,10 @@ def _result(request: DescribeConfigsRequest, entry: Entry) -> DescribeConfigsRes
         config_source=int(entry.source),
         is_sensitive=hidden,
         synonyms=[
-            DescribeConfigsSynonym(name=one.name, value=None if hidden else one.value, source=int(one.source))
-            for one in (entry.candidates if request.include_synonyms else ())
+            DescribeConfigsSynonym(
+                name=candidate.name, value=None if hidden else candidate.value, source=int(candidate.source)
+            )
+            for candidate in (entry.candidates if request.include_synonyms else ())
         ],
         config_type=entry.type,
         documentation=(entry.key.documentation or None) if entry.key and request.include_documentation else None,
@@ -129,7 +131,7 @@ def _described(
 ) -> list[DescribeConfigsResourceResult]:
     if resource.type == ConfigResourceType.BROKER_LOGGER:
         return list(described_loggers(node, resource))
-    return [_result(request, one) for one in _entries(node, itself, resource, dict(configured))]
+    return [_result(request, entry) for entry in _entries(node, itself, resource, dict(configured))]
 
 
 def _entries(
@@ -202,10 +204,14 @@ def _own_static_configs(node: NodeState) -> Mapping[str, str]:
         found["process.roles"] = "broker,controller"
     listeners = [*(() if endpoint is None else [endpoint]), *own]
     if listeners:
-        found["listeners"] = ",".join(f"{one.name}://{Address(one.host, one.port)}" for one in listeners)
-        protocols = [f"{one.name}:{SecurityProtocol(one.security_protocol).name}" for one in listeners]
+        found["listeners"] = ",".join(
+            f"{listener.name}://{Address(listener.host, listener.port)}" for listener in listeners
+        )
+        protocols = [f"{listener.name}:{SecurityProtocol(listener.security_protocol).name}" for listener in listeners]
         found["listener.security.protocol.map"] = ",".join(protocols)
-    voters = [(one.voter_id, Address(*node.endpoints_of(one)[0][1:])) for one in node.live_voters() if one.endpoints]
+    voters = [
+        (voter.voter_id, Address(*node.endpoints_of(voter)[0][1:])) for voter in node.live_voters() if voter.endpoints
+    ]
     if node.config.dynamic:
         found["controller.quorum.bootstrap.servers"] = ",".join(str(address) for _, address in voters)
     else:

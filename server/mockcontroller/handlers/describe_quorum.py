@@ -41,7 +41,9 @@ def describe_quorum(node: NodeState, context: RequestContext) -> Answer:
     """The state of the quorum as its leader sees it."""
     request = context.request.body
     assert isinstance(request, DescribeQuorumRequest)
-    asked = [(topic.topic_name, [one.partition_index for one in topic.partitions]) for topic in request.topics]
+    asked = [
+        (topic.topic_name, [partition.partition_index for partition in topic.partitions]) for topic in request.topics
+    ]
     if asked != [(METADATA_TOPIC, [0])]:
         return _partition_errors(asked, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "no such topic and partition here")
     if not node.leads:
@@ -51,12 +53,12 @@ def describe_quorum(node: NodeState, context: RequestContext) -> Answer:
         leader_id=node.leader_id,
         leader_epoch=node.epoch,
         high_watermark=node.committed.end_offset,
-        current_voters=[_replica(node, one.voter_id, one.directory_id) for one in node.live_voters()],
-        observers=[_replica(node, *one) for one in _observers(node)],
+        current_voters=[_replica(node, voter.voter_id, voter.directory_id) for voter in node.live_voters()],
+        observers=[_replica(node, *observer) for observer in _observers(node)],
     )
     if context.request.api_version < VOTER_IDENTITY_FIRST_VERSION:
-        for one in (*partition.current_voters, *partition.observers):
-            one.replica_directory_id = ZERO_UUID
+        for replica in (*partition.current_voters, *partition.observers):
+            replica.replica_directory_id = ZERO_UUID
     response = DescribeQuorumResponse(
         error_message="", topics=[TopicData(topic_name=METADATA_TOPIC, partitions=[partition])]
     )
@@ -73,13 +75,15 @@ def describe_quorum(node: NodeState, context: RequestContext) -> Answer:
 
 def _observers(node: NodeState) -> list[tuple[int, uuid.UUID]]:
     raft = node.raft
-    here = {(one, raft.directory_id(one, node.random)) for one in raft.members}
-    fetching = {(one.replica_id, one.directory_id) for one in raft.replication.followers.alive(node.now_ms)}
-    voters = {(one.voter_id, one.directory_id) for one in node.live_voters()}
+    here = {(member, raft.directory_id(member, node.random)) for member in raft.members}
+    fetching = {
+        (follower.replica_id, follower.directory_id) for follower in raft.replication.followers.alive(node.now_ms)
+    }
+    voters = {(voter.voter_id, voter.directory_id) for voter in node.live_voters()}
     if node.pending.quorum.kraft_version == 0:
         # Voters of a static quorum are known by their ids alone.
         ids = {voter_id for voter_id, _ in voters}
-        return sorted(one for one in here | fetching if one[0] not in ids)
+        return sorted(observer for observer in here | fetching if observer[0] not in ids)
     return sorted((here | fetching) - voters)
 
 
@@ -102,7 +106,8 @@ def _partition_errors(asked: Iterable[tuple[str, list[int]]], code: ErrorCode, t
         TopicData(
             topic_name=name,
             partitions=[
-                PartitionData(partition_index=one, error_code=int(code), error_message=text) for one in partitions
+                PartitionData(partition_index=partition, error_code=int(code), error_message=text)
+                for partition in partitions
             ],
         )
         for name, partitions in asked

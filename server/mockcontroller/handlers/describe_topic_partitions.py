@@ -42,7 +42,7 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> Answe
     request = context.request.body
     assert isinstance(request, DescribeTopicPartitionsRequest)
     response = DescribeTopicPartitionsResponse()
-    asked = {one.name for one in request.topics}
+    asked = {topic.name for topic in request.topics}
     first = "", 0
     if request.cursor is not None:
         first = request.cursor.topic_name, request.cursor.partition_index
@@ -51,9 +51,9 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> Answe
     if "" in asked and not first[0]:
         return _refuse(request, ErrorCode.UNKNOWN_SERVER_ERROR)
     view, topics = BrokerView(node, context), node.committed.topics
-    names = asked or {one for one in topics.names() if may_describe(node, context, one, quietly=True)}
+    names = asked or {name for name in topics.names() if may_describe(node, context, name, quietly=True)}
     room = max(1, min(request.response_partition_limit, MOST_PARTITIONS))
-    for name in sorted(one for one in names if one >= first[0]):
+    for name in sorted(name for name in names if name >= first[0]):
         start = first[1] if name == first[0] else 0
         if not room:
             response.next_cursor = Cursor(topic_name=name, partition_index=start)
@@ -62,8 +62,10 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> Answe
         response.topics.append(topic)
         if topic.error_code:
             continue
-        partitions = [one for index, one in sorted(topics.partitions(topic.topic_id).items()) if index >= start]
-        topic.partitions = [_partition(view, one) for one in partitions[:room]]
+        partitions = [
+            partition for index, partition in sorted(topics.partitions(topic.topic_id).items()) if index >= start
+        ]
+        topic.partitions = [_partition(view, partition) for partition in partitions[:room]]
         if len(partitions) > room:
             response.next_cursor = Cursor(topic_name=name, partition_index=partitions[room].partition_id)
             break
@@ -72,7 +74,7 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> Answe
 
 
 def _refuse(request: DescribeTopicPartitionsRequest, code: ErrorCode) -> Answer:
-    topics = [DescribeTopicPartitionsResponseTopic(name=one.name, error_code=int(code)) for one in request.topics]
+    topics = [DescribeTopicPartitionsResponseTopic(name=topic.name, error_code=int(code)) for topic in request.topics]
     return Answer(DescribeTopicPartitionsResponse(topics=topics))
 
 

@@ -45,10 +45,10 @@ def describe_users(node: NodeState, context: RequestContext) -> Answer:
     request = context.request.body
     assert isinstance(request, DescribeUserScramCredentialsRequest)
     known: defaultdict[str, list[CredentialInfo]] = defaultdict(list)
-    for one in node.committed.credentials.values():
-        record = cast("UserScramCredentialRecord", one)
+    for credential in node.committed.credentials.values():
+        record = cast("UserScramCredentialRecord", credential)
         known[record.name].append(CredentialInfo(mechanism=record.mechanism, iterations=record.iterations))
-    asked = Counter(one.name for one in request.users or ())
+    asked = Counter(user.name for user in request.users or ())
     response = DescribeUserScramCredentialsResponse()
     for name in asked or known:
         result = DescribeUserScramCredentialsResult(user=name)

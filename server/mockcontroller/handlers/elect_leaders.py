@@ -46,7 +46,7 @@ def elect_leaders(node: NodeState, context: RequestContext) -> Outcome:
     if request.topic_partitions is None:
         asked = [(name, list(topics.partitions(topic_id))) for topic_id, name in topics.items()]
     else:
-        asked = [(one.topic, one.partitions) for one in request.topic_partitions]
+        asked = [(partition.topic, partition.partitions) for partition in request.topic_partitions]
     changes = PartitionChanges(node)
     answer = ElectLeadersResponse()
     records: list[Message] = []

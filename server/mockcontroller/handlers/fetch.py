@@ -68,7 +68,7 @@ def fetch(node: NodeState, context: RequestContext) -> Outcome | Later:
     """Records of the metadata log."""
     request = context.request.body
     assert isinstance(request, FetchRequest)
-    asked = [(topic.topic_id, [one.partition for one in topic.partitions]) for topic in request.topics]
+    asked = [(topic.topic_id, [partition.partition for partition in topic.partitions]) for topic in request.topics]
     refusal = not_for_this_log(node, request.cluster_id, asked)
     if refusal is not None:
         return Outcome.refuses(FetchResponse(error_code=int(refusal)))

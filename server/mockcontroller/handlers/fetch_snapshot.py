@@ -40,7 +40,7 @@ def fetch_snapshot(node: NodeState, context: RequestContext) -> Outcome | Later:
     """Some bytes of a snapshot."""
     request = context.request.body
     assert isinstance(request, FetchSnapshotRequest)
-    topics = [(topic.name, [one.partition for one in topic.partitions]) for topic in request.topics]
+    topics = [(topic.name, [partition.partition for partition in topic.partitions]) for topic in request.topics]
     refusal = not_for_this_log(node, request.cluster_id, topics)
     if refusal is not None:
         other_cluster = refusal is ErrorCode.INCONSISTENT_CLUSTER_ID

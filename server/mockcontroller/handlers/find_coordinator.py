@@ -34,16 +34,16 @@ def find_coordinator(node: NodeState, context: RequestContext) -> Answer:
     assert isinstance(request, FindCoordinatorRequest)
     view = BrokerView(node, context)
     if context.request.api_version >= SEVERAL_FIRST_VERSION:
-        found = [_coordinator(node, view, request.key_type, one) for one in request.coordinator_keys]
+        found = [_coordinator(node, view, request.key_type, key) for key in request.coordinator_keys]
         return Answer(FindCoordinatorResponse(coordinators=found))
-    one = _coordinator(node, view, request.key_type, request.key)
+    coordinator = _coordinator(node, view, request.key_type, request.key)
     return Answer(
         FindCoordinatorResponse(
-            error_code=one.error_code,
-            error_message=one.error_message,
-            node_id=one.node_id,
-            host=one.host,
-            port=one.port,
+            error_code=coordinator.error_code,
+            error_message=coordinator.error_message,
+            node_id=coordinator.node_id,
+            host=coordinator.host,
+            port=coordinator.port,
         )
     )
 

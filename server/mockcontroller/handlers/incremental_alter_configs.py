@@ -42,7 +42,7 @@ def incremental_alter_configs(node: NodeState, context: RequestContext) -> Outco
     """Write what changes of each resource."""
     request = context.request.body
     assert isinstance(request, IncrementalAlterConfigsRequest)
-    resources = [Resource(one.resource_type, one.resource_name) for one in request.resources]
+    resources = [Resource(resource.resource_type, resource.resource_name) for resource in request.resources]
 
     def wanted(place: int) -> NewValues:
         configs = request.resources[place].configs
@@ -64,7 +64,7 @@ def check_and_forward(node: NodeState, context: RequestContext) -> Outcome | For
     assert isinstance(request, IncrementalAlterConfigsRequest)
 
     def check(resource: Resource, asked: AlterConfigsResource) -> Refusal | None:
-        check_names(resource, asked.configs, deletes=lambda one: one.config_operation == ConfigOperation.DELETE)
+        check_names(resource, asked.configs, deletes=lambda change: change.config_operation == ConfigOperation.DELETE)
         if resource.type == ConfigResourceType.BROKER_LOGGER:
             refusal = alter_loggers(node, context, resource, asked.configs, dry_run=request.validate_only)
             return refusal or (ErrorCode.NONE, None)
@@ -78,12 +78,12 @@ def check_and_forward(node: NodeState, context: RequestContext) -> Outcome | For
 
 def _values_for_a_broker(node: NodeState, resource: Resource, configs: Sequence[AlterableConfig]) -> NewValues:
     """A broker fails where it is to change a list that has neither a value nor a default. That is process.roles."""
-    for one in configs:
-        if one.config_operation in (ConfigOperation.APPEND, ConfigOperation.SUBTRACT):
+    for config in configs:
+        if config.config_operation in (ConfigOperation.APPEND, ConfigOperation.SUBTRACT):
             from mockcontroller.decisions.config_rules import rules_of
 
-            key = rules_of(node.config.configs).list_of(resource.type, one.name)
-            if key is not None and not key.has_default and one.name not in node.committed.configs.get(resource, {}):
+            key = rules_of(node.config.configs).list_of(resource.type, config.name)
+            if key is not None and not key.has_default and config.name not in node.committed.configs.get(resource, {}):
                 raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR)
     return _values(node, resource, configs)
 
@@ -91,9 +91,9 @@ def _values_for_a_broker(node: NodeState, resource: Resource, configs: Sequence[
 def _check_operations(resource: Resource, configs: Sequence[AlterableConfig]) -> None:
     # A real controller knows the types of configs only for brokers and topics.
     if resource.type not in (ConfigResourceType.BROKER, ConfigResourceType.TOPIC):
-        for one in {config.name: config for config in configs}.values():
-            if one.config_operation in (ConfigOperation.APPEND, ConfigOperation.SUBTRACT):
-                raise RefusedError(ErrorCode.INVALID_CONFIG, f"{one.name} is not known to be a list")
+        for change in {config.name: config for config in configs}.values():
+            if change.config_operation in (ConfigOperation.APPEND, ConfigOperation.SUBTRACT):
+                raise RefusedError(ErrorCode.INVALID_CONFIG, f"{change.name} is not known to be a list")
 
 
 def _response(results: Iterable[Result]) -> IncrementalAlterConfigsResponse:
@@ -111,28 +111,32 @@ def _values(node: NodeState, resource: Resource, configs: Sequence[AlterableConf
     if node.config.configs.validation:
         _refuse_as_brokers_do(configs)
     current = node.pending.configs.get(resource, {})
-    last = {one.name: one for one in configs}
-    return {name: _value(node, resource, one, current.get(name)) for name, one in last.items()}
+    last = {config.name: config for config in configs}
+    return {name: _value(node, resource, change, current.get(name)) for name, change in last.items()}
 
 
-def _value(node: NodeState, resource: Resource, one: AlterableConfig, current: str | None) -> str | None:
-    match one.config_operation:
+def _value(node: NodeState, resource: Resource, change: AlterableConfig, current: str | None) -> str | None:
+    match change.config_operation:
         case ConfigOperation.SET:
-            return one.value
+            return change.value
         case ConfigOperation.DELETE:
             return None
         case ConfigOperation.APPEND | ConfigOperation.SUBTRACT as operation:
             # Imported only when a list is changed, because the definitions take time to read.
             from mockcontroller.decisions.config_rules import rules_of
 
-            key = rules_of(node.config.configs).list_of(resource.type, one.name)
+            key = rules_of(node.config.configs).list_of(resource.type, change.name)
             if key is None:
-                raise RefusedError(ErrorCode.INVALID_CONFIG, f"{one.name} is no list, so nothing can be in it or not")
-            if one.value is None:
-                raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR, f"no value for {one.name}")
+                raise RefusedError(
+                    ErrorCode.INVALID_CONFIG, f"{change.name} is no list, so nothing can be in it or not"
+                )
+            if change.value is None:
+                raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR, f"no value for {change.name}")
             before = key.default_text if current is None else current
-            return _changed([part for part in (before or "").split(",") if part], one.value, ConfigOperation(operation))
-    raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR, f"there is no operation {one.config_operation}")
+            return _changed(
+                [part for part in (before or "").split(",") if part], change.value, ConfigOperation(operation)
+            )
+    raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR, f"there is no operation {change.config_operation}")
 
 
 def _changed(parts: Sequence[str], text: str, operation: ConfigOperation) -> str:
@@ -156,11 +160,11 @@ def _split(text: str) -> list[str]:
 
 
 def _refuse_as_brokers_do(configs: Sequence[AlterableConfig]) -> None:
-    twice = [name for name, count in Counter(one.name for one in configs).items() if count > 1]
+    twice = [name for name, count in Counter(config.name for config in configs).items() if count > 1]
     if twice:
         raise RefusedError(ErrorCode.INVALID_REQUEST, f"{twice[0]} stands twice")
-    for one in configs:
-        if one.config_operation not in set(ConfigOperation):
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"there is no operation {one.config_operation}")
-        if one.value is None and one.config_operation != ConfigOperation.DELETE:
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"no value for {one.name}")
+    for config in configs:
+        if config.config_operation not in set(ConfigOperation):
+            raise RefusedError(ErrorCode.INVALID_REQUEST, f"there is no operation {config.config_operation}")
+        if config.value is None and config.config_operation != ConfigOperation.DELETE:
+            raise RefusedError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")

@@ -34,7 +34,7 @@ def list_config_resources(node: NodeState, context: RequestContext) -> Answer:
         types = request.resource_types or ConfigResourceType
     if not set(types) <= set(ConfigResourceType):
         return Answer(ListConfigResourcesResponse(error_code=int(ErrorCode.UNSUPPORTED_VERSION)))
-    brokers = [str(one) for one in BrokerView(node, context).alive]
+    brokers = [str(broker_id) for broker_id in BrokerView(node, context).alive]
     there: dict[int, Iterable[str]] = {
         ConfigResourceType.TOPIC: node.committed.topics.names(),
         ConfigResourceType.BROKER: brokers,
@@ -43,6 +43,6 @@ def list_config_resources(node: NodeState, context: RequestContext) -> Answer:
     found = [
         ConfigResource(resource_name=name, resource_type=int(kind))
         for kind in dict.fromkeys(types)
-        for name in there.get(kind, (one.name for one in node.committed.configs if one.type == kind))
+        for name in there.get(kind, (config.name for config in node.committed.configs if config.type == kind))
     ]
     return Answer(ListConfigResourcesResponse(config_resources=found))

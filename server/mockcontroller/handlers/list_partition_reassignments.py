@@ -33,9 +33,9 @@ def list_partition_reassignments(node: NodeState, context: RequestContext) -> An
     if request.topics is None:
         asked = ((name, topics.partitions(topic_id)) for topic_id, name in topics.items())
     else:
-        asked = ((one.name, one.partition_indexes) for one in request.topics)
+        asked = ((topic.name, topic.partition_indexes) for topic in request.topics)
     ongoing = [_ongoing(node, name, indexes) for name, indexes in asked]
-    moving = [one for one in ongoing if one.partitions]
+    moving = [topic for topic in ongoing if topic.partitions]
     return Answer(ListPartitionReassignmentsResponse(error_message=None, topics=moving))
 
 
@@ -47,12 +47,12 @@ def _ongoing(node: NodeState, name: str, indexes: Iterable[int]) -> OngoingTopic
         name=name,
         partitions=[
             OngoingPartitionReassignment(
-                partition_index=one.partition_id,
-                replicas=one.replicas,
-                adding_replicas=one.adding_replicas,
-                removing_replicas=one.removing_replicas,
+                partition_index=partition.partition_id,
+                replicas=partition.replicas,
+                adding_replicas=partition.adding_replicas,
+                removing_replicas=partition.removing_replicas,
             )
-            for one in partitions
-            if is_reassigned(one)
+            for partition in partitions
+            if is_reassigned(partition)
         ],
     )

@@ -53,7 +53,9 @@ def metadata(node: NodeState, context: RequestContext) -> Answer:
     request, version = context.request.body, context.request.api_version
     assert isinstance(request, MetadataRequest)
     asked = request.topics
-    if IDS_FIRST_VERSION <= version < IDS_COUNT_FROM_VERSION and any(one.topic_id != ZERO_UUID for one in asked or ()):
+    if IDS_FIRST_VERSION <= version < IDS_COUNT_FROM_VERSION and any(
+        topic.topic_id != ZERO_UUID for topic in asked or ()
+    ):
         text = f"topics have ids from version {IDS_COUNT_FROM_VERSION} on"
         return Answer(error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, text))
     view = BrokerView(node, context)
@@ -61,8 +63,10 @@ def metadata(node: NodeState, context: RequestContext) -> Answer:
     topics = list(found.all_of_them() if asked is None or (version == 0 and not asked) else found.named(asked))
     response = MetadataResponse(
         brokers=[
-            MetadataResponseBroker(node_id=one, host=there.host, port=there.port, rack=node.committed.brokers[one].rack)
-            for one, there in view.alive.items()
+            MetadataResponseBroker(
+                node_id=broker_id, host=there.host, port=there.port, rack=node.committed.brokers[broker_id].rack
+            )
+            for broker_id, there in view.alive.items()
         ],
         cluster_id=node.cluster_id,
         controller_id=view.controller_id,
@@ -74,7 +78,7 @@ def metadata(node: NodeState, context: RequestContext) -> Answer:
 
 
 def _creation(context: RequestContext, names: list[str]) -> RequestContext:
-    topics = [CreatableTopic(name=one, num_partitions=_DEFAULT, replication_factor=_DEFAULT) for one in names]
+    topics = [CreatableTopic(name=name, num_partitions=_DEFAULT, replication_factor=_DEFAULT) for name in names]
     request = CreateTopicsRequest(topics=topics, timeout_ms=_CREATION_TIMEOUT_MS)
     return for_leader(context, request, _CREATION_VERSION)
 
@@ -96,9 +100,9 @@ class _Topics:
 
     def named(self, asked: list[MetadataRequestTopic]) -> Iterator[MetadataResponseTopic]:
         topics = self._node.committed.topics
-        ids = dict.fromkeys(one.topic_id for one in asked if one.topic_id != ZERO_UUID)
+        ids = dict.fromkeys(topic.topic_id for topic in asked if topic.topic_id != ZERO_UUID)
         if not ids:
-            yield from map(self._named, dict.fromkeys(one.name or "" for one in asked))
+            yield from map(self._named, dict.fromkeys(topic.name or "" for topic in asked))
         for topic_id in ids:
             if topic_id not in topics:
                 yield MetadataResponseTopic(name=None, topic_id=topic_id, error_code=int(ErrorCode.UNKNOWN_TOPIC_ID))
@@ -137,7 +141,7 @@ class _Topics:
     def _described(self, topic: MetadataResponseTopic) -> MetadataResponseTopic:
         topic.is_internal = topic.name in INTERNAL_TOPICS
         partitions = self._node.committed.topics.partitions(topic.topic_id)
-        topic.partitions = [self._partition(one) for _, one in sorted(partitions.items())]
+        topic.partitions = [self._partition(partition) for _, partition in sorted(partitions.items())]
         return self._with_operations(topic)
 
     def _with_operations(self, topic: MetadataResponseTopic) -> MetadataResponseTopic:
@@ -159,8 +163,8 @@ class _Topics:
         )
         if self._context.request.api_version == 0:
             alive = self._view.alive
-            found.replica_nodes = [one for one in partition.replicas if one in alive]
-            found.isr_nodes = [one for one in partition.isr if one in alive]
+            found.replica_nodes = [replica for replica in partition.replicas if replica in alive]
+            found.isr_nodes = [replica for replica in partition.isr if replica in alive]
             if not leader.error_code and len(found.replica_nodes) < len(partition.replicas):
                 found.error_code = int(ErrorCode.REPLICA_NOT_AVAILABLE)
         return found

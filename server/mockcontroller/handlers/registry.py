@@ -147,7 +147,7 @@ def handler_of(key: int, listener: ListenerKind = "controller") -> Handler[Any] 
     return HANDLERS[listener].get(key)
 
 
-_APIS = {int(one): one for one in ApiKey}
+_APIS = {int(api): api for api in ApiKey}
 
 
 @cache
@@ -164,7 +164,7 @@ def _import_module_of(key: int) -> None:
 
 def _add(key: ApiKey, listener: ListenerKind, handler: Handler[Any]) -> None:
     # The newest release first: it has nearly every api, and the facts of the others are then not read.
-    listed = (release_facts(one).apis.get(key) for one in reversed(RELEASES))
+    listed = (release_facts(release).apis.get(key) for release in reversed(RELEASES))
     if not any(api is not None and listener in api.listeners for api in listed):
         raise ValueError(f"{key.name} ({key}) can't have a handler for {listener} listeners: no release takes it there")
     known = HANDLERS[listener]

@@ -36,7 +36,7 @@ def remove_raft_voter(node: NodeState, context: RequestContext) -> Outcome:
     if refusal is not None:
         return Outcome.refuses(_response(*refusal))
     voters, key = node.live_voters(), (request.voter_id, request.voter_directory_id)
-    left = [one for one in voters if (one.voter_id, one.directory_id) != key]
+    left = [voter for voter in voters if (voter.voter_id, voter.directory_id) != key]
     if not left or len(left) == len(voters):
         why = "it is the only voter" if not left else f"the voters are {changes.shown(voters)}, and none has these ids"
         return Outcome.refuses(

@@ -85,7 +85,7 @@ def _refusal(node: NodeState, controller_id: int) -> tuple[ErrorCode, str] | Non
             f"controller {controller_id} is in controller.quorum.voters of the active controller; stop the node, "
             "remove the id from controller.quorum.voters on every node, then retry"
         )
-    if "live" in behaviour.guards and any(one.voter_id == controller_id for one in node.live_voters()):
+    if "live" in behaviour.guards and any(voter.voter_id == controller_id for voter in node.live_voters()):
         return (
             ErrorCode.INVALID_REQUEST,
             f"controller {controller_id} is a voter of the quorum; {_how_to_remove(node, controller_id)}",

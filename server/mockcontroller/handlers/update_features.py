@@ -54,7 +54,9 @@ def update_features(node: NodeState, context: RequestContext) -> Outcome:
     request = context.request.body
     assert isinstance(request, UpdateFeaturesRequest)
     situation = situation_of(node)
-    updates = [Update(one.feature, one.max_version_level, one.upgrade_type) for one in request.feature_updates]
+    updates = [
+        Update(update.feature, update.max_version_level, update.upgrade_type) for update in request.feature_updates
+    ]
     _log_skipped(situation, updates)
     report = why_blocked(situation, updates, Surroundings.of(node))
     if report.blocked:
@@ -65,7 +67,9 @@ def update_features(node: NodeState, context: RequestContext) -> Outcome:
         logger.warning("%s", omission.text)
     response = UpdateFeaturesResponse(error_message=None)
     if context.request.api_version <= RESULTS_LAST_VERSION:
-        response.results = [UpdatableFeatureResult(feature=one.feature, error_message=NO_ERROR_TEXT) for one in updates]
+        response.results = [
+            UpdatableFeatureResult(feature=update.feature, error_message=NO_ERROR_TEXT) for update in updates
+        ]
     if request.validate_only:
         return Outcome.nothing_to_write(response)
     return Outcome.writes(response, *update_batches(situation, updates, _known_voters(node)))
@@ -87,14 +91,14 @@ def _text(report: Report, *, dry_run: bool) -> str:
     texts, first = report.texts(), report.obstacles[0]
     count = len(texts)
     if count > 1 and dry_run:
-        return _joined("", [f"[{number}/{count}] {one}." for number, one in enumerate(texts, 1)], " ")
+        return _joined("", [f"[{number}/{count}] {text}." for number, text in enumerate(texts, 1)], " ")
     if first.is_config:
         configs = f"{len(report.obstacles)} config{'s'[: len(report.obstacles) != 1]}"
         head = first.update.refused(f"{configs} would be against its rules: ")
-        return _joined(head, [one.found.reason for one in report.obstacles], "; ")
+        return _joined(head, [obstacle.found.reason for obstacle in report.obstacles], "; ")
     if dry_run:
         return _joined("", texts, "")
-    count = len({one.in_the_way for one in report.obstacles})
+    count = len({obstacle.in_the_way for obstacle in report.obstacles})
     if count > 1:
         return f"{first.text} (first of {count}{report.or_more} obstacles; the controller's log and a dry run name all)"
     return first.text
@@ -109,7 +113,7 @@ def _joined(head: str, parts: Sequence[str], separator: str) -> str:
     if len(text.encode("utf-8", "replace")) <= MAX_TEXT:
         return text
     room = (MAX_TEXT - len(f"{head}{_CUT}".encode())) // len(parts) - len(separator)
-    return _within(head + separator.join(_within(one, room, "…") for one in parts) + _CUT, MAX_TEXT, _CUT)
+    return _within(head + separator.join(_within(part, room, "…") for part in parts) + _CUT, MAX_TEXT, _CUT)
 
 
 def _within(text: str, most: int, cut: str) -> str:
@@ -127,7 +131,7 @@ def _refusal(text: str) -> UpdateFeaturesResponse:
 
 
 def _log_skipped(situation: Situation, updates: list[Update]) -> None:
-    names = ", ".join(f"{one.feature}={one.level}" for one in updates)
+    names = ", ".join(f"{update.feature}={update.level}" for update in updates)
     for controller_id in situation.skipped():
         logger.info("deciding on %s without controller %d: it is decommissioned", names or "nothing", controller_id)
 
@@ -138,8 +142,8 @@ def _known_voters(node: NodeState) -> list[Voter]:
     For a node that doesn't run here, the id is made up.
     """
     return [
-        one._replace(directory_id=node.raft.directory_id(one.voter_id, node.random))
-        if one.directory_id == ZERO_UUID
-        else one
-        for one in node.live_voters()
+        voter._replace(directory_id=node.raft.directory_id(voter.voter_id, node.random))
+        if voter.directory_id == ZERO_UUID
+        else voter
+        for voter in node.live_voters()
     ]

@@ -60,8 +60,8 @@ def update_raft_voter(node: NodeState, context: RequestContext) -> Outcome:
     if refusal is not None:
         return Outcome.refuses(_response(node, refusal[0]))
     static = node.pending.quorum.kraft_version == 0
-    voters = [_updated(one, request) if _is_meant(one, request, static) else one for one in node.live_voters()]
-    if not any(_is_meant(one, request, static) for one in voters):
+    voters = [_updated(voter, request) if _is_meant(voter, request, static) else voter for voter in node.live_voters()]
+    if not any(_is_meant(voter, request, static) for voter in voters):
         return Outcome.refuses(_response(node, ErrorCode.VOTER_NOT_FOUND))
     done = _response(node, ErrorCode.NONE)
     batches = () if static else (changes.voters_batch(voters),)

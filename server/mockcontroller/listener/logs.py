@@ -248,7 +248,7 @@ class JsonFormatter(_Formatter):
                 "api_key": request.api_key,
                 "api_version": request.api_version,
                 "outcome": reply.outcome,
-                "records": [record_text(one) for one in reply.records],
+                "records": [record_text(record) for record in reply.records],
             }
         )
 

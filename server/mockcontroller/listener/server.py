@@ -43,13 +43,13 @@ class OpenListener(NamedTuple):
 
     async def aclose(self) -> None:
         """Accept no more connections."""
-        for one in self.sockets:
-            await one.aclose()
+        for listener in self.sockets:
+            await listener.aclose()
 
     def again(self) -> OpenListener:
         """The same listener, which stays open when this one is closed. What comes meanwhile waits for it."""
-        sockets = [one.socket for one in self.sockets if isinstance(one, trio.SocketListener)]
-        return self._replace(sockets=[trio.SocketListener(one.dup()) for one in sockets])
+        sockets = [socket.socket for socket in self.sockets if isinstance(socket, trio.SocketListener)]
+        return self._replace(sockets=[trio.SocketListener(socket.dup()) for socket in sockets])
 
 
 class Server:
@@ -108,7 +108,7 @@ class Server:
     @property
     def peers(self) -> set[str]:
         """The clients that are connected now, as they are named in logs."""
-        return {one.peer for one in self._conversations}
+        return {conversation.peer for conversation in self._conversations}
 
     async def serve(
         self,
@@ -129,8 +129,8 @@ class Server:
                     with self._accepting:
                         async with trio.open_nursery() as acceptors:
                             for config, sockets in listeners:
-                                for one in sockets:
-                                    acceptors.start_soon(self._accept, one, config, connections, beside)
+                                for socket in sockets:
+                                    acceptors.start_soon(self._accept, socket, config, connections, beside)
                             task_status.started()
                 finally:
                     with trio.CancelScope(shield=True):
@@ -224,7 +224,9 @@ class Server:
             now = trio.current_time()
             # A connection that comes meanwhile can't reach its timeout before that.
             latest = now + self.limits.idle_timeout
-            await trio.sleep_until(min((one.close_if_idle(now) for one in self._conversations), default=latest))
+            await trio.sleep_until(
+                min((conversation.close_if_idle(now) for conversation in self._conversations), default=latest)
+            )
 
     def _started_watch(self, beside: trio.Nursery) -> SocketWatch | None:
         """The watch for all sockets, which is started with the first client."""

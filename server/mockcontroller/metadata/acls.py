@@ -190,12 +190,12 @@ class Acls(Part, Mapping[uuid.UUID, Acl]):
         return Acls(self._by_id)
 
     def records(self, metadata_version: int) -> Iterator[AccessControlEntryRecord]:
-        return (self._by_id[one].record(one) for one in self)
+        return (self._by_id[acl_id].record(acl_id) for acl_id in self)
 
     REPLAYS: ClassVar = {"AccessControlEntryRecord": add, "RemoveAccessControlEntryRecord": remove}
 
 
-def _count_down(counter: Counter[T], one: T) -> None:
-    counter[one] -= 1
-    if not counter[one]:
-        del counter[one]
+def _count_down(counter: Counter[T], item: T) -> None:
+    counter[item] -= 1
+    if not counter[item]:
+        del counter[item]

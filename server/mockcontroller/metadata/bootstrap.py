@@ -35,17 +35,17 @@ DEFAULT_MIN_INSYNC_REPLICAS = "1"
 
 def leader_change(leader_id: int, voters: Iterable[Voter]) -> LeaderChangeMessage:
     """The first record of an epoch. It says that every voter granted its vote."""
-    ids = [one.voter_id for one in voters]
+    ids = [voter.voter_id for voter in voters]
     return LeaderChangeMessage(
         leader_id=leader_id,
-        voters=[LeaderChangeVoter(voter_id=one) for one in ids],
-        granting_voters=[LeaderChangeVoter(voter_id=one) for one in ids],
+        voters=[LeaderChangeVoter(voter_id=voter_id) for voter_id in ids],
+        granting_voters=[LeaderChangeVoter(voter_id=voter_id) for voter_id in ids],
     )
 
 
 def voters_record(voters: Iterable[Voter]) -> VotersRecord:
     """The control record that makes these the voters."""
-    return VotersRecord(voters=[one.entry() for one in voters])
+    return VotersRecord(voters=[voter.entry() for voter in voters])
 
 
 def first_control_batch(leader_id: int, voters: tuple[Voter, ...], *, dynamic: bool) -> Draft:

@@ -71,9 +71,10 @@ class BrokerRegistration(NamedTuple):
             record.broker_id,
             record.broker_epoch,
             record.incarnation_id,
-            tuple(Endpoint(one.name, one.host, one.port, one.security_protocol) for one in record.end_points),
+            tuple(Endpoint(point.name, point.host, point.port, point.security_protocol) for point in record.end_points),
             tuple(
-                FeatureRange(one.name, one.min_supported_version, one.max_supported_version) for one in record.features
+                FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
+                for feature in record.features
             ),
             record.rack,
             record.fenced,
@@ -81,7 +82,7 @@ class BrokerRegistration(NamedTuple):
             tuple(record.log_dirs),
             None if cordoned is None else tuple(cordoned),
             # Only the overlay's record has them.
-            tuple((one.name, one.value) for one in getattr(record, "static_configs", ())),
+            tuple((config.name, config.value) for config in getattr(record, "static_configs", ())),
         )
 
     def record(self, metadata_version: int) -> RegisterBrokerRecord:
@@ -98,15 +99,18 @@ class BrokerRegistration(NamedTuple):
             incarnation_id=self.incarnation_id,
             end_points=[
                 structs.BrokerEndpoint(
-                    name=one.name, host=one.host, port=one.port, security_protocol=one.security_protocol
+                    name=endpoint.name,
+                    host=endpoint.host,
+                    port=endpoint.port,
+                    security_protocol=endpoint.security_protocol,
                 )
-                for one in self.endpoints
+                for endpoint in self.endpoints
             ],
             features=[
                 structs.BrokerFeature(
-                    name=one.name, min_supported_version=one.lowest, max_supported_version=one.highest
+                    name=feature.name, min_supported_version=feature.lowest, max_supported_version=feature.highest
                 )
-                for one in self.features
+                for feature in self.features
             ],
             rack=self.rack,
             fenced=self.fenced,
@@ -196,15 +200,15 @@ class Brokers(Part, Mapping[int, BrokerRegistration]):
 
     def leave_addresses_out(self) -> None:
         """See ``addresses_left_out``."""
-        for one in self._by_id.values():
-            endpoints = tuple(endpoint.without_address() for endpoint in one.endpoints)
-            self._by_id[one.broker_id] = one._replace(endpoints=endpoints)
+        for broker in self._by_id.values():
+            endpoints = tuple(endpoint.without_address() for endpoint in broker.endpoints)
+            self._by_id[broker.broker_id] = broker._replace(endpoints=endpoints)
 
     def clone(self) -> Brokers:
         return Brokers(self._by_id, self._offsets)
 
     def records(self, metadata_version: int) -> Iterator[RegisterBrokerRecord]:
-        return (self[one].record(metadata_version) for one in self)
+        return (self[broker_id].record(metadata_version) for broker_id in self)
 
     def _set_fenced(self, broker_id: int, epoch: int, *, fenced: bool) -> None:
         found = self._current(broker_id, epoch)

@@ -36,7 +36,7 @@ def declared(record: R) -> R:
     made = copy.copy(record)
     made.unknown_tagged_fields = ()
     for name in nested:
-        setattr(made, name, [declared(one) for one in getattr(record, name)])
+        setattr(made, name, [declared(element) for element in getattr(record, name)])
     return made
 
 
@@ -84,7 +84,7 @@ class ClientQuotas(KeptRecords):
 
     @staticmethod
     def key(record: ClientQuotaRecord) -> Hashable:
-        return frozenset((one.entity_type, one.entity_name) for one in record.entity), record.key
+        return frozenset((component.entity_type, component.entity_name) for component in record.entity), record.key
 
     def change(self, record: ClientQuotaRecord) -> None:
         """Replay the record."""

@@ -72,7 +72,7 @@ class Batch(NamedTuple):
 
         if self.control:
             return control_batch(
-                [one.message for one in self.records], base_offset=self.base_offset, leader_epoch=self.epoch,
+                [record.message for record in self.records], base_offset=self.base_offset, leader_epoch=self.epoch,
                 timestamp=self.timestamp, codec=codec,
             )  # fmt: skip
         return metadata_batch(

@@ -32,7 +32,7 @@ class Voter(NamedTuple):
         return cls(
             voter.voter_id,
             voter.voter_directory_id,
-            tuple((one.name, one.host, one.port) for one in voter.endpoints),
+            tuple((endpoint.name, endpoint.host, endpoint.port) for endpoint in voter.endpoints),
             (feature.min_supported_version, feature.max_supported_version),
         )
 
@@ -68,7 +68,7 @@ class QuorumState(PlainPart):
 
     def set_voters(self, record: VotersRecord) -> None:
         """Replay the record, which replaces all voters."""
-        self.recorded_voters = tuple(Voter.of(one) for one in record.voters)
+        self.recorded_voters = tuple(Voter.of(voter) for voter in record.voters)
 
     def replace_voters(self, voter: Voter) -> None:
         """Let one voter take the place of all that are recorded, if any are."""
@@ -77,15 +77,15 @@ class QuorumState(PlainPart):
     def leave_addresses_out(self) -> None:
         """See ``addresses_left_out``."""
         self.recorded_voters = tuple(
-            one._replace(endpoints=tuple((name, LEFT_OUT_HOST, LEFT_OUT_PORT) for name, *_ in one.endpoints))
-            for one in self.recorded_voters
+            voter._replace(endpoints=tuple((name, LEFT_OUT_HOST, LEFT_OUT_PORT) for name, *_ in voter.endpoints))
+            for voter in self.recorded_voters
         )
 
     def records(self, metadata_version: int) -> Iterator[KRaftVersionRecord | VotersRecord]:
         """The control records at the head of a snapshot. There are none at kraft.version 0."""
         if self.kraft_version > 0:
             yield KRaftVersionRecord(kraft_version=self.kraft_version)
-            yield VotersRecord(voters=[one.entry() for one in self.recorded_voters])
+            yield VotersRecord(voters=[voter.entry() for voter in self.recorded_voters])
 
     REPLAYS: ClassVar = {
         "LeaderChangeMessage": change_leader,

@@ -57,9 +57,10 @@ class ControllerRegistration(NamedTuple):
             record.controller_id,
             record.incarnation_id,
             record.zk_migration_ready,
-            tuple(Endpoint(one.name, one.host, one.port, one.security_protocol) for one in record.end_points),
+            tuple(Endpoint(point.name, point.host, point.port, point.security_protocol) for point in record.end_points),
             tuple(
-                FeatureRange(one.name, one.min_supported_version, one.max_supported_version) for one in record.features
+                FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
+                for feature in record.features
             ),
         )
 
@@ -70,23 +71,30 @@ class ControllerRegistration(NamedTuple):
             incarnation_id=self.incarnation_id,
             zk_migration_ready=self.zk_migration_ready,
             end_points=[
-                ControllerEndpoint(name=one.name, host=one.host, port=one.port, security_protocol=one.security_protocol)
-                for one in self.endpoints
+                ControllerEndpoint(
+                    name=endpoint.name,
+                    host=endpoint.host,
+                    port=endpoint.port,
+                    security_protocol=endpoint.security_protocol,
+                )
+                for endpoint in self.endpoints
             ],
             features=[
-                ControllerFeature(name=one.name, min_supported_version=one.lowest, max_supported_version=one.highest)
-                for one in self.features
+                ControllerFeature(
+                    name=feature.name, min_supported_version=feature.lowest, max_supported_version=feature.highest
+                )
+                for feature in self.features
             ],
         )
 
     @property
     def decommissioned(self) -> bool:
         """Whether it carries the marker, whatever the marker's range (D6)."""
-        return any(one.name == DECOMMISSION_MARKER for one in self.features)
+        return any(feature.name == DECOMMISSION_MARKER for feature in self.features)
 
     def endpoint(self, listener: str) -> Endpoint | None:
         """The endpoint of the listener of that name, if it has one."""
-        return next((one for one in self.endpoints if one.name == listener), None)
+        return next((endpoint for endpoint in self.endpoints if endpoint.name == listener), None)
 
 
 class Registrations(Part, Mapping[int, ControllerRegistration]):
@@ -126,14 +134,14 @@ class Registrations(Part, Mapping[int, ControllerRegistration]):
 
     def leave_addresses_out(self) -> None:
         """See ``addresses_left_out``."""
-        for one in self._by_id.values():
-            endpoints = tuple(endpoint.without_address() for endpoint in one.endpoints)
-            self._by_id[one.controller_id] = one._replace(endpoints=endpoints)
+        for registration in self._by_id.values():
+            endpoints = tuple(endpoint.without_address() for endpoint in registration.endpoints)
+            self._by_id[registration.controller_id] = registration._replace(endpoints=endpoints)
 
     def clone(self) -> Registrations:
         return Registrations(self._by_id)
 
     def records(self, metadata_version: int) -> Iterator[RegisterControllerRecord]:
-        return (self[one].record() for one in self)
+        return (self[controller_id].record() for controller_id in self)
 
     REPLAYS: ClassVar = {"RegisterControllerRecord": register, "UnregisterControllerRecord": unregister}

@@ -96,7 +96,9 @@ class Topics(Part, Mapping[uuid.UUID, str]):
         for topic_id, name in self._names.items():
             if record.topic_name in ("", name):
                 of_topic = self._partitions[topic_id.int]
-                of_topic.update((index, _without_elr(one)) for index, one in of_topic.items() if _has_elr(one))
+                of_topic.update(
+                    (index, _without_elr(partition)) for index, partition in of_topic.items() if _has_elr(partition)
+                )
 
     def clone(self) -> Topics:
         copy = Topics()

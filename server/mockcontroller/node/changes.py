@@ -15,8 +15,8 @@ class Changes:
         """Call everybody who waits, once."""
         if self._waiting:
             waiting, self._waiting = self._waiting, []
-            for one in waiting:
-                one()
+            for waiter in waiting:
+                waiter()
 
     def call_at_next(self, function: Callable[[], None]) -> None:
         """Have a function called when something changes. It must not wait."""

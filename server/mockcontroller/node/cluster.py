@@ -89,8 +89,8 @@ class Cluster:
         raft = plan.quorum()
         raft.on_change = self._changed
         if not plan.nodes[0].absent_voters_up:
-            named = {voter_id for one in plan.nodes for voter_id in one.voters}
-            raft.dead |= named - {one.node_id for one in plan.nodes}
+            named = {voter_id for node in plan.nodes for voter_id in node.voters}
+            raft.dead |= named - {node.node_id for node in plan.nodes}
         return raft
 
     @property
@@ -121,7 +121,7 @@ class Cluster:
     @property
     def nodes(self) -> Mapping[int, Node]:
         """The nodes that run, by id, in the order of their starts."""
-        return {node_id: one.node for node_id, one in self._running.items()}
+        return {node_id: running.node for node_id, running in self._running.items()}
 
     @property
     def active_id(self) -> int:
@@ -131,10 +131,14 @@ class Cluster:
     def addresses(self, kind: ListenerKind = "controller") -> dict[int, Address]:
         """Where clients on this machine reach each node, also one that was killed, by its first listener of a kind."""
         found = {
-            node_id: next((one for one in listeners if one.kind == kind), None)
+            node_id: next((listener for listener in listeners if listener.kind == kind), None)
             for node_id, listeners in self.listeners.items()
         }
-        return {node_id: loopback_of(one.listen) for node_id, one in found.items() if one is not None}
+        return {
+            node_id: loopback_of(node_listeners.listen)
+            for node_id, node_listeners in found.items()
+            if node_listeners is not None
+        }
 
     @property
     def changes(self) -> Changes:
@@ -156,12 +160,12 @@ class Cluster:
             # Imported only here, because most mocks have none.
             from mockcontroller.faults.faults import Faults
 
-            self._faults = Faults([one.node_id for one in self.plan.nodes], changed=self._route, hit=self._changed)
+            self._faults = Faults([node.node_id for node in self.plan.nodes], changed=self._route, hit=self._changed)
         return self._faults
 
     def take_unmet_faults(self) -> list[str]:
         """Take away the faults that were to meet a request, and didn't. Returns them as text."""
-        return [] if self._faults is None else [str(one) for one in self._faults.take_unmet()]
+        return [] if self._faults is None else [str(fault) for fault in self._faults.take_unmet()]
 
     def committer_of(self, node_id: int) -> HeldCommitter:
         """What can hold the commits of that node, or let them fail.
@@ -182,11 +186,11 @@ class Cluster:
         Raises ``ListenError`` if an address can't be listened on. Nothing is left open then.
         """
         try:
-            opened = await listen_for([one.node_id for one in self.plan.nodes], self.plan.listeners)
+            opened = await listen_for([node.node_id for node in self.plan.nodes], self.plan.listeners)
         except BaseException:
             self._close_files()
             raise
-        self.listeners = {node_id: tuple(one.config for one in several) for node_id, several in opened.items()}
+        self.listeners = {node_id: tuple(opened.config for opened in several) for node_id, several in opened.items()}
         await nursery.start(self._run, opened)
 
     async def _run(
@@ -220,14 +224,14 @@ class Cluster:
                 leave_at_once(self._any_node.controller.state)
             self._close_files()
             with trio.CancelScope(shield=True):
-                for one in [listener for several in listeners.values() for listener in several]:
-                    await one.aclose()
+                for opened in [listener for several in listeners.values() for listener in several]:
+                    await opened.aclose()
 
     async def _start_nodes(self, listeners: Mapping[int, Sequence[OpenListener]]) -> None:
         """Start all but those that were killed where the quorum was forked."""
         killed = frozenset(self.raft.dead)
         for node_id, several in self.listeners.items():
-            self.raft.addresses[node_id] = next(one.advertised for one in several if one.kind == "controller")
+            self.raft.addresses[node_id] = next(opened.advertised for opened in several if opened.kind == "controller")
         for config in self.plan.nodes:
             if config.node_id in killed:
                 for listener in listeners[config.node_id]:
@@ -279,7 +283,7 @@ class Cluster:
         plan.
         """
         async with self._changing:
-            config = next((one for one in self.plan.nodes if one.node_id == node_id), None)
+            config = next((node for node in self.plan.nodes if node.node_id == node_id), None)
             if config is None or node_id in self._running:
                 raise ValueError(f"node {node_id} {'runs' if config else 'is not one of the cluster'}")
             opened = await listen_for([node_id], self.listeners[node_id])
@@ -294,7 +298,9 @@ class Cluster:
             raise ValueError("a log in a --data-dir can't be reset")
         async with self._changing:
             # The sockets stay open, so that no other program gets the port, and no client is refused.
-            opened = {node_id: tuple(map(OpenListener.again, one.listeners)) for node_id, one in self._running.items()}
+            opened = {
+                node_id: tuple(map(OpenListener.again, running.listeners)) for node_id, running in self._running.items()
+            }
             for running in list(self._running.values()):
                 await running.end()
             self.raft.close()
@@ -312,10 +318,10 @@ class Cluster:
         The same node leads, and those that were killed are killed there too.
         """
         cluster_id = uuid_to_text(random_uuid(random.Random())) if new_cluster_id else self.cluster_id
-        nodes = [one._replace(cluster_id=cluster_id) for one in self.plan.nodes]
+        nodes = [node._replace(cluster_id=cluster_id) for node in self.plan.nodes]
         return self.plan._replace(
             # The first one leads.
-            nodes=tuple(sorted(nodes, key=lambda one: one.node_id != self.active_id)),
+            nodes=tuple(sorted(nodes, key=lambda member: member.node_id != self.active_id)),
             listeners=tuple(map(ListenerConfig.anywhere, self.plan.listeners)),
             store=None,
             beginning=self.raft.fork(self.state.committed.clone()),
@@ -369,7 +375,7 @@ class Cluster:
         if config.cluster_id is None and self._starts:
             config = config._replace(cluster_id=self.cluster_id)
         self._starts += 1
-        endpoints = tuple(endpoint_of(one.config) for one in listeners if one.config.kind == "broker")
+        endpoints = tuple(endpoint_of(listener.config) for listener in listeners if listener.config.kind == "broker")
         if endpoints:
             self.raft.brokers[node_id] = endpoints
         node = Node(
@@ -435,8 +441,8 @@ async def listen_for(node_ids: Sequence[int], configs: Iterable[ListenerConfig])
                 port = opened.config.listen.port + 1 if config.listen.port else 0
     except BaseException:
         with trio.CancelScope(shield=True):
-            for one in [one for several in found.values() for one in several]:
-                await one.aclose()
+            for unused in [opened for several in found.values() for opened in several]:
+                await unused.aclose()
         raise
     return found
 
@@ -456,7 +462,7 @@ def _reason(error: OSError) -> str:
     # Trio raises a general error. Its cause is the error of the one address, or a group with those of all.
     cause = error.__cause__
     if isinstance(cause, ExceptionGroup):
-        error = next((one for one in cause.exceptions if isinstance(one, OSError)), error)
+        error = next((exception for exception in cause.exceptions if isinstance(exception, OSError)), error)
     elif isinstance(cause, OSError):
         error = cause
     return (

@@ -106,7 +106,7 @@ class Node:
             async with trio.open_nursery() as nursery:
                 await nursery.start(self.controller.run)
                 await self.controller.register_self(
-                    *(endpoint_of(one.config) for one in listeners if one.config.kind == "controller")
+                    *(endpoint_of(listener.config) for listener in listeners if listener.config.kind == "controller")
                 )
                 await self.controller.register_brokers(hang_up=partial(self.server.hang_up, "broker"))
                 await self.server.serve(listeners, task_status=task_status)

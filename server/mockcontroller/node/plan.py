@@ -112,16 +112,16 @@ class Plan(NamedTuple):
         nodes, store = _stored(said, first.name) if STORED & said.keys() else (_nodes(said, first.name), None)
         killed = ids_of(said.get("killed", ()), "--killed")
         try:
-            _check_nodes(faults, killed, [one.node_id for one in nodes])
+            _check_nodes(faults, killed, [node.node_id for node in nodes])
         except ConfigError:
             if store is not None:
                 store.close()
             raise
-        if nodes[0].listener_name not in {one.name for one in listeners}:
+        if nodes[0].listener_name not in {listener.name for listener in listeners}:
             # The log knows the listener of controllers by another name.
             named = first._replace(name=nodes[0].listener_name)
             listeners = (named, *others)
-            renamed = {named.name if name == first.name else name: one for name, one in security.access.items()}
+            renamed = {named.name if name == first.name else name: access for name, access in security.access.items()}
             security = security._replace(access=renamed)
         first_epoch = int(time.time()) if "cluster_id" in said and seed is None else 1
         return cls(
@@ -146,9 +146,9 @@ def _faults(given: Any) -> tuple[Mapping[str, Any], ...]:
 
 def _check_nodes(faults: Iterable[Mapping[str, Any]], killed: Iterable[int], node_ids: Sequence[int]) -> None:
     """Raise `ConfigError` if one of them names a node that isn't there."""
-    for one in killed:
-        if one not in node_ids:
-            raise ConfigError(f"--killed {one}: the nodes are {', '.join(map(str, node_ids))}")
+    for node_id in killed:
+        if node_id not in node_ids:
+            raise ConfigError(f"--killed {node_id}: the nodes are {', '.join(map(str, node_ids))}")
     if faults:
         from mockcontroller.options.faults import check_nodes
 
@@ -163,7 +163,7 @@ def _nodes(said: Mapping[str, Any], listener_name: str) -> tuple[NodeConfig, ...
     from mockcontroller.options.cluster import node_configs
 
     made = node_configs(nodes=said["nodes"], seed=said.get("seed"), **of_nodes)
-    return tuple(one._replace(listener_name=listener_name) for one in made)
+    return tuple(config._replace(listener_name=listener_name) for config in made)
 
 
 def _stored(said: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConfig, ...], Store]:

@@ -97,7 +97,7 @@ def _recast(source: Struct, target: type[Any], structs: Mapping[str, type[Struct
         if isinstance(found, Struct):
             return _recast(found, structs[type(found).__name__], structs)
         if isinstance(found, list):
-            return [value(one) for one in found]
+            return [value(element) for element in found]
         return found
 
     return target(**{name: value(getattr(source, name)) for name in target.FIELDS if name in source.FIELDS})

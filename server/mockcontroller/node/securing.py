@@ -30,11 +30,11 @@ def secured(listeners: Sequence[ListenerConfig], said: Mapping[str, Any]) -> Sec
         listeners, files = _with_keys(listeners, users, said.get("tls_dir"))
     elif "tls_dir" in said:
         raise ConfigError("--tls-dir: there are files to keep only with --tls auto")
-    found = {one.name: Access(one, users) for one in listeners}
-    if users and not any(one.wants_login for one in found.values()):
+    found = {listener.name: Access(listener, users) for listener in listeners}
+    if users and not any(access.wants_login for access in found.values()):
         raise ConfigError("--sasl-user: no listener has logins; listener.security.protocol.map says otherwise")
     return Security(
-        {name: one for name, one in found.items() if one.tls is not None or one.wants_login},
+        {name: access for name, access in found.items() if access.tls is not None or access.wants_login},
         files,
         _as_a_node(listeners[0]) if files is None else files.settings,
     )
@@ -54,8 +54,8 @@ def _as_a_node(listener: ListenerConfig) -> Mapping[str, str]:
 
 
 def _users(given: str | Iterable[str]) -> Iterable[tuple[str, str]]:
-    for one in [given] if isinstance(given, str) else given:
-        name, _, password = one.partition("=")
+    for entry in [given] if isinstance(given, str) else given:
+        name, _, password = entry.partition("=")
         if not name or not password:
             raise ConfigError("--sasl-user: expected NAME=PASSWORD")
         yield name, password
@@ -67,19 +67,21 @@ def _with_keys(
     """The listeners with a key that is made now, where they have TLS and no key of their own."""
     from mockcontroller.security.on_the_spot import Authority, ClientFiles
 
-    without_key = [one for one in listeners if one.protocol.endswith("SSL") and not _has(one, "keystore")]
+    without_key = [
+        listener for listener in listeners if listener.protocol.endswith("SSL") and not _has(listener, "keystore")
+    ]
     if not without_key:
         raise ConfigError("--tls: no listener needs a key; each is in plain text, or has an ssl.keystore of its own")
     path = None if folder is None else Path(folder)
     authority = Authority(path)
-    key = authority.key_store("mock-controller", [one.advertised.host for one in listeners])
+    key = authority.key_store("mock-controller", [listener.advertised.host for listener in listeners])
 
     def with_key(listener: ListenerConfig) -> ListenerConfig:
         trust = {} if _has(listener, "truststore") else authority.trust_store()
         return listener._replace(settings=Settings({**listener.settings, **key, **trust}))
 
     files = ClientFiles(authority.certificate, _client_settings(without_key[0], authority, users), path)
-    return [with_key(one) if one in without_key else one for one in listeners], files
+    return [with_key(listener) if listener in without_key else listener for listener in listeners], files
 
 
 def _has(listener: ListenerConfig, store: str) -> bool:

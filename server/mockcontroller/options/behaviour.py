@@ -42,7 +42,7 @@ VANILLA = Behaviour(patched=False)
 
 def behaviour_of(facts: ReleaseFacts, options: Mapping[str, Any]) -> Behaviour:
     """How a node of that release behaves by these options. Raises ``ConfigError``."""
-    name, encoding, escalate = (options[one] for one in ("behaviour", "encoding", "escalate"))
+    name, encoding, escalate = (options[name] for name in ("behaviour", "encoding", "escalate"))
     guards = frozenset(GUARDS) if options["guards"] is None else _guards(options["guards"])
     if encoding not in (None, *ENCODINGS):
         raise ConfigError(f"--encoding {encoding}: must be A+G or A")

@@ -18,7 +18,7 @@ from mockcontroller.options.node import NodeConfig, StaleRegistration
 from mockcontroller.options.table import OPTIONS, ConfigError, Option, default_of
 
 _FORM = "expected ID=RELEASE[/patched|vanilla][/SETTING=VALUE]..., for example 3000=4.2/patched"
-_SETTINGS = {one.flag.removeprefix("--"): one for one in OPTIONS.values() if one.in_nodes}
+_SETTINGS = {option.flag.removeprefix("--"): option for option in OPTIONS.values() if option.in_nodes}
 """The options that ``--nodes`` can set for a single node, by the names that they have there."""
 
 
@@ -42,16 +42,18 @@ def node_configs(
     ``shared`` are options that every node has, unless its entry in ``nodes`` has another value. Raises ``ConfigError``
     with one line of text.
     """
-    parsed = [_Node.parse(one) for one in (nodes.split(",") if isinstance(nodes, str) else nodes)]
-    ids = [one.node_id for one in parsed]
+    parsed = [_Node.parse(entry) for entry in (nodes.split(",") if isinstance(nodes, str) else nodes)]
+    ids = [spec.node_id for spec in parsed]
     if len(set(ids)) != len(ids):
         raise ConfigError(f"--nodes: an id stands twice among {', '.join(ids)}")
     stale = StaleRegistration.parse_all(register)
-    for one in stale:
-        if str(one.node_id) in ids:
-            raise ConfigError(f"--register {one.node_id}={one.release}: one of --nodes; it registers itself")
+    for registration in stale:
+        if str(registration.node_id) in ids:
+            raise ConfigError(
+                f"--register {registration.node_id}={registration.release}: one of --nodes; it registers itself"
+            )
     if metadata_version is None:
-        oldest = min((one.release for one in parsed), key=RELEASES.index)
+        oldest = min((spec.release for spec in parsed), key=RELEASES.index)
         metadata_version = release_facts(oldest).latest_production_metadata_version.level
     common: dict[str, Any] = {
         "cluster_id": cluster_id or uuid_to_text(random_uuid(random.Random(seed))),
@@ -60,12 +62,12 @@ def node_configs(
         "voters": ",".join(ids) if voters is None else voters,
         "register": stale,
     }
-    made = [one.config(common, shared) for one in parsed]
-    leader = next((one for one in made if one.node_id in one.voters), None)
+    made = [spec.config(common, shared) for spec in parsed]
+    leader = next((config for config in made if config.node_id in config.voters), None)
     if leader is None:
         voter_ids = ",".join(map(str, made[0].voters))
         raise ConfigError(f"--voters {voter_ids}: one of --nodes must lead, and none is a voter")
-    return (leader, *(one._replace(registrations=()) for one in made if one is not leader))
+    return (leader, *(config._replace(registrations=()) for config in made if config is not leader))
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,10 +88,12 @@ class _Node:
             raise ConfigError(f"--nodes {text}: no release {release!r}; there are {', '.join(RELEASES)}")
         behaviour = more.pop(0) if more and "=" not in more[0] else "patched"
         settings: dict[str, str] = {}
-        for one in more:
-            name, equals, value = one.partition("=")
+        for entry in more:
+            name, equals, value = entry.partition("=")
             if not equals or name not in _SETTINGS:
-                raise ConfigError(f"--nodes {text}: {one!r} is no setting of a node; there are {', '.join(_SETTINGS)}")
+                raise ConfigError(
+                    f"--nodes {text}: {entry!r} is no setting of a node; there are {', '.join(_SETTINGS)}"
+                )
             settings[name] = value
         return cls(node_id.strip(), release, behaviour, settings)
 

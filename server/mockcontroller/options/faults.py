@@ -111,7 +111,7 @@ def _api(given: object) -> str:
 def _error(given: object) -> str:
     from kafkaproto.protocol.error_codes import ErrorCode
 
-    names = {one.name: one.value for one in ErrorCode if one is not ErrorCode.NONE}
+    names = {code.name: code.value for code in ErrorCode if code is not ErrorCode.NONE}
     if isinstance(given, str) and given in names:
         return given
     code = int(given) if isinstance(given, str) and re.fullmatch(r"-?\d{1,5}", given) else given
@@ -128,8 +128,8 @@ def _where(given: object) -> object:
 
 
 WORDS: Mapping[str, Word] = {
-    one.name: one
-    for one in (
+    parameter.name: parameter
+    for parameter in (
         Word(
             "api", "NAME",
             "only requests of this api: its name in Kafka, or its key. 94 is UnregisterController and "
@@ -231,10 +231,12 @@ def fault_words(said: str | Mapping[str, object]) -> dict[str, Any]:
             shown = "" if name == "where" else f"={value}"
             raise ConfigError(f"fault: {name}{shown}: {error}") from None
     if not ACTIONS & words.keys():
-        raise ConfigError(f"a fault has to say what happens: {', '.join(one for one in WORDS if one in ACTIONS)}")
+        raise ConfigError(
+            f"a fault has to say what happens: {', '.join(candidate for candidate in WORDS if candidate in ACTIONS)}"
+        )
     drop = f"drop={words.get('drop')}"
     for name in _WITHOUT_EFFECT.keys() & {drop, *words}:
-        vain = [one for one in _WITHOUT_EFFECT[name] if one in words]
+        vain = [candidate for candidate in _WITHOUT_EFFECT[name] if candidate in words]
         if vain:
             raise ConfigError(f"fault: {', '.join(vain)}: without effect beside {name}")
     return words
@@ -319,6 +321,6 @@ def nearest(given: object, known: Iterable[str]) -> str:
     from difflib import get_close_matches
 
     # Who writes everything in small or in capital letters is understood too.
-    plain = {one.lower().replace("_", ""): one for one in known}
+    plain = {candidate.lower().replace("_", ""): candidate for candidate in known}
     found = get_close_matches(str(given).lower().replace("_", ""), plain, n=1, cutoff=0.6)
     return f" (did you mean {plain[found[0]]}?)" if found else ""

@@ -98,7 +98,7 @@ def listeners_of(said: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
                 raise ConfigError(f"{flag(advertise)}: there is no such listener without {flag(listen)} HOST:PORT")
             by = places[0].said_by[0], flag(advertise)
             places[0] = places[0]._replace(advertise=_address(said, advertise), said_by=by)
-        found += [one.config(kind, several_nodes="nodes" in said) for one in places]
+        found += [place.config(kind, several_nodes="nodes" in said) for place in places]
     return tuple(found if settings is None else settings.secured(found))
 
 

@@ -62,7 +62,7 @@ class StaleRegistration(NamedTuple):
     def parse_all(cls, register: str | Iterable[str | StaleRegistration]) -> list[StaleRegistration]:
         """Read what ``--register`` says: one text, or any number of them."""
         entries = [register] if isinstance(register, str) else register
-        return [cls.parse(one) if isinstance(one, str) else one for one in entries]
+        return [cls.parse(entry) if isinstance(entry, str) else entry for entry in entries]
 
 
 class AuthorizerConfig(NamedTuple):
@@ -184,10 +184,10 @@ def _authorizer(options: Mapping[str, Any]) -> AuthorizerConfig | None:
     allow_everyone = bool(options["allow_everyone_if_no_acl_found"])
     # As super.users is written: a principal may hold a comma, but no semicolon.
     named = super_users.split(";") if isinstance(super_users, str) else super_users
-    principals = [one.strip() for one in named if one.strip()]
-    for one in principals:
-        if ":" not in one:
-            raise ConfigError(f"--super-users {one}: expected principals with their type, as User:alice;User:bob")
+    principals = [entry.strip() for entry in named if entry.strip()]
+    for principal in principals:
+        if ":" not in principal:
+            raise ConfigError(f"--super-users {principal}: expected principals with their type, as User:alice;User:bob")
     if name == "standard":
         return AuthorizerConfig(frozenset(principals), allow_everyone)
     if name != "none":
@@ -217,17 +217,19 @@ def _registrations(
     register: str | Iterable[str | StaleRegistration], node_id: int, metadata_version: int
 ) -> tuple[StaleRegistration, ...]:
     found: dict[int, StaleRegistration] = {}
-    for one in StaleRegistration.parse_all(register):
+    for stale in StaleRegistration.parse_all(register):
         if metadata_version < CONTROLLER_REGISTRATION_LEVEL:
             raise ConfigError(
-                f"--register {one.node_id}={one.release}: there are no registrations below metadata.version "
+                f"--register {stale.node_id}={stale.release}: there are no registrations below metadata.version "
                 f"{CONTROLLER_REGISTRATION_LEVEL} (3.7-IV0), and this one is {metadata_version}"
             )
-        if one.node_id == node_id:
-            raise ConfigError(f"--register {one.node_id}={one.release}: this is the node's own id; it registers itself")
-        if one.node_id in found:
-            raise ConfigError(f"--register {one.node_id}={one.release}: {one.node_id} is registered already")
-        found[one.node_id] = one
+        if stale.node_id == node_id:
+            raise ConfigError(
+                f"--register {stale.node_id}={stale.release}: this is the node's own id; it registers itself"
+            )
+        if stale.node_id in found:
+            raise ConfigError(f"--register {stale.node_id}={stale.release}: {stale.node_id} is registered already")
+        found[stale.node_id] = stale
     return tuple(found.values())
 
 
@@ -260,4 +262,4 @@ def ids_of(values: str | Iterable[int], option: str) -> tuple[int, ...]:
 
 
 def _text(ids: Iterable[object]) -> str:
-    return ",".join(str(one) for one in ids)
+    return ",".join(str(node_id) for node_id in ids)

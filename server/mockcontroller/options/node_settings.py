@@ -100,8 +100,8 @@ class NodeSettings:
 
     def secured(self, listeners: Iterable[ListenerConfig]) -> Iterable[ListenerConfig]:
         """The same listeners, each with its protocol and its settings."""
-        found = [self._secured(one) for one in listeners]
-        known = {*self._controllers, *self._protocols, *(one.name for one in found)}
+        found = [self._secured(listener) for listener in listeners]
+        known = {*self._controllers, *self._protocols, *(listener.name for listener in found)}
         for name in self._settings:
             listener = name.split(".")[2].upper() if listener_suffix(name) else ""
             if listener and listener not in known:

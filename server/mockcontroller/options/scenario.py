@@ -44,7 +44,7 @@ def read_scenario(name: str) -> dict[str, Any]:
     except FileNotFoundError:
         from mockcontroller.options.faults import nearest
 
-        known = [one.stem for one in sorted(FOLDER.glob("*.toml"))]
+        known = [path.stem for path in sorted(FOLDER.glob("*.toml"))]
         hint = nearest(name, known) or f"; there are {', '.join(known)}, and files"
         raise ConfigError(f"--scenario {name}: there is none of that name{hint}") from None
     except (OSError, ValueError) as error:

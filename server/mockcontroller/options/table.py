@@ -47,7 +47,7 @@ class Type(NamedTuple):
     def misfit(self, value: object) -> type | None:
         """The type of the value, or of an item in it, if that is a wrong one. A truth value is no number here."""
         if self.items and isinstance(value, list | tuple):
-            return next((type(one) for one in value if not isinstance(one, self.items)), None)
+            return next((type(element) for element in value if not isinstance(element, self.items)), None)
         fits = self.only is None or (isinstance(value, self.only) and isinstance(value, bool) == (self.only is bool))
         return None if fits else type(value)
 
@@ -488,7 +488,7 @@ def default_of(name: str) -> Any:
 
 
 OF_ONE_NODE = frozenset(
-    name for name, one in OPTIONS.items() if one.scope in (Scope.NODE, Scope.CLUSTER) and name != "nodes"
+    name for name, option in OPTIONS.items() if option.scope in (Scope.NODE, Scope.CLUSTER) and name != "nodes"
 )
 """What says how a single node is."""
 
@@ -528,5 +528,5 @@ def check_names(said: Iterable[str], known: Iterable[str]) -> None:
     if unknown:
         from kafkaproto.tools.arguments import unrecognized
 
-        words = ["--" + one.replace("_", "-") for one in unknown]
-        raise UnknownOptionError(unrecognized(words, [flag(one) for one in known]))
+        words = ["--" + candidate.replace("_", "-") for candidate in unknown]
+        raise UnknownOptionError(unrecognized(words, [flag(candidate) for candidate in known]))

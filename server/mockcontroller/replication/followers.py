@@ -42,14 +42,14 @@ class Followers:
     def fetched(self, replica_id: int, directory_id: uuid.UUID, end_offset: int, leader_end: int, now_ms: int) -> None:
         """Take note of a fetch from ``end_offset`` on, which the log has."""
         key = replica_id, directory_id
-        one = self._known.pop(key, None) or Follower(replica_id, directory_id)
+        follower = self._known.pop(key, None) or Follower(replica_id, directory_id)
         if end_offset >= leader_end:
-            one.caught_up_ms = now_ms
-        elif end_offset >= one.leader_end > 0:
-            one.caught_up_ms = max(one.caught_up_ms, one.fetch_ms)
-        one.end_offset, one.fetch_ms, one.leader_end = end_offset, now_ms, leader_end
+            follower.caught_up_ms = now_ms
+        elif end_offset >= follower.leader_end > 0:
+            follower.caught_up_ms = max(follower.caught_up_ms, follower.fetch_ms)
+        follower.end_offset, follower.fetch_ms, follower.leader_end = end_offset, now_ms, leader_end
         # Whoever fetched last is last, so the first ones are those that have been silent for longest.
-        self._known[key] = one
+        self._known[key] = follower
         if len(self._known) > MOST_FOLLOWERS:
             del self._known[next(iter(self._known))]
 
@@ -57,11 +57,13 @@ class Followers:
         """The follower that is this voter. In a static quorum no directory is known, so any counts."""
         if directory_id != ZERO_UUID:
             return self._known.get((replica_id, directory_id))
-        return next((one for one in reversed(self._known.values()) if one.replica_id == replica_id), None)
+        return next(
+            (follower for follower in reversed(self._known.values()) if follower.replica_id == replica_id), None
+        )
 
     def alive(self, now_ms: int) -> Iterator[Follower]:
         """Those that fetched in the last five minutes."""
-        return (one for one in self._known.values() if now_ms - one.fetch_ms < SESSION_MS)
+        return (follower for follower in self._known.values() if now_ms - follower.fetch_ms < SESSION_MS)
 
     def clear(self) -> None:
         """Forget them, since another epoch begins."""

@@ -53,7 +53,9 @@ class Snapshots:
             return None
         # Some releases leave one at offset 0 when they format a folder. What it has is in the log too.
         found = [snapshot_id(path) for path in snapshots(self._source)]
-        return next((one for one in reversed(found) if one is not None and one.end_offset > 0), None)
+        return next(
+            (snapshot for snapshot in reversed(found) if snapshot is not None and snapshot.end_offset > 0), None
+        )
 
     def take(self, image: Image, epoch: int, timestamp: int) -> SnapshotId:
         """Have a snapshot of the image, whose last record is of that epoch, besides those that are open already."""

@@ -98,7 +98,9 @@ class Access:
 
     def _enabled(self) -> Mapping[str, tuple[Callable[[KeysInLog], Exchange], int]]:
         found = {}
-        for name in [one.strip() for one in self._settings.get(ENABLED_MECHANISMS, "GSSAPI").split(",") if one.strip()]:
+        for name in [
+            entry.strip() for entry in self._settings.get(ENABLED_MECHANISMS, "GSSAPI").split(",") if entry.strip()
+        ]:
             prefix = f"{name.lower()}."
             own = {key.removeprefix(prefix): value for key, value in self._settings.items() if key.startswith(prefix)}
             settings = {**self._settings, **own}

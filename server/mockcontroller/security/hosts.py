@@ -59,7 +59,7 @@ def is_in_range(host: str, pattern: str) -> bool:
 @lru_cache(maxsize=64)
 def ranges_around(host: str, patterns: frozenset[str]) -> tuple[str, ...]:
     """Those of the ranges that have the address in them: found once for all that a request is about."""
-    return tuple(one for one in patterns if is_in_range(host, one))
+    return tuple(pattern for pattern in patterns if is_in_range(host, pattern))
 
 
 def client_host(peer: str) -> str:

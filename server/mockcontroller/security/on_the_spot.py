@@ -64,7 +64,7 @@ class Authority:
         # Java reads keys in no other form.
         key = load_pem_private_key(signed.private_key_pem.bytes(), None)
         text = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
-        chain = "".join(one.bytes().decode() for one in signed.cert_chain_pems)
+        chain = "".join(pem.bytes().decode() for pem in signed.cert_chain_pems)
         return {"ssl.keystore.type": "PEM", "ssl.keystore.key": text, "ssl.keystore.certificate.chain": chain}
 
 

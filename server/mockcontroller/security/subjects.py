@@ -85,7 +85,9 @@ class _Rule(NamedTuple):
         if name is None:
             return subject
         # As in Kafka, each match within the name is replaced, and not only the name as a whole.
-        made = self.pattern.sub(lambda found: _REFERENCE.sub(lambda one: _referred(one, found), name), subject)
+        made = self.pattern.sub(
+            lambda found: _REFERENCE.sub(lambda reference: _referred(reference, found), name), subject
+        )
         return {"L": made.lower(), "U": made.upper()}.get(self.case, made)
 
 
@@ -112,19 +114,19 @@ def name_text(name: Name) -> str:
     return ",".join("+".join(map(_attribute, part)) for part in reversed(list(name.rdns)))
 
 
-def _attribute(one: NameAttribute[Any]) -> str:
-    kind = one.oid.dotted_string
-    if kind not in _SHORT_NAMES or isinstance(one.value, bytes):
-        return f"{kind}=#{_encoded(one).hex()}"
-    value = _ESCAPED.sub(lambda found: "".join(f"\\{sign}" for sign in found[0]), one.value)
+def _attribute(attribute: NameAttribute[Any]) -> str:
+    kind = attribute.oid.dotted_string
+    if kind not in _SHORT_NAMES or isinstance(attribute.value, bytes):
+        return f"{kind}=#{_encoded(attribute).hex()}"
+    value = _ESCAPED.sub(lambda found: "".join(f"\\{sign}" for sign in found[0]), attribute.value)
     return f"{_SHORT_NAMES[kind]}={value}".replace("\0", "\\00")
 
 
-def _encoded(one: NameAttribute[Any]) -> bytes:
+def _encoded(attribute: NameAttribute[Any]) -> bytes:
     """The value in DER. It is the last part of a name that has nothing else, and the object id comes before it."""
     from cryptography import x509
 
-    data = x509.Name([one]).public_bytes()
+    data = x509.Name([attribute]).public_bytes()
     for _ in range(3):
         data = data[_length(data)[0] :]
     return data[sum(_length(data)) :]

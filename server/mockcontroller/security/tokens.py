@@ -70,7 +70,7 @@ class TokenRules:
         audiences = _expected(settings, "audience").split(",")
         return cls(
             tuple(_keys(settings[_KEYS])),
-            tuple(one.strip() for one in audiences if one.strip()),
+            tuple(audience.strip() for audience in audiences if audience.strip()),
             _expected(settings, "issuer"),
             claim,
             int(leeway),
@@ -110,10 +110,10 @@ class TokenRules:
             options.update(timely, verify_signature=False)
             return jwt.decode(token, options=options, **checks)
         algorithm, key_id = str(header.get("alg")), header.get("kid")
-        for one in self.keys:
-            if algorithm in one.algorithms and (one.key_id is None or key_id in (None, one.key_id)):
+        for key in self.keys:
+            if algorithm in key.algorithms and (key.key_id is None or key_id in (None, key.key_id)):
                 with suppress(jwt.InvalidSignatureError):
-                    return jwt.decode(token, one.key, algorithms=[algorithm], options=options, **checks)
+                    return jwt.decode(token, key.key, algorithms=[algorithm], options=options, **checks)
         raise NotProvedError(f"none of the keys signed its token ({algorithm})")
 
 
@@ -144,8 +144,8 @@ def _keys(url: str) -> Iterator[_Key]:
         found = jwt.PyJWKSet.from_dict(json.loads(data)).keys
     except (ValueError, AttributeError, jwt.PyJWTError):
         raise ConfigError(_KEYS, f"{path} has neither a JSON web key set nor a public key in PEM") from None
-    for one in found:
-        yield _Key(one.key, _ALGORITHMS.get(one.key_type or "", ()), one.key_id)
+    for jwk in found:
+        yield _Key(jwk.key, _ALGORITHMS.get(jwk.key_type or "", ()), jwk.key_id)
 
 
 def _pem_key(path: str, data: bytes) -> _Key:

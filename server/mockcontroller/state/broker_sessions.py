@@ -62,14 +62,14 @@ class BrokerSessions:
 
     def lowest_offset(self, brokers: Brokers, epoch: int) -> float:
         """What all brokers have read that are unfenced and stay."""
-        staying = (it for one, it in self._all(brokers, epoch) if not one.fenced and it.leaves_at is None)
-        return min((one.offset for one in staying), default=float("inf"))
+        staying = (it for session, it in self._all(brokers, epoch) if not session.fenced and it.leaves_at is None)
+        return min((session.offset for session in staying), default=float("inf"))
 
     def end_expired(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
         """End the sessions that are over. Returns their brokers, fenced or not."""
-        expired = [one for one, session in self._all(brokers, epoch) if self._seconds_left(session) <= 0]
-        for one in expired:
-            del self._sessions[one.broker_id, one.epoch]
+        expired = [candidate for candidate, session in self._all(brokers, epoch) if self._seconds_left(session) <= 0]
+        for expired_session in expired:
+            del self._sessions[expired_session.broker_id, expired_session.epoch]
         return expired
 
     def seconds_left(self, brokers: Brokers, epoch: int) -> float | None:
@@ -80,10 +80,10 @@ class BrokerSessions:
         return max(session.heard + self.timeout_s - trio.current_time(), 0.0)
 
     def _all(self, brokers: Brokers, epoch: int) -> Iterator[tuple[BrokerRegistration, Session]]:
-        for one in brokers.values():
-            session = None if self._never_over(one) else self.of(one, epoch)
+        for broker in brokers.values():
+            session = None if self._never_over(broker) else self.of(broker, epoch)
             if session is not None:
-                yield one, session
+                yield broker, session
 
     def _begin(self, epoch: int) -> None:
         if epoch != self._epoch:

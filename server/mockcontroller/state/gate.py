@@ -28,7 +28,7 @@ def gate_of(
         for key, api in facts.apis.items()
         if listener in api.listeners and api.max >= 0 and key not in _WITH_TELEMETRY
     }
-    for entry in (one for overlay in overlays for one in overlay_entries(overlay)):
+    for entry in (entry for overlay in overlays for entry in overlay_entries(overlay)):
         if entry.kind is MessageKind.REQUEST and entry.api_key is not None:
             definition = entry.load()
             if listener in definition.listeners:

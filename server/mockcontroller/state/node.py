@@ -207,7 +207,7 @@ class NodeState:
         if registered is not None and registered.host != LEFT_OUT_HOST:
             return registered.host, registered.port
         ours = self.raft.addresses
-        return next(ours[one] for one in (node_id, self.leader_id, self.node_id) if one in ours)
+        return next(ours[candidate] for candidate in (node_id, self.leader_id, self.node_id) if candidate in ours)
 
     @property
     def leader_address(self) -> tuple[str, int] | None:
@@ -215,8 +215,12 @@ class NodeState:
         listener = self.config.listener_name
         if self.leader_id in self.raft.addresses:
             return self.raft.addresses[self.leader_id]
-        leader = next((one for one in self.live_voters() if one.voter_id == self.leader_id), None)
-        found = [] if leader is None else [one[1:] for one in self.endpoints_of(leader) if one[0] == listener]
+        leader = next((voter for voter in self.live_voters() if voter.voter_id == self.leader_id), None)
+        found = (
+            []
+            if leader is None
+            else [endpoint[1:] for endpoint in self.endpoints_of(leader) if endpoint[0] == listener]
+        )
         return found[0] if found else None
 
     def endpoints_of(self, voter: Voter) -> list[tuple[str, str, int]]:
@@ -236,4 +240,4 @@ class NodeState:
     @property
     def voter_ids(self) -> tuple[int, ...]:
         """The ids of these; before the log begins those that it will begin with."""
-        return tuple(one.voter_id for one in self.live_voters()) or self.config.voters
+        return tuple(voter.voter_id for voter in self.live_voters()) or self.config.voters

@@ -208,7 +208,7 @@ class Raft:
 
     def has_majority(self, voter_ids: Sequence[int]) -> bool:
         """Whether more than half of these voters acknowledge what a leader writes; nothing else decides that."""
-        return 2 * sum(one not in self.dead for one in voter_ids) > len(voter_ids)
+        return 2 * sum(voter_id not in self.dead for voter_id in voter_ids) > len(voter_ids)
 
     def fetched(
         self, replica_id: int, directory_id: uuid.UUID, offset: int, voters: Iterable[Voter], now_ms: int
@@ -220,7 +220,10 @@ class Raft:
     def met(self, replica_id: int, directory_id: uuid.UUID, voters: Iterable[Voter]) -> None:
         """A node elsewhere sent a request of the quorum. If it is one of the voters, it is a real one from now on."""
         # A node on another directory than the voter's is another one.
-        keys = {(one.voter_id, directory_id if one.directory_id == ZERO_UUID else one.directory_id) for one in voters}
+        keys = {
+            (voter.voter_id, directory_id if voter.directory_id == ZERO_UUID else voter.directory_id)
+            for voter in voters
+        }
         if (replica_id, directory_id) not in keys or replica_id in self._members:
             return
         if replica_id not in self.real:
@@ -254,7 +257,7 @@ class Raft:
 
     def do_without_us(self, voter_ids: Sequence[int]) -> bool:
         """Whether the real voters are a majority.  If not, one of them that led could commit nothing."""
-        return 2 * sum(one in self.real for one in voter_ids) > len(voter_ids)
+        return 2 * sum(voter_id in self.real for voter_id in voter_ids) > len(voter_ids)
 
     def join(self, member: Member) -> None:
         """Add a node that starts. It reads what is committed."""
@@ -359,11 +362,11 @@ class Raft:
         if not self.has_majority(voter_ids):
             return
         at = voter_ids.index(former) + 1 if former in voter_ids else 0
-        alive = [one for one in (*voter_ids[at:], *voter_ids[:at]) if one not in self.dead | self.real]
+        alive = [voter_id for voter_id in (*voter_ids[at:], *voter_ids[:at]) if voter_id not in self.dead | self.real]
         if not alive or (former in alive and len(alive) == 1 and self.do_without_us(voter_ids)):
             asked.look_for_leader()
             return
-        elected = min(alive, key=lambda one: (one == former, one not in self._members))
+        elected = min(alive, key=lambda voter_id: (voter_id == former, voter_id not in self._members))
         if elected in self._members:
             self._members[elected].start_election()
         else:
@@ -384,4 +387,4 @@ class Raft:
         return self._directories[node_id]
 
     def _others(self, leader: Member | None) -> Iterator[Member]:
-        return (one for one in list(self._members.values()) if one is not leader)
+        return (member for member in list(self._members.values()) if member is not leader)

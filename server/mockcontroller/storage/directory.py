@@ -97,7 +97,7 @@ class MetadataDirectory:
     def real_voters(self) -> list[int]:
         """The ids of voters that are real nodes elsewhere, as ``keep_real_voters`` wrote them."""
         path = self.root / REAL_VOTERS_FILE
-        return [int(one) for one in path.read_text("ascii").split()] if path.exists() else []
+        return [int(voter_id) for voter_id in path.read_text("ascii").split()] if path.exists() else []
 
     def keep_real_voters(self, voter_ids: Iterable[int]) -> None:
         """Write down which voters are real.
@@ -105,7 +105,9 @@ class MetadataDirectory:
         The next start must ask them who leads.  The log doesn't say it: it has voters that are only played too.
         """
         try:
-            write_atomically(self.root / REAL_VOTERS_FILE, "".join(f"{one}\n" for one in sorted(voter_ids)).encode())
+            write_atomically(
+                self.root / REAL_VOTERS_FILE, "".join(f"{voter_id}\n" for voter_id in sorted(voter_ids)).encode()
+            )
         except OSError as error:
             logger.error("%s can't be written: %s", self.root / REAL_VOTERS_FILE, os_reason(error))  # noqa: TRY400
 
@@ -120,11 +122,11 @@ def _locate(path: Path) -> tuple[Path, Path]:
         return path, path / METADATA_PARTITION
     if path.name == METADATA_PARTITION or snapshots(path) or log_segments(path):
         return path.resolve().parent, path
-    below = sorted(one for one in path.iterdir() if (one / METADATA_PARTITION).is_dir())
+    below = sorted(child for child in path.iterdir() if (child / METADATA_PARTITION).is_dir())
     if len(below) == 1:
         return below[0], below[0] / METADATA_PARTITION
     if below:
-        names = ", ".join(str(one) for one in below)
+        names = ", ".join(str(child) for child in below)
         raise DirectoryError(path, f"holds more than one metadata directory; name one of them: {names}")
     if (path / BOOTSTRAP_SNAPSHOT).exists():
         raise DirectoryError(path, f"was formatted, but no node has run on it: there is no {METADATA_PARTITION}")

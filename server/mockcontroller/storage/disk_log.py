@@ -102,9 +102,9 @@ class DiskLog(InMemoryLog):
         self._guard = threading.Lock()
         self._files = threading.RLock()
         self._segments = Segments(partition, end_offset, segment_bytes=segment_bytes)
-        self._begins = [EpochOffset(*one) for one in epochs] or self._begins
+        self._begins = [EpochOffset(*epoch) for epoch in epochs] or self._begins
         # Those that the file beside the log names.
-        self._epochs = [EpochStart(*one) for one in self._begins if one.offset < end_offset]
+        self._epochs = [EpochStart(*begin) for begin in self._begins if begin.offset < end_offset]
         # By offset, the segment and the position of batches that will be read next.
         self._places: dict[int, tuple[Path, int]] = {}
 
@@ -135,7 +135,7 @@ class DiskLog(InMemoryLog):
         recent = super().between(max(start_offset, self._memory_start), end_offset)
         if start_offset >= self._memory_start:
             return recent
-        return [*(one for one in self._read(start_offset) if one.end_offset <= end_offset), *recent]
+        return [*(batch for batch in self._read(start_offset) if batch.end_offset <= end_offset), *recent]
 
     def truncate(self, end_offset: int) -> None:
         super().truncate(end_offset)
@@ -149,7 +149,7 @@ class DiskLog(InMemoryLog):
 
     def fork(self, end_offset: int) -> InMemoryLog:
         """A log in memory that begins at that offset, since what came before may be too much to be read."""
-        return InMemoryLog(end_offset, max(one.epoch for one in self._begins if one.offset < end_offset))
+        return InMemoryLog(end_offset, max(begin.epoch for begin in self._begins if begin.offset < end_offset))
 
     def _forget(self) -> None:
         if len(self._batches) < 2 * REMEMBERED_BATCHES:
@@ -242,7 +242,7 @@ class DiskLog(InMemoryLog):
                     self._volatile.popleft()
                 end = self._reach = self._segments.next_offset
                 self._durable_end = end if self._cut is None else min(end, self._cut)
-                self.bytes_since_snapshot += sum(len(one.data) for one in waiting)
+                self.bytes_since_snapshot += sum(len(queued.data) for queued in waiting)
 
     def _take(self) -> tuple[int | None, list[_Volatile]]:
         with self._guard:
@@ -255,32 +255,32 @@ class DiskLog(InMemoryLog):
     def _distrust(self, cut: int | None = None) -> None:
         """Have the next flush first remove what the files hold after the durable end, or from ``cut`` on."""
         with self._guard:
-            self._cut = min(one for one in (cut, self._cut, self._durable_end) if one is not None)
+            self._cut = min(bound for bound in (cut, self._cut, self._durable_end) if bound is not None)
 
     def _cut_files(self, end_offset: int) -> None:
         self._segments.truncate(end_offset)
-        self._epochs = [one for one in self._epochs if one.offset < end_offset]
+        self._epochs = [epoch for epoch in self._epochs if epoch.offset < end_offset]
         write_leader_epochs(self.partition / LEADER_EPOCHS_FILE, self._epochs)
 
     def _write(self, waiting: Sequence[_Volatile]) -> None:
         if not waiting:
             return
         began = len(self._epochs)
-        for one in waiting:
-            if one.batch.control:
-                self._write_raft_state(one.batch)
-            if not self._epochs or one.batch.epoch > self._epochs[-1].epoch:
-                self._epochs.append(EpochStart(one.batch.epoch, one.batch.base_offset))
+        for queued in waiting:
+            if queued.batch.control:
+                self._write_raft_state(queued.batch)
+            if not self._epochs or queued.batch.epoch > self._epochs[-1].epoch:
+                self._epochs.append(EpochStart(queued.batch.epoch, queued.batch.base_offset))
         if len(self._epochs) > began:
             # This is written before the records. After a crash between the two, the next start ignores an epoch that
             # has no records.
             write_leader_epochs(self.partition / LEADER_EPOCHS_FILE, self._epochs)
-        self._segments.append([(one.batch.end_offset, one.data) for one in waiting])
+        self._segments.append([(queued.batch.end_offset, queued.data) for queued in waiting])
         self._segments.sync()
 
     def _write_raft_state(self, batch: Batch) -> None:
         """Write the raft state if an epoch begins here. Its form depends on kraft.version, which this batch may set."""
-        messages = [one.message for one in batch.records]
+        messages = [record.message for record in batch.records]
         for message in messages:
             if isinstance(message, KRaftVersionRecord):
                 self._kraft_version = message.kraft_version
@@ -298,13 +298,13 @@ class DiskLog(InMemoryLog):
         state = QuorumStateData(**fields)
         if self._kraft_version == 0:
             state.voted_directory_id = ZERO_UUID
-            state.current_voters = [Voter(voter_id=one) for one in self._static_voters]
+            state.current_voters = [Voter(voter_id=voter) for voter in self._static_voters]
         write_quorum_state(self.partition / QUORUM_STATE_FILE, state, min(self._kraft_version, 1))
 
     def epoch_at(self, offset: int) -> int:
         """The epoch of the record at this offset, which must be on the disk."""
         with self._files:
-            return next((one.epoch for one in reversed(self._epochs) if one.offset <= offset), 0)
+            return next((epoch.epoch for epoch in reversed(self._epochs) if epoch.offset <= offset), 0)
 
     def count_from(self, contained_bytes: int) -> None:
         """Subtract from ``bytes_since_snapshot`` what the latest snapshot contains."""

@@ -57,7 +57,10 @@ class LiveCluster:
     def runs(self, controller_id: int) -> bool:
         """Whether the process of that controller runs. It counts what the leader knew when the read began."""
         assert self.quorum is not None, "nobody said who fetches"
-        last = {one.replica_id: one.last_fetch_timestamp for one in (*self.quorum.observers, *self.quorum.voters)}
+        last = {
+            replica.replica_id: replica.last_fetch_timestamp
+            for replica in (*self.quorum.observers, *self.quorum.voters)
+        }
         # All these times are the leader's, whose own one is the present.
         return last.get(controller_id, -1) > last.get(self.quorum.leader_id, 0) - RUNS_MS
 
@@ -146,7 +149,7 @@ class _Reading:
         leader_id = self._observer.leader_id
         state = QuorumStateData(leader_id=leader_id, leader_epoch=loaded.epoch)
         if quorum is not None:
-            state.current_voters = [Voter(voter_id=one.replica_id) for one in quorum.voters]
+            state.current_voters = [Voter(voter_id=voter.replica_id) for voter in quorum.voters]
         meta = None if cluster_id is None else MetaProperties(cluster_id, leader_id)
         return LiveCluster(MetadataDirectory(self._where, self._where, meta, state), loaded, quorum)
 

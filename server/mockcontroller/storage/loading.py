@@ -106,7 +106,7 @@ def _read(partition: Path, codec: SchemaSet, report: Callable[[Progress], None] 
             # A damaged snapshot can't be used at all.
             raise LoadError.of(error) from None
         raise DamagedLogError(error) from None
-    return replay.loaded(next((one for one in tail if one.dropped_bytes), None))
+    return replay.loaded(next((segment for segment in tail if segment.dropped_bytes), None))
 
 
 def _check_reach(partition: Path, segments: list[Path], newest: Path | None, start: int) -> None:

@@ -174,7 +174,7 @@ class _Opening:
         self._lock = take(target, copying=True)
 
     def _copy_into(self, target: Path, config: NodeConfig, facts: Settled, loaded: Loaded) -> Store:
-        voters = {one.voter_id: one.directory_id for one in loaded.image.quorum.recorded_voters}
+        voters = {voter.voter_id: voter.directory_id for voter in loaded.image.quorum.recorded_voters}
         own = facts.directory.meta
         same_node = own is not None and own.node_id == config.node_id
         directory_id = voters.get(config.node_id) or (own.directory_id if own is not None and same_node else None)
@@ -234,7 +234,7 @@ class _Opening:
         start = align(found, loaded)
         remove_leftovers(found)
         _told(f"going on with {found.partition}", loaded)
-        unheard = [f"--{one.replace('_', '-')}" for one in facts.unheard(self._given)]
+        unheard = [f"--{name.replace('_', '-')}" for name in facts.unheard(self._given)]
         if unheard and facts.level is not None:
             logger.info("%s: said how a new log begins, and this one has begun", ", ".join(unheard))
         if not (found.partition / PARTITION_METADATA_FILE).exists():
@@ -335,7 +335,7 @@ class _Opening:
         own: Mapping[int, uuid.UUID],
     ) -> Store:
         voted = facts.directory.quorum_state
-        directories = {one.voter_id: one.directory_id for one in loaded.image.quorum.recorded_voters}
+        directories = {voter.voter_id: voter.directory_id for voter in loaded.image.quorum.recorded_voters}
         copied = Copied(loaded.image, loaded.epoch, loaded.timestamp)
         voted_for = None
         if voted is not None and voted.voted_id >= 0 and voted.leader_epoch >= loaded.epoch:
@@ -356,8 +356,8 @@ class _Opening:
 
 def _whole(epochs: Iterable[EpochStart], loaded: Loaded) -> list[EpochStart]:
     """Where each epoch begins: what the file beside the log says, and what was read where that says nothing."""
-    begins = {one.epoch: one for one in loaded.epochs}
-    begins |= {one.epoch: one for one in epochs if one.offset < loaded.end_offset}
+    begins = {epoch.epoch: epoch for epoch in loaded.epochs}
+    begins |= {epoch.epoch: epoch for epoch in epochs if epoch.offset < loaded.end_offset}
     return [begins[epoch] for epoch in sorted(begins)]
 
 

@@ -123,11 +123,11 @@ class Replay:
             reason = "a batch behind the footer" if self._snapshot_ended else f"offset {image.end_offset} is missing"
             raise LoadError(path, f"at byte {position}: {reason}")
         batch = self._reader.read(found, path)
-        kinds = [one.message.NAME for one in batch.records] if batch.control else []
+        kinds = [record.message.NAME for record in batch.records] if batch.control else []
         if (found.base_offset == 0) != ("SnapshotHeaderRecord" in kinds):
             raise LoadError(path, f"at byte {position}: a snapshot has its header at the start, and only there")
         self._snapshot_ended = "SnapshotFooterRecord" in kinds
-        kept = tuple(one for one in batch.records if one.message.NAME not in _FRAMING)
+        kept = tuple(record for record in batch.records if record.message.NAME not in _FRAMING)
         self._feed(Batch(found.base_offset, found.leader_epoch, found.max_timestamp, batch.control, kept), path)
         image.end_offset = found.last_offset + 1
         self._timestamp = max(self._timestamp, found.max_timestamp)
@@ -152,9 +152,9 @@ class Replay:
             raise LoadError(self._where, f"a gap in the log: {reason}")
         batch = self._reader.read(found, self._where)
         if batch.control:
-            for one in batch.records:
-                if isinstance(one.message, LeaderChangeMessage):
-                    self._announced = tuple(voter.voter_id for voter in one.message.voters)
+            for record in batch.records:
+                if isinstance(record.message, LeaderChangeMessage):
+                    self._announced = tuple(voter.voter_id for voter in record.message.voters)
         self._feed(batch, self._where)
         if found.leader_epoch != self._epoch:
             self._begin_epoch(found.leader_epoch, found.base_offset)

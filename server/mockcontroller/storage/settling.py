@@ -66,8 +66,8 @@ class Settled:
         register anew.
         """
         self.image.quorum.replace_voters(Voter(node_id, directory_id))
-        for one in self.voters:
-            self.image.registrations.unregister(UnregisterControllerRecord(controller_id=one))
+        for voter in self.voters:
+            self.image.registrations.unregister(UnregisterControllerRecord(controller_id=voter))
         return replace(self, voters=(node_id,))
 
     def config(self, given: Mapping[str, Any]) -> NodeConfig:
@@ -112,18 +112,18 @@ class Settled:
             raise ConfigError(f"--release {config.release}: {why}, which is finalized in {self.directory.root}")
         listener = self.listener_name or config.listener_name
         endpoints = {
-            one: registration.endpoint(listener)
-            for one, registration in self.image.registrations.items()
-            if one != config.node_id
+            controller_id: registration.endpoint(listener)
+            for controller_id, registration in self.image.registrations.items()
+            if controller_id != config.node_id
         }
         return config._replace(
             metadata_version=self.level,
             listener_name=listener,
             # They only tell the addresses of voters that don't run. Nothing is registered in a log that has begun.
             registrations=tuple(
-                StaleRegistration(one, config.release, found.host, found.port)
-                for one, found in endpoints.items()
-                if found is not None and one in config.voters
+                StaleRegistration(node_id, config.release, found.host, found.port)
+                for node_id, found in endpoints.items()
+                if found is not None and node_id in config.voters
             ),
         )
 
@@ -143,9 +143,9 @@ class Settled:
 
     def unheard(self, given: Mapping[str, Any]) -> list[str]:
         """The names of the given options that have no effect, because the log has begun already."""
-        names = [one for one in FIRST_START_OPTIONS if one in given]
+        names = [name for name in FIRST_START_OPTIONS if name in given]
         if not self.dynamic and "static_voters" not in given:
-            names = [one for one in names if one != "voters"]
+            names = [name for name in names if name != "voters"]
         return names
 
     def check_cluster_id(self, given: str | None) -> None:
@@ -172,9 +172,9 @@ def voters_of(directory: MetadataDirectory, loaded: Loaded) -> tuple[int, ...]:
     """
     quorum, raft = loaded.image.quorum, directory.quorum_state
     if quorum.kraft_version > 0:
-        return tuple(one.voter_id for one in quorum.recorded_voters)
+        return tuple(voter.voter_id for voter in quorum.recorded_voters)
     stated = () if raft is None else raft.current_voters or ()
-    return loaded.announced_voters or tuple(one.voter_id for one in stated)
+    return loaded.announced_voters or tuple(voter.voter_id for voter in stated)
 
 
 def _candidate(directory: MetadataDirectory, voters: Sequence[int]) -> int | None:
@@ -182,7 +182,7 @@ def _candidate(directory: MetadataDirectory, voters: Sequence[int]) -> int | Non
     own = None if directory.meta is None else directory.meta.node_id
     leader = None if directory.quorum_state is None else directory.quorum_state.leader_id
     # A broker or an observer has such a directory too, and its node id is not that of a voter.
-    return next((one for one in (own, leader) if one in voters), min(voters, default=own))
+    return next((node_id for node_id in (own, leader) if node_id in voters), min(voters, default=own))
 
 
 def _configured(given: Mapping[str, Any]) -> bool:
@@ -196,7 +196,7 @@ def _unable(release: str, features: Mapping[str, int]) -> str:
     for name, level in features.items():
         if name == METADATA_VERSION:
             # This includes those that aren't for production, since a cluster may have enabled them.
-            levels = [one.level for one in facts.metadata_versions]
+            levels = [version.level for version in facts.metadata_versions]
             lowest, highest = min(levels), max(levels)
         elif name in facts.features:
             lowest, highest = facts.features[name].min, facts.features[name].max
@@ -209,8 +209,8 @@ def _unable(release: str, features: Mapping[str, int]) -> str:
 
 def _listener(image: Image, ids: Sequence[int]) -> str | None:
     """The name of the controllers' listener in the registrations, or else in the voters' endpoints."""
-    for one in ids:
-        registration = image.registrations.get(one)
+    for node_id in ids:
+        registration = image.registrations.get(node_id)
         if registration is not None and registration.endpoints:
             return registration.endpoints[0].name
-    return next((one.endpoints[0][0] for one in image.quorum.recorded_voters if one.endpoints), None)
+    return next((voter.endpoints[0][0] for voter in image.quorum.recorded_voters if voter.endpoints), None)

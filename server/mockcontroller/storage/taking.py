@@ -55,7 +55,7 @@ def _check(target: Path, *, copying: bool) -> None:
         reason = "is missing, and nothing else says whose log this is: put it back, or copy the log by --from"
         raise DirectoryError(found.meta_file, reason)
     elif target.exists():
-        in_the_way = sorted(one.name for one in target.iterdir() if one.name not in _NOT_IN_THE_WAY)
+        in_the_way = sorted(child.name for child in target.iterdir() if child.name not in _NOT_IN_THE_WAY)
         if in_the_way:
             reason = f"is neither empty nor a metadata directory: it holds {in_the_way[0]}, and no meta.properties"
             raise DirectoryError(target, reason)

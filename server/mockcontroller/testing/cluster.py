@@ -42,7 +42,7 @@ class Nodes(ForClients, Watched, Generic[N]):
     _node_type: type[N]
 
     def __init__(self, plan: Plan, in_its_run: InItsRun) -> None:
-        self._received = {one.node_id: ReceivedRequests() for one in plan.nodes}
+        self._received = {node.node_id: ReceivedRequests() for node in plan.nodes}
         self._all_received = ReceivedRequests()
         super().__init__(Cluster(plan, on_request=self._note), in_its_run)
 
@@ -57,7 +57,7 @@ class Nodes(ForClients, Watched, Generic[N]):
     @property
     def bootstrap(self) -> str:
         """For ``--bootstrap-controller``: the addresses of all nodes, also of those that were killed."""
-        return ",".join(str(one) for one in self._cluster.addresses().values())
+        return ",".join(str(address) for address in self._cluster.addresses().values())
 
     @property
     def bootstrap_server(self) -> str:
@@ -121,8 +121,8 @@ class Nodes(ForClients, Watched, Generic[N]):
 
     def _for_committers(self, function: Callable[[HeldCommitter], None]) -> None:
         def for_each() -> None:
-            for one in self._cluster.plan.nodes:
-                function(self._cluster.committer_of(one.node_id))
+            for node in self._cluster.plan.nodes:
+                function(self._cluster.committer_of(node.node_id))
 
         self._in_its_run(for_each)
 

@@ -86,7 +86,7 @@ def find_quorum(bootstrap_controller: str) -> Quorum:
 
     Raises ``NodeFailedError`` if none answers, if nobody leads, or if it may not be asked.
     """
-    addresses = [Address.parse(one) for one in bootstrap_controller.split(",")]
+    addresses = [Address.parse(entry) for entry in bootstrap_controller.split(",")]
     for at, address in enumerate(addresses):
         try:
             return _quorum_at(address, bootstrap_controller)
@@ -98,14 +98,14 @@ def find_quorum(bootstrap_controller: str) -> Quorum:
 
 def _quorum_at(address: Address, bootstrap: str) -> Quorum:
     versions = ask(address, ApiVersionsRequest(), 0, ApiVersionsResponse)
-    newest = max((one.max_version for one in versions.api_keys if one.api_key == 18), default=0)
+    newest = max((key.max_version for key in versions.api_keys if key.api_key == 18), default=0)
     question = ApiVersionsRequest(client_software_name="real-kafka", client_software_version="1")
     versions = ask(address, question, min(newest, 4), ApiVersionsResponse)
-    levels = {one.name: one.max_version_level for one in versions.finalized_features}
+    levels = {feature.name: feature.max_version_level for feature in versions.finalized_features}
     cluster = ask(address, DescribeClusterRequest(endpoint_type=2), 1, DescribeClusterResponse)
     if cluster.error_code:
         raise NodeFailedError(f"{address} doesn't say which cluster it belongs to: {_name(cluster.error_code)}")
-    leader = next((one for one in cluster.brokers if one.broker_id == cluster.controller_id), None)
+    leader = next((broker for broker in cluster.brokers if broker.broker_id == cluster.controller_id), None)
     if leader is None:
         raise NodeFailedError(f"{address} knows no active controller")
     topics = [TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData()])]
@@ -113,12 +113,12 @@ def _quorum_at(address: Address, bootstrap: str) -> Quorum:
     quorum = ask(at_leader, DescribeQuorumRequest(topics=topics), 2, DescribeQuorumResponse)
     if quorum.error_code or not quorum.nodes:
         raise NodeFailedError(f"{at_leader} doesn't lead, and nobody else does")
-    voters = {one.node_id: one.listeners[0] for one in quorum.nodes if one.listeners}
-    listener = next(one.name for one in voters.values())
+    voters = {node.node_id: node.listeners[0] for node in quorum.nodes if node.listeners}
+    listener = next(voter.name for voter in voters.values())
     if levels.get(KRAFT_VERSION, 0) > 0:
         found_by = ("controller.quorum.bootstrap.servers", bootstrap)
     else:
-        listed = ",".join(f"{node_id}@{Address(one.host, one.port)}" for node_id, one in voters.items())
+        listed = ",".join(f"{node_id}@{Address(voter_id.host, voter_id.port)}" for node_id, voter_id in voters.items())
         found_by = ("controller.quorum.voters", listed)
     return Quorum(cluster.cluster_id, frozenset(voters), at_leader, listener, found_by)
 
@@ -152,8 +152,8 @@ def join_mock(
     """
     properties = {name.replace("_", "."): _text(value) for name, value in server_properties.items()}
     if role == "broker":
-        one = mock if isinstance(mock, MockNode) else mock.active
-        interval_ms = max(1, min(HEARTBEAT_INTERVAL_MS, one.broker_session_timeout_ms // 4))
+        mock_node = mock if isinstance(mock, MockNode) else mock.active
+        interval_ms = max(1, min(HEARTBEAT_INTERVAL_MS, mock_node.broker_session_timeout_ms // 4))
         properties.setdefault("broker.heartbeat.interval.ms", str(interval_ms))
     return JoiningNode(version, role, find_quorum(mock.bootstrap), node_id, properties=properties)
 
@@ -194,7 +194,7 @@ class JoiningNode(RealNode):
         super().__init__(version, node_id, folder=None, cluster_id=quorum.cluster_id, port=port)
         self.quorum = quorum
         self._given = {name: value for name, value in (properties or {}).items() if not _REPLACED.fullmatch(name)}
-        self._data_folders = [one.resolve() for one in data_dirs] or [self.data_folder]
+        self._data_folders = [directory.resolve() for directory in data_dirs] or [self.data_folder]
         self._metadata_folder = (self.folder if role == "broker" else self._data_folders[0]) / "metadata"
 
     def properties(self) -> dict[str, str]:
@@ -207,7 +207,7 @@ class JoiningNode(RealNode):
             "node.id": str(self.node_id),
             "listeners": f"{own}://{self.bootstrap}",
             "controller.listener.names": self.quorum.listener,
-            "listener.security.protocol.map": ",".join(f"{name}:{one}" for name, one in protocols.items()),
+            "listener.security.protocol.map": ",".join(f"{name}:{protocol}" for name, protocol in protocols.items()),
             self.quorum.found_by[0]: self.quorum.found_by[1],
             "log.dirs": ",".join(map(str, self._data_folders)),
             "metadata.log.dir": str(self._metadata_folder),
@@ -243,4 +243,4 @@ class JoiningNode(RealNode):
         answer = ask(at, DescribeClusterRequest(endpoint_type=endpoint_type), 1, DescribeClusterResponse)
         if answer.error_code:
             return f"DescribeCluster answers {_name(answer.error_code)}"
-        return "" if self.node_id in [one.broker_id for one in answer.brokers] else "it is not listed yet"
+        return "" if self.node_id in [broker.broker_id for broker in answer.brokers] else "it is not listed yet"

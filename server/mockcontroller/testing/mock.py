@@ -127,7 +127,9 @@ class MockNode(ForClients, Watched):
         Only what is committed counts.
         """
         state = self._node.controller.state
-        return self._in_its_run(lambda: {key: one.record() for key, one in state.committed.registrations.items()})
+        return self._in_its_run(
+            lambda: {key: controller_id.record() for key, controller_id in state.committed.registrations.items()}
+        )
 
     @property
     def records(self) -> list[Message]:

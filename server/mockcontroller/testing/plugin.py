@@ -111,12 +111,16 @@ def _requests_in_the_report() -> Iterator[None]:
     """A test that fails shows what the mocks were asked and answered, among the log lines that pytest captures."""
     from mockcontroller.listener.logs import request_logger
 
-    told = [one for one in (request_logger, logging.getLogger("mockcontroller.faults")) if one.level == logging.NOTSET]
-    for one in told:
-        one.setLevel(logging.INFO)
+    told = [
+        logger
+        for logger in (request_logger, logging.getLogger("mockcontroller.faults"))
+        if logger.level == logging.NOTSET
+    ]
+    for logger in told:
+        logger.setLevel(logging.INFO)
     yield
-    for one in told:
-        one.setLevel(logging.NOTSET)
+    for logger in told:
+        logger.setLevel(logging.NOTSET)
 
 
 @pytest.fixture

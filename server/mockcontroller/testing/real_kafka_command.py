@@ -108,15 +108,15 @@ def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> Joini
     if options.bootstrap_controller is None:
         parser.error("--bootstrap-controller must be given: the controllers that --config names are not used")
     found = entries(options.config.read_text("iso-8859-1")) if options.config is not None else []
-    properties = {one.key: one.value for one in found if not _LEFT_OUT.fullmatch(one.key)}
-    kept = [one / META_PROPERTIES_FILE for one in options.data_dir]
-    said = [options.node_id, *(read_meta_properties(one).node_id for one in kept if one.exists())]
+    properties = {entry.key: entry.value for entry in found if not _LEFT_OUT.fullmatch(entry.key)}
+    kept = [directory / META_PROPERTIES_FILE for directory in options.data_dir]
+    said = [options.node_id, *(read_meta_properties(path).node_id for path in kept if path.exists())]
     usual = 1 if options.role == "broker" else 3001
     return JoiningNode(
         options.version,
         options.role,
         find_quorum(options.bootstrap_controller),
-        int(next(one for one in (*said, properties.get("node.id"), usual) if one is not None)),
+        int(next(candidate for candidate in (*said, properties.get("node.id"), usual) if candidate is not None)),
         properties=properties,
         data_dirs=options.data_dir,
         port=options.port,

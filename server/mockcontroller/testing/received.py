@@ -40,7 +40,7 @@ class ReceivedRequests(list[ReceivedRequest]):
 
     def first(self, api_key: int) -> ReceivedRequest | None:
         """The first request of that api, if there is one."""
-        return next((one for one in list(self) if one.api_key == api_key), None)
+        return next((request for request in list(self) if request.api_key == api_key), None)
 
     def forget(self, end_offset: int) -> None:
         """Begin anew, where the log has its end there."""

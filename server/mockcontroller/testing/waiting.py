@@ -83,7 +83,7 @@ class Watched:
         if what in keys or not isinstance(what, str):
             api = WORDS["api"].read(what)
             return lambda: self.received.first(keys[api]), lambda: f"no {api} came; {self._came()}"
-        records = [one for one in SchemaSet.bundled().names if not one.endswith(("Request", "Response"))]
+        records = [name for name in SchemaSet.bundled().names if not name.endswith(("Request", "Response"))]
         if what not in records:
             raise ConfigError(f"{what} is neither an api nor a record{nearest(what, (*keys, *records))}")
         return lambda: self._in_its_run(lambda: self._record(what)), lambda: f"no {what} was committed"
@@ -91,10 +91,12 @@ class Watched:
     def _record(self, name: str) -> Message | None:
         log, end_offset = self._cluster.raft.log, self._cluster.raft.high_watermark
         batches = log.between(max(self.received.records_since, log.start_offset), end_offset)
-        return next((one.message for batch in batches for one in batch.records if name == one.message.NAME), None)
+        return next(
+            (record.message for batch in batches for record in batch.records if name == record.message.NAME), None
+        )
 
     def _came(self) -> str:
-        counts = Counter(one.api for one in list(self.received))
+        counts = Counter(request.api for request in list(self.received))
         return f"what came: {', '.join(f'{api} ({count})' for api, count in counts.items()) or 'nothing'}"
 
 
