@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.codec import REFUSALS, any_request_reader, frame_reader, frame_writer
 from kafkaproto.errors import DecodeError, EncodeError, UnknownMessageError
-from kafkaproto.message_set import M, MessageSet, codec_of
+from kafkaproto.message_codec import M, MessageSet, codec_of
 from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.classes import class_of

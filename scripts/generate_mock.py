@@ -18,7 +18,7 @@ from typing import Any
 
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts
-from mockcontroller.decisions.forwarding import FORWARDED, ask_leader
+from mockcontroller.broker_role.forwarding import FORWARDED, ask_leader
 from mockcontroller.handlers import data_plane
 from mockcontroller.handlers.registry import Handler, handler_of
 from mockcontroller.options.faults import WORDS
@@ -155,7 +155,7 @@ _TAKEN = {
     "running_cluster": [*_OF_A_SERVER, *_SHARED, *_OF_SEVERAL],
 }
 
-RUNNING = ROOT / "server/mockcontroller/testing/running.py"
+RUNNING = ROOT / "server/mockcontroller/embedded/start.py"
 _LIST_BEGINS = "    Options, of which ``docs/options.md`` says more (this list is written by ``make generate``):\n\n"
 
 

@@ -16,8 +16,8 @@ from inspect import signature
 from os import PathLike
 from typing import Any, Union, get_args, get_origin, get_type_hints, is_typeddict
 
-from mockcontroller.control.operations import OPERATIONS, FaultBody, Operation
-from mockcontroller.control.serving import DESCRIPTION
+from mockcontroller.control.app import DESCRIPTION
+from mockcontroller.control.routes import OPERATIONS, FaultBody, Operation
 from mockcontroller.options.faults import WORDS
 from mockcontroller.options.scenario import SCHEMA
 from mockcontroller.options.table import OPTIONS

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from kafkaproto.captures.frames import Frame, FrameCutter
-from kafkaproto.captures.streams import Piece
+from kafkaproto.captures.tcp_reassembly import Piece
 from kafkaproto.errors import KafkaProtoError, UnknownMessageError
 from kafkaproto.layout.text import text_in
 from kafkaproto.protocol.api_keys import ApiKey

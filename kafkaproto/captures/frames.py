@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from kafkaproto.captures.streams import Piece
+from kafkaproto.captures.tcp_reassembly import Piece
 from kafkaproto.protocol.frames import LENGTH_BYTES
 
 

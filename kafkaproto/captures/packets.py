@@ -6,7 +6,7 @@ import struct
 from ipaddress import ip_address
 from typing import NamedTuple
 
-from kafkaproto.captures.files import Packet
+from kafkaproto.captures.pcap_reader import Packet
 from kafkaproto.protocol.addresses import Address
 
 NULL, ETHERNET, RAW, LOOP, LINUX, IPV4, IPV6, LINUX_2 = 0, 1, 101, 108, 113, 228, 229, 276

@@ -27,7 +27,7 @@ from kafkaproto.client.errors import (
     ProtocolError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.logins import Login, PasswordLogin, TokenLogin
+from kafkaproto.client.sasl_mechanisms import Login, PasswordLogin, TokenLogin
 from kafkaproto.client.views import ApiRange, ClusterDescription, Node, NodeApiVersions
 from kafkaproto.protocol.addresses import Address, parse_addresses
 

@@ -16,8 +16,8 @@ from kafkaproto.client.configs import ConfigChange, ConfigEntry, Resource
 from kafkaproto.client.errors import AdminError
 from kafkaproto.client.features import FeatureUpdate
 from kafkaproto.client.quorum import QuorumInfo, RaftEndpoint
+from kafkaproto.client.thread_bridge import Asyncio
 from kafkaproto.client.views import ClusterDescription, Node, NodeApiVersions
-from kafkaproto.client.without_trio import Asyncio
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.base import Message
 

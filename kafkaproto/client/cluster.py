@@ -20,6 +20,7 @@ from typing import Self, TypeVar
 import trio
 
 from kafkaproto.client.config import ClientConfig
+from kafkaproto.client.connect import Connector, open_connection, open_stream, raise_if_login_wanted
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import (
     AdminError,
@@ -32,7 +33,6 @@ from kafkaproto.client.errors import (
     NotReadyError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.opening import Connector, open_connection, open_stream, raise_if_login_wanted
 from kafkaproto.client.views import ClusterDescription, Node, NodeApiVersions
 from kafkaproto.messages import (
     DescribeClusterRequest,

@@ -12,7 +12,7 @@ from kafkaproto.client.errors import ConfigError
 if TYPE_CHECKING:
     import ssl
 
-    from kafkaproto.client.logins import Login
+    from kafkaproto.client.sasl_mechanisms import Login
 
 _INT32_MAX: Final = 2**31 - 1
 

@@ -166,7 +166,7 @@ class Connection:
         """Log in, unless the last login still lasts."""
         if self._config.login is None or trio.current_time() < self._login_until:
             return
-        from kafkaproto.client.logging_in import log_in
+        from kafkaproto.client.sasl_handshake import log_in
 
         try:
             lifetime = await log_in(self._config.login, self.address, partial(self._ask, deadline=deadline))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from kafkaproto.client.logins import PASSWORD_MECHANISMS, TOKEN_MECHANISM, Login, PasswordLogin
+from kafkaproto.client.sasl_mechanisms import PASSWORD_MECHANISMS, TOKEN_MECHANISM, Login, PasswordLogin
 from kafkaproto.config.values import ConfigError
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.security.store_files import given
@@ -55,7 +55,7 @@ def _login(settings: Mapping[str, str]) -> Login:
         raise ConfigError(JAAS, "is missing; it has the user's name and password")
     options = parse_jaas(settings[JAAS]).options
     if mechanism == TOKEN_MECHANISM:
-        from kafkaproto.client.tokens import token_login
+        from kafkaproto.client.oauth_tokens import token_login
 
         return token_login(settings, options)
     if options.get("tokenauth", "").lower() == "true":

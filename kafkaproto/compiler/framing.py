@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from kafkaproto.compiler.reading import Classes, Reader
+from kafkaproto.compiler.decoder import Classes, Reader
+from kafkaproto.compiler.encoder import FRAME_LENGTH, Writer
 from kafkaproto.compiler.source import Source
-from kafkaproto.compiler.writing import FRAME_LENGTH, Writer
 from kafkaproto.layout import nodes
 
 

@@ -19,6 +19,8 @@ import importlib as _importlib
 from typing import TYPE_CHECKING as _TYPE_CHECKING
 
 if _TYPE_CHECKING:
+    from kafkaproto.config.builtin import broker_configs as broker_configs
+    from kafkaproto.config.builtin import topic_configs as topic_configs
     from kafkaproto.config.constraints import EXAMPLES as EXAMPLES
     from kafkaproto.config.constraints import Constraint as Constraint
     from kafkaproto.config.constraints import Constraints as Constraints
@@ -29,8 +31,6 @@ if _TYPE_CHECKING:
     from kafkaproto.config.definitions import Importance as Importance
     from kafkaproto.config.definitions import Violation as Violation
     from kafkaproto.config.definitions import Width as Width
-    from kafkaproto.config.known import broker_configs as broker_configs
-    from kafkaproto.config.known import topic_configs as topic_configs
     from kafkaproto.config.secrets import HIDDEN as HIDDEN
     from kafkaproto.config.secrets import is_open as is_open
     from kafkaproto.config.secrets import shown as shown
@@ -44,7 +44,7 @@ if _TYPE_CHECKING:
 _HOMES = {
     "constraints": ("EXAMPLES", "Constraint", "Constraints", "load_constraints"),
     "definitions": ("NO_DEFAULT", "ConfigDef", "ConfigKey", "Importance", "Violation", "Width"),
-    "known": ("broker_configs", "topic_configs"),
+    "builtin": ("broker_configs", "topic_configs"),
     "secrets": ("HIDDEN", "is_open", "shown"),
     "static": ("collect_static_configs", "read_properties"),
     "values": ("ConfigError", "ConfigType", "ConfigValue", "Password"),

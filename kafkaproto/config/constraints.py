@@ -144,7 +144,7 @@ def load_constraints(path: str | PathLike[str]) -> Constraints:
     path = Path(path)
     loaded = _from_python(path) if path.suffix == ".py" else _from_toml(path)
     # Both are tried now, so that a mistake is found when the file is read.
-    from kafkaproto.config.known import broker_configs, topic_configs
+    from kafkaproto.config.builtin import broker_configs, topic_configs
 
     loaded.broker(broker_configs())
     loaded.topic(topic_configs())

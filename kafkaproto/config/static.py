@@ -8,8 +8,8 @@ from os import PathLike
 from pathlib import Path
 
 from kafkaproto import properties
+from kafkaproto.config.builtin import broker_configs
 from kafkaproto.config.definitions import ConfigDef
-from kafkaproto.config.known import broker_configs
 from kafkaproto.config.values import ConfigError, text_of
 
 

@@ -6,6 +6,6 @@ batches, and ``messages`` reads the messages.
 
 from __future__ import annotations
 
-from kafkaproto.contents.opening import opened
+from kafkaproto.contents.expand import opened
 
 __all__ = ["opened"]

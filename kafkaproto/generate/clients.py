@@ -46,7 +46,7 @@ def client_files() -> dict[str, str]:
 
 
 def _module(base: str, whose: str, example: str) -> str:
-    imports = {f"from kafkaproto.client.without_trio import {base}"}
+    imports = {f"from kafkaproto.client.thread_bridge import {base}"}
     calls = ""
     for call in _calls():
         (tree,) = ast.parse(textwrap.dedent(inspect.getsource(call))).body

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kafkaproto.messages.source import module_source
 from kafkaproto.protocol.releases import ReleaseFacts, load_facts
-from kafkaproto.schema.folders import BUNDLED_RELEASE, bundled_folder, data_folder
+from kafkaproto.schema.directories import BUNDLED_RELEASE, bundled_folder, data_folder
 from kafkaproto.schema.model import MessageSchema
 from kafkaproto.schema.names import snake_case
 from kafkaproto.schema.parse import parse_message

@@ -14,7 +14,7 @@ from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from kafkaproto.errors import SchemaError
-from kafkaproto.schema.folders import data_folder
+from kafkaproto.schema.directories import data_folder
 
 METADATA_VERSION = "metadata.version"
 """The feature whose levels are the metadata versions."""

@@ -14,6 +14,7 @@ out:
 from __future__ import annotations
 
 from kafkaproto.records.batch import RecordBatch, decode_batch, iter_batches, restamp
+from kafkaproto.records.batch_builder import encode_batch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT, Compression
 from kafkaproto.records.errors import (
     BatchCutShortError,
@@ -25,7 +26,6 @@ from kafkaproto.records.errors import (
     MagicError,
 )
 from kafkaproto.records.record import Header, Record
-from kafkaproto.records.writing import encode_batch
 
 __all__ = [
     "DECOMPRESSED_LIMIT",

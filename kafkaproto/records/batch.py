@@ -17,6 +17,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from itertools import chain
 
+from kafkaproto.records.backend import P, Programs, read_metadata, read_records
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT, Compression, TooLargeError, decompress
 from kafkaproto.records.errors import (
     BatchCutShortError,
@@ -25,9 +26,8 @@ from kafkaproto.records.errors import (
     DecompressedSizeError,
     MagicError,
 )
-from kafkaproto.records.fastest import P, Programs, read_metadata, read_records
-from kafkaproto.records.reading import MIN_RECORD
 from kafkaproto.records.record import Record
+from kafkaproto.records.record_decoder import MIN_RECORD
 
 HEADER = struct.Struct(">qiibIhiqqqhii")
 """Base offset, length, leader epoch, magic, checksum, attributes, last offset delta, base and maximal timestamp,

@@ -33,9 +33,9 @@ from kafkaproto.protocol.prefixes import (
     encode_versioned,
 )
 from kafkaproto.records.batch import RecordBatch
+from kafkaproto.records.batch_builder import encode_batch
 from kafkaproto.records.errors import BatchError
 from kafkaproto.records.record import Record
-from kafkaproto.records.writing import encode_batch
 from kafkaproto.sets import SchemaSet
 
 CONTROL_MESSAGES: dict[ControlRecordType, type[Message]] = {

@@ -26,13 +26,13 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.prefixes import ControlRecordType, encode_metadata_record
+from kafkaproto.records.batch_builder import encode_batch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT
 from kafkaproto.records.entries import Entry, control_batch, read_entries
 from kafkaproto.records.errors import BatchError, LogError
 from kafkaproto.records.files import whole_file
 from kafkaproto.records.record import Record
 from kafkaproto.records.segment import BatchFile
-from kafkaproto.records.writing import encode_batch
 from kafkaproto.sets import SchemaSet
 
 SNAPSHOT_SUFFIX = ".checkpoint"

@@ -11,7 +11,7 @@ from functools import cache
 from typing import Any
 
 from kafkaproto.constants import ConfigResourceType
-from kafkaproto.schema.folders import data_folder
+from kafkaproto.schema.directories import data_folder
 
 RELEASE = "4.4.0"
 """The release whose configs these are."""

@@ -15,7 +15,7 @@ from types import MappingProxyType
 
 from kafkaproto.errors import SchemaError, UnknownMessageError
 from kafkaproto.schema import bundled_index
-from kafkaproto.schema.folders import bundled_folder
+from kafkaproto.schema.directories import bundled_folder
 from kafkaproto.schema.model import MessageKind, MessageSchema
 from kafkaproto.schema.parse import parse_message
 from kafkaproto.schema.sources import Entry, path_entries

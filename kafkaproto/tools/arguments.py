@@ -216,7 +216,7 @@ class OneLineParser(DiscreetParser):
     program = ""
 
     def refuse(self, message: str) -> NoReturn:
-        from kafkaproto.tools.running import one_line
+        from kafkaproto.tools.runner import one_line
 
         self.exit(USAGE, f"{self.program or self.prog}: {one_line(message)} (see {self.prog} --help)\n")
 

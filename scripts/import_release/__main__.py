@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from kafkaproto.errors import SchemaError
-from mockcontroller.testing.kafka_tools import KafkaUnavailable, parse_version
+from mockcontroller.real_kafka.tools import KafkaUnavailable, parse_version
 from scripts.import_release.errors import ImportReleaseError
 from scripts.import_release.release import Import
 

@@ -11,7 +11,7 @@ import subprocess
 from pathlib import Path
 from typing import TypedDict
 
-from mockcontroller.testing.kafka_tools import KafkaDistribution, find_java, java_environment
+from mockcontroller.real_kafka.tools import KafkaDistribution, find_java, java_environment
 from scripts.import_release.errors import ImportReleaseError
 
 _PROGRAM = Path(__file__).with_name("ReleaseFacts.java")

@@ -11,30 +11,30 @@ from __future__ import annotations
 import typing as _typing
 
 if _typing.TYPE_CHECKING:
+    from mockcontroller.embedded.cluster import AsyncMockCluster as AsyncMockCluster
+    from mockcontroller.embedded.cluster import MockCluster as MockCluster
+    from mockcontroller.embedded.node import AsyncMockController as AsyncMockController
+    from mockcontroller.embedded.node import MockController as MockController
+    from mockcontroller.embedded.start import arunning as arunning
+    from mockcontroller.embedded.start import arunning_cluster as arunning_cluster
+    from mockcontroller.embedded.start import running as running
+    from mockcontroller.embedded.start import running_cluster as running_cluster
     from mockcontroller.failure_points.every_fault import aevery_fault as aevery_fault
     from mockcontroller.failure_points.every_fault import every_fault as every_fault
     from mockcontroller.options.typed import ClusterOptions as ClusterOptions
     from mockcontroller.options.typed import MockOptions as MockOptions
-    from mockcontroller.testing.cluster import AsyncMockCluster as AsyncMockCluster
-    from mockcontroller.testing.cluster import MockCluster as MockCluster
-    from mockcontroller.testing.mock import AsyncMockController as AsyncMockController
-    from mockcontroller.testing.mock import MockController as MockController
-    from mockcontroller.testing.running import arunning as arunning
-    from mockcontroller.testing.running import arunning_cluster as arunning_cluster
-    from mockcontroller.testing.running import running as running
-    from mockcontroller.testing.running import running_cluster as running_cluster
 
 _HOMES = {
-    "running": "testing.running",
-    "arunning": "testing.running",
-    "running_cluster": "testing.running",
-    "arunning_cluster": "testing.running",
+    "running": "embedded.start",
+    "arunning": "embedded.start",
+    "running_cluster": "embedded.start",
+    "arunning_cluster": "embedded.start",
     "every_fault": "failure_points.every_fault",
     "aevery_fault": "failure_points.every_fault",
-    "MockController": "testing.mock",
-    "AsyncMockController": "testing.mock",
-    "MockCluster": "testing.cluster",
-    "AsyncMockCluster": "testing.cluster",
+    "MockController": "embedded.node",
+    "AsyncMockController": "embedded.node",
+    "MockCluster": "embedded.cluster",
+    "AsyncMockCluster": "embedded.cluster",
     "MockOptions": "options.typed",
     "ClusterOptions": "options.typed",
 }

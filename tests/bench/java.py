@@ -6,7 +6,7 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from mockcontroller.testing.kafka_tools import KafkaDistribution, KafkaUnavailable, find_java
+from mockcontroller.real_kafka.tools import KafkaDistribution, KafkaUnavailable, find_java
 
 _HERE = Path(__file__).parent
 _TIMEOUT_S = 300

@@ -37,7 +37,7 @@ from kafkaproto.records.entries import control_batch, metadata_batch, read_entri
 from kafkaproto.records.log import LogWriter, read_log
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loading import load
+from mockcontroller.storage.loader import load
 
 NODE_ID, LEVEL, NOW_MS = 3000, 25, 1_790_000_000_000
 PARTITIONS_EACH = 10

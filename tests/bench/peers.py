@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from kafkaproto.records import decode_batch
-from kafkaproto.schema.folders import bundled_folder
+from kafkaproto.schema.directories import bundled_folder
 from tests.bench.cases import BATCH, Case
 from tests.bench.timing import Call
 

@@ -14,7 +14,7 @@ from functools import cache
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-from mockcontroller.testing.kafka_tools import KafkaTools, main_class
+from mockcontroller.real_kafka.tools import KafkaTools, main_class
 
 PROGRAMS = Path(__file__).with_name("programs")
 

@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from mockcontroller.testing.kafka_tools import KafkaTools
+from mockcontroller.real_kafka.tools import KafkaTools
 from tests.golden.corpora import canonical, report
 from tests.interop.java_programs import run_java
 from tests.seeding import SEED

@@ -30,7 +30,7 @@ from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.protocol.frames import peek, with_length
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller import MockController, running
-from mockcontroller.decisions.features import Refusal, Update, refusals
+from mockcontroller.decisions.features.validation import Refusal, Update, refusals
 from mockcontroller.handlers.update_features import situation_of
 from tests.interop.kafka_frames import exchange, receive_exactly
 from tests.interop.real_kafka import CLUSTER_ID, RealController, wait_until

@@ -58,7 +58,7 @@ from kafkaproto.messages.base import Message
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
 from mockcontroller import MockController
-from mockcontroller.decisions.partition_rules import NO_LEADER
+from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 from mockcontroller.metadata.image import Image
 from tests.interop.real_kafka import RealController, wait_until
 

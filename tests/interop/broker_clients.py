@@ -9,8 +9,8 @@ from pathlib import Path
 from types import TracebackType
 from typing import Self
 
-from mockcontroller.testing.kafka_tools import KafkaTools
-from mockcontroller.testing.real_node import RealNode
+from mockcontroller.real_kafka.process import RealNode
+from mockcontroller.real_kafka.tools import KafkaTools
 
 PROGRAM = Path(__file__).with_name("Clients.java")
 

@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-from mockcontroller.testing.kafka_tools import KafkaTools, java_environment
+from mockcontroller.real_kafka.tools import KafkaTools, java_environment
 
 TIMEOUT_S = 600.0
 

@@ -6,7 +6,7 @@
 Promises: when a `with` block is entered, the node answers, knows who leads, and is listed by itself and by those that
 it joined, so that no client has to wait; when it is left, the process is gone. Each node writes `node.log` in its
 folder; a node that doesn't come up raises NodeFailedError with the end of that log.
-`mockcontroller.testing.real_node` has the process, `kafka_frames` what is asked of it; what other modules need of both
+`mockcontroller.real_kafka.process` has the process, `kafka_frames` what is asked of it; what other modules need of both
 is named here.
 """
 
@@ -23,7 +23,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Literal, Self
 
-from mockcontroller.testing.real_node import (
+from mockcontroller.real_kafka.process import (
     BOOT_TRIES,
     CLUSTER_ID,
     POLL_S,

@@ -10,8 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from mockcontroller.metadata.acls import Acls
+from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.security import Requester, StandardAuthorizer
-from mockcontroller.testing.kafka_tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.interop.java_programs import run_java
 from tests.interop.real_kafka import RealController

@@ -15,9 +15,9 @@ from kafkaproto.messages import FeatureLevelRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.tools.inspect import dump_log
 from mockcontroller import MockController, MockOptions, running
-from mockcontroller.testing.kafka_tools import Completed, KafkaTools
+from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.unit.broker.process import Process, started
+from tests.unit.mock_broker.process import Process, started
 
 from .conftest import NEWEST
 

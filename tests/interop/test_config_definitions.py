@@ -6,8 +6,8 @@ import base64
 import random
 from collections.abc import Iterator
 
+from kafkaproto.config.builtin import broker_configs, topic_configs
 from kafkaproto.config.definitions import ConfigDef, ConfigKey, ConfigType
-from kafkaproto.config.known import broker_configs, topic_configs
 from kafkaproto.config.values import ConfigError, text_of
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.interop.java_programs import run_java

@@ -15,7 +15,7 @@ from typing import NamedTuple
 import pytest
 
 from kafkaproto.tools.kafka.kafka_configs import main
-from mockcontroller.testing.kafka_tools import KafkaTools
+from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .conftest import RealCluster

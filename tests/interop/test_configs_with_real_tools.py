@@ -10,7 +10,7 @@ import pytest
 from kafkaproto.messages import ConfigRecord, FeatureLevelRecord
 from mockcontroller import MockController
 from mockcontroller.metadata.configs import Configs, Resource
-from mockcontroller.testing.kafka_tools import Completed
+from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 
 SELF = "3000"

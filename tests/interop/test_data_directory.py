@@ -18,7 +18,7 @@ from mockcontroller import MockController, running
 from mockcontroller.metadata.image import Image
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.loading import load
+from mockcontroller.storage.loader import load
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.soak.kill import kills
 from tests.unit.storage.client import Client

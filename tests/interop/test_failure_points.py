@@ -16,8 +16,8 @@ from kafkaproto.captures.conversations import Exchange
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.inspect.tapping import Tap
-from mockcontroller.testing.kafka_tools import Completed
+from kafkaproto.tools.inspect.proxy import Tap
+from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .feature_requests import OF_4_4, register

@@ -16,7 +16,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import MockController
-from mockcontroller.testing.kafka_tools import Completed
+from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 
 from .feature_requests import A_AND_G, A_AND_G_OF_4_0, OF_4_0, OF_4_4, STALE, A, Ranges, client, register

@@ -8,8 +8,8 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
-from kafkaproto.config.known import definitions
-from mockcontroller.testing.kafka_tools import java_environment
+from kafkaproto.config.builtin import definitions
+from mockcontroller.real_kafka.tools import java_environment
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.differential.config_steps import GROUP, METRICS, pool_of
 

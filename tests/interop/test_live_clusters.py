@@ -19,7 +19,7 @@ from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.releases import registered_features, release_of
 from mockcontroller import running
 from mockcontroller.command.main import main
-from mockcontroller.storage.live import read_cluster
+from mockcontroller.storage.remote_log import read_cluster
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .conftest import RealCluster

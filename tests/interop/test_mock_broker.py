@@ -16,7 +16,7 @@ from kafkaproto.records.log import read_log
 from kafkaproto.records.state_files import read_meta_properties
 from kafkaproto.tools.kafka import kafka_storage
 from mockcontroller import MockOptions, running
-from tests.unit.broker.process import started, until
+from tests.unit.mock_broker.process import started, until
 
 from .real_kafka import CLUSTER_ID, NodeFailedError, RealBroker, RealController, wait_until
 

@@ -8,7 +8,7 @@ import pytest
 
 from kafkaproto.messages import RegisterControllerRecord, UnregisterControllerRecord
 from mockcontroller import MockController
-from mockcontroller.testing.kafka_tools import Completed, KafkaTools
+from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 
 SELF = 3000

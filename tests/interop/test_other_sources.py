@@ -17,7 +17,7 @@ from kafkaproto.layout.nodes import Layout
 from kafkaproto.layout.resolve import resolve
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from mockcontroller.testing.kafka_tools import KafkaDistribution, KafkaUnavailable
+from mockcontroller.real_kafka.tools import KafkaDistribution, KafkaUnavailable
 from tests.unit.tools.inspect.command_runs import failure
 
 pytestmark = pytest.mark.interop

@@ -13,7 +13,7 @@ from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import MockController, MockOptions, running
-from mockcontroller.testing.joining import JoiningNode, find_quorum, join_mock
+from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum, join_mock
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController, StartRealNode
 from tests.unit.storage.client import Client
 
@@ -152,7 +152,7 @@ def test_the_command_runs_a_broker_and_keeps_its_data(kafka_tools: GetKafkaTools
     )
     data = tmp_path / "data"
     with running(quorum="static") as mock:
-        command = [sys.executable, "-m", "mockcontroller.testing.real_kafka_command", "4.4.0", "broker"]
+        command = [sys.executable, "-m", "mockcontroller.command.real_kafka", "4.4.0", "broker"]
         options = ["-C", mock.bootstrap, "--config", str(config), "--data-dir", str(data)]
         with subprocess.Popen([*command, *options], stdout=subprocess.PIPE, text=True) as process:
             assert process.stdout is not None

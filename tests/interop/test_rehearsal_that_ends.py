@@ -10,8 +10,8 @@ import pytest
 
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockController, running
+from mockcontroller.real_kafka.process import wait_until
 from mockcontroller.testing.plugin import GetKafkaTools
-from mockcontroller.testing.real_node import wait_until
 
 from .conftest import NEWEST
 

@@ -10,11 +10,11 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-from mockcontroller.testing.kafka_tools import main_class
+from mockcontroller.real_kafka.tools import main_class
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.unit.broker.process import started
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
+from tests.unit.mock_broker.process import started
 
 from .real_kafka import RealBroker, RealController, RealNode, free_port
 

@@ -14,7 +14,7 @@ from kafkaproto.config.static import read_properties
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.security.jaas import password_login
 from mockcontroller import MockController
-from mockcontroller.testing.joining import JoiningNode, Quorum
+from mockcontroller.real_kafka.quorum_member import JoiningNode, Quorum
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.certificates import Certificates
 

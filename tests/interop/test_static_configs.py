@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.config.static import collect_static_configs
-from mockcontroller.broker.settings import BrokerSettings
+from mockcontroller.mock_broker.settings import BrokerSettings
 
 from .real_kafka import RealBroker, RealController
 

@@ -16,7 +16,7 @@ import pytest
 
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.tools.kafka.kafka_storage import main
-from mockcontroller.testing.kafka_tools import KafkaTools
+from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .conftest import NEWEST

@@ -19,7 +19,7 @@ from kafkaproto.messages import RegisterControllerRecord, VotersRecord
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller import MockCluster, MockController, running
-from mockcontroller.testing.kafka_tools import Completed, KafkaTools
+from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster, MakeMockController
 
 from .feature_requests import OF_4_0, OF_4_4, STALE, register, update

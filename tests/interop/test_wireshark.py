@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 
 import kafkaproto
 from kafkaproto import Message
-from kafkaproto.captures.writing import CaptureWriter
+from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.explanation import Explanation, Kind
 from kafkaproto.messages import (
     MetadataRequest,

@@ -18,7 +18,7 @@ from kafkaproto.layout.resolve import resolve
 from kafkaproto.messages.classes import class_of
 from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import with_length
-from kafkaproto.schema.folders import bundled_folder
+from kafkaproto.schema.directories import bundled_folder
 from kafkaproto.schema.parse import parse_message
 from tests.seeding import SEED
 

@@ -9,13 +9,13 @@ from typing import NamedTuple
 
 import pytest
 
+from kafkaproto.config.builtin import broker_configs, topic_configs
 from kafkaproto.config.constraints import Constraint, Constraints
 from kafkaproto.config.definitions import ConfigDef, ConfigType
-from kafkaproto.config.known import broker_configs, topic_configs
 from kafkaproto.config.validators import Check, at_least
 from kafkaproto.constants import ConfigResourceType as Kind
-from mockcontroller.decisions.config_audit import Audit, audit
-from mockcontroller.decisions.config_rules import ConfigRules
+from mockcontroller.decisions.configs.audit import Audit, audit
+from mockcontroller.decisions.configs.rules import ConfigRules
 from mockcontroller.metadata.brokers import BrokerRegistration, Brokers
 from mockcontroller.metadata.configs import Configs, Resource
 from mockcontroller.metadata.image import Image

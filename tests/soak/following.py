@@ -16,8 +16,8 @@ from pathlib import Path
 
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockCluster, MockController, running, running_cluster
-from mockcontroller.testing.joining import JoiningNode, join_mock
-from mockcontroller.testing.real_node import free_port, wait_until
+from mockcontroller.real_kafka.process import free_port, wait_until
+from mockcontroller.real_kafka.quorum_member import JoiningNode, join_mock
 
 FOLLOWING = {ApiKey.FETCH, ApiKey.BROKER_HEARTBEAT}
 MOST_PAUSE_S = 0.3

@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loading import load
+from mockcontroller.storage.loader import load
 from tests.unit.command.process import MockProcess
 from tests.unit.storage.client import Client
 

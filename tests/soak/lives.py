@@ -17,8 +17,8 @@ from unittest import mock
 import pytest
 
 from mockcontroller import MockController, MockOptions, running
+from mockcontroller.storage.data_directory import UNFINISHED_COPY
 from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.taking import UNFINISHED_COPY
 from tests.soak.disk import Moment, RecordingDisk
 from tests.soak.kill import GONE, Expected, change, check
 from tests.unit.storage.client import Client

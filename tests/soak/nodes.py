@@ -20,8 +20,8 @@ from typing import NamedTuple
 
 from kafkaproto.messages import DescribeQuorumRequest, DescribeQuorumResponse
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
-from mockcontroller.testing.joining import JoiningNode, ask, find_quorum
-from mockcontroller.testing.real_node import wait_until
+from mockcontroller.real_kafka.process import wait_until
+from mockcontroller.real_kafka.quorum_member import JoiningNode, ask, find_quorum
 from tests.interop.broker_clients import BrokerClients, kinds_of_complaints, use_broker
 from tests.interop.kafka_frames import leads_quorum
 from tests.interop.real_kafka import RealController

@@ -13,7 +13,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from mockcontroller.testing.real_node import free_port
+from mockcontroller.real_kafka.process import free_port
 from tests.unit.docs.console import PATH, ROOT
 
 _FILE = (ROOT / "Containerfile").read_text("utf-8")

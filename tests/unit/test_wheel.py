@@ -19,7 +19,7 @@ _URL = "https://example.com/kafkaproto"
 _CODEC = """
 import pathlib, sys
 import kafkaproto
-from kafkaproto.schema.folders import data_folder
+from kafkaproto.schema.directories import data_folder
 home = pathlib.Path(sys.argv[1])
 assert home in pathlib.Path(kafkaproto.__file__).parents, kafkaproto.__file__
 assert home in data_folder().parents, data_folder()

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kafkaproto.captures.capture import Capture, Dialogue
 from kafkaproto.captures.conversations import Exchange
-from kafkaproto.captures.reading import Capture, Dialogue
-from kafkaproto.captures.telling import Teller
+from kafkaproto.captures.formatter import Teller
 from kafkaproto.explanation.text import Line, Segment
 from kafkaproto.jsonform import JsonValue
 

@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from itertools import chain, islice
 from typing import IO
 
-from kafkaproto.tools.running import visible
+from kafkaproto.tools.runner import visible
 
 _STYLES = {
     "title": "bold",

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from importlib import import_module
 
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.running import SUCCESS
+from kafkaproto.tools.runner import SUCCESS
 
 
 def add_completion(parser: argparse.ArgumentParser) -> None:

@@ -11,11 +11,11 @@ import shlex
 from collections.abc import Callable, Sequence
 from itertools import chain, islice
 
-from kafkaproto.captures.answers import Fit, answers_that_fit
+from kafkaproto.captures.capture import Capture, read_input
 from kafkaproto.captures.conversations import Exchange
-from kafkaproto.captures.digest import Digester
-from kafkaproto.captures.reading import Capture, read_input
-from kafkaproto.captures.telling import Teller, api_name
+from kafkaproto.captures.formatter import Teller, api_name
+from kafkaproto.captures.response_detection import Fit, answers_that_fit
+from kafkaproto.captures.summary import Digester
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.contents import opened
 from kafkaproto.explanation.rows import Explanation
@@ -35,7 +35,7 @@ from kafkaproto.tools.inspect.command_subject import (
     read_subject,
 )
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, tell_of_hidden
-from kafkaproto.tools.running import json_text, print_error
+from kafkaproto.tools.runner import json_text, print_error
 
 _EXAMPLES = """\
 what you have, in any form: a capture, or what tcpdump, Wireshark, xxd, hexdump or a log printed:

@@ -23,7 +23,7 @@ from kafkaproto.tools.inspect.command_subject import (
     read_subject,
 )
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, tell_of_hidden
-from kafkaproto.tools.running import json_text, print_error
+from kafkaproto.tools.runner import json_text, print_error
 
 _DECODE_EXAMPLES = """\
   kafkaproto decode UnregisterControllerRequest 0 0000270600

@@ -14,7 +14,7 @@ from kafkaproto.tools.inspect.colours import print_lines
 from kafkaproto.tools.inspect.command_input import UsageError
 from kafkaproto.tools.inspect.schema_diff import compare, diff_lines
 from kafkaproto.tools.inspect.schema_text import definition_lines, facts, layout_json, layout_lines, list_lines
-from kafkaproto.tools.running import json_text
+from kafkaproto.tools.runner import json_text
 
 BUNDLED = "bundled"
 

@@ -10,10 +10,10 @@ from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import BinaryIO
 
+from kafkaproto.captures.capture import Dialogue
 from kafkaproto.captures.conversations import Exchange
-from kafkaproto.captures.reading import Dialogue
-from kafkaproto.captures.telling import Teller
-from kafkaproto.captures.writing import CaptureWriter
+from kafkaproto.captures.formatter import Teller
+from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.records.files import private
 from kafkaproto.sets import SchemaSet
@@ -22,7 +22,7 @@ from kafkaproto.tools.inspect.capture_text import exchange_line, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
 from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, tell_of_hidden
-from kafkaproto.tools.running import json_text, print_error
+from kafkaproto.tools.runner import json_text, print_error
 
 _EXAMPLES = """\
   kafkaproto tap --listen 127.0.0.1:19092 --to 127.0.0.1:9092
@@ -74,7 +74,7 @@ def _address(arguments: argparse.Namespace, option: str) -> Address:
 async def _run(output: _Output, schemas: SchemaSet, listen: Address, node: Address, save: CaptureWriter | None) -> None:
     import trio
 
-    from kafkaproto.tools.inspect.tapping import Tap
+    from kafkaproto.tools.inspect.proxy import Tap
 
     failure = None
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:

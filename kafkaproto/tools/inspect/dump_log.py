@@ -39,7 +39,7 @@ from kafkaproto.tools.arguments import DiscreetParser, add_format
 from kafkaproto.tools.inspect.dump_output import JsonOutput, Output, TextOutput
 from kafkaproto.tools.inspect.dump_records import Renderer, with_static_configs
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, tell_of_hidden
-from kafkaproto.tools.running import print_error, run_printing
+from kafkaproto.tools.runner import print_error, run_printing
 
 _NAME = "dump-log"
 

@@ -13,7 +13,7 @@ from kafkaproto.records.errors import BatchError
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
 from kafkaproto.tools.inspect.dump_records import RenderedRecord
-from kafkaproto.tools.running import visible
+from kafkaproto.tools.runner import visible
 
 
 class Output(Protocol):

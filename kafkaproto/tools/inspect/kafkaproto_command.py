@@ -23,7 +23,7 @@ from kafkaproto.tools.inspect.command_messages import add_decode, add_encode
 from kafkaproto.tools.inspect.command_schemas import add_schemas, load_set
 from kafkaproto.tools.inspect.command_tap import add_tap
 from kafkaproto.tools.inspect.command_wireshark import add_wireshark
-from kafkaproto.tools.running import print_error, run_printing
+from kafkaproto.tools.runner import print_error, run_printing
 
 _WRONG_INPUT = 1
 

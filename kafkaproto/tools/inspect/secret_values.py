@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import argparse
 
-from kafkaproto.tools.running import print_error
+from kafkaproto.tools.runner import print_error
 
 _OPTION = "--show-secrets"
 

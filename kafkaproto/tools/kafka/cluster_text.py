@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.views import ApiRange, Node, NodeApiVersions
 from kafkaproto.protocol.releases import RELEASES, ApiFacts, release_facts
-from kafkaproto.tools.running import one_line
+from kafkaproto.tools.runner import one_line
 
 
 def endpoints_table(nodes: Sequence[Node], *, controllers: bool) -> Iterator[str]:

@@ -9,7 +9,7 @@ from pathlib import Path
 from kafkaproto.client.configs import ConfigChange
 from kafkaproto.constants import ConfigOperation
 from kafkaproto.tools.kafka.controller_properties import read_properties
-from kafkaproto.tools.running import ToolError
+from kafkaproto.tools.runner import ToolError
 
 _BETWEEN = re.compile(r",(?=[^\]]*(?:\[|$))")
 """A comma that is not in square brackets."""

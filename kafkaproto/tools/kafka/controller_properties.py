@@ -17,7 +17,7 @@ from kafkaproto.config.node_listeners import (
     split_list,
 )
 from kafkaproto.config.values import ConfigError
-from kafkaproto.tools.running import ToolError
+from kafkaproto.tools.runner import ToolError
 from kafkaproto.uuids import uuid_from_text
 
 _META_PROPERTIES = "meta.properties"

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable, Mapping
 
 from kafkaproto.protocol.releases import METADATA_VERSION, RELEASES, MetadataVersionFacts, release_facts
-from kafkaproto.tools.running import ToolError
+from kafkaproto.tools.runner import ToolError
 
 FACTS = release_facts(RELEASES[-1])
 """Those of the newest release, which this tool is like."""

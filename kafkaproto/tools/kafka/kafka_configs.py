@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import ToolParser
-from kafkaproto.tools.running import SUCCESS, ToolError, client_arguments, load_config, one_line, run_tool
+from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, one_line, run_tool
 
 if TYPE_CHECKING:
     from kafkaproto.client.configs import ConfigEntry, ConfigsAdmin, Resource
@@ -52,7 +52,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 class _Parser(ToolParser):
     def version(self) -> str:
         """The release of Kafka, as Kafka's own tool prints it. The other tools of Kafka have no such option."""
-        from kafkaproto.schema.folders import BUNDLED_RELEASE
+        from kafkaproto.schema.directories import BUNDLED_RELEASE
 
         return BUNDLED_RELEASE
 
@@ -239,7 +239,7 @@ def _dynamic_source(entity_type: str, entity: str) -> ConfigSource:
 
 def entry_line(resource: Resource, entry: ConfigEntry) -> str:
     """The line for one config. A sensitive or unknown value is never shown, even if the server tells it (C8)."""
-    from kafkaproto.config.known import LOG_LEVELS
+    from kafkaproto.config.builtin import LOG_LEVELS
     from kafkaproto.config.secrets import HIDDEN, shown
     from kafkaproto.constants import ConfigResourceType
 

@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import FAILURE, HelpfulToolParser, ToolParser, int32
-from kafkaproto.tools.running import SUCCESS, ToolError, client_arguments, load_config, one_line, run_tool
+from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, one_line, run_tool
 
 if TYPE_CHECKING:
     from kafkaproto.client.errors import ClientError

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, int32
-from kafkaproto.tools.running import SUCCESS, ToolError, client_arguments, load_config, run_tool
+from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig

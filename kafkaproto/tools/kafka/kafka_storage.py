@@ -11,7 +11,7 @@ import sys
 from collections.abc import Callable, Sequence
 
 from kafkaproto.tools.arguments import FAILURE, HelpfulToolParser, ToolParser
-from kafkaproto.tools.running import SUCCESS, ToolError, one_line, print_error, run_tool
+from kafkaproto.tools.runner import SUCCESS, ToolError, one_line, print_error, run_tool
 
 TOOL = "kafka-storage"
 
@@ -84,7 +84,7 @@ def _format(arguments: argparse.Namespace) -> int:
     import random
 
     from kafkaproto.tools.kafka.node_properties import NodeProperties
-    from kafkaproto.tools.kafka.node_relations import contradictions
+    from kafkaproto.tools.kafka.property_conflicts import contradictions
     from kafkaproto.tools.kafka.storage_configs import definitions, violations
     from kafkaproto.tools.kafka.storage_format import chosen_levels, plan, write
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from kafkaproto.client.quorum import RaftEndpoint
 from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, controller_listeners, split_list
 from kafkaproto.tools.kafka.controller_properties import parse_endpoints, parse_int, read_properties
-from kafkaproto.tools.running import ToolError
+from kafkaproto.tools.runner import ToolError
 
 BROKER, CONTROLLER = "broker", "controller"
 ANY_ADDRESS = ("0.0.0.0", "::")

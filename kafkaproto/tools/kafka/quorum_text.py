@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 
 from kafkaproto.client.quorum import NO_DIRECTORY, QuorumInfo, RaftEndpoint, Replica
-from kafkaproto.tools.running import json_text
+from kafkaproto.tools.runner import json_text
 from kafkaproto.uuids import uuid_to_text
 
 _HEADERS = (

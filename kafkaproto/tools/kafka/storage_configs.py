@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.tools.kafka.node_properties import NodeProperties
-from kafkaproto.tools.running import ToolError
+from kafkaproto.tools.runner import ToolError
 
 if TYPE_CHECKING:
     from kafkaproto.config.definitions import ConfigDef, Violation
@@ -24,7 +24,7 @@ def definitions(constraints: str | None) -> ConfigDef:
 
     Raises ``ToolError``.
     """
-    from kafkaproto.config.known import broker_configs
+    from kafkaproto.config.builtin import broker_configs
 
     configs = broker_configs()
     if constraints is None:

@@ -21,11 +21,11 @@ from typing import TYPE_CHECKING
 from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, MetadataVersionFacts
 from kafkaproto.records.errors import FileError
-from kafkaproto.records.formatting import first_voter, format_folder, write_first_snapshot
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, read_meta_properties
+from kafkaproto.records.storage_format import first_voter, format_folder, write_first_snapshot
 from kafkaproto.tools.kafka.feature_levels import FACTS, latest, metadata_version, parse_level
 from kafkaproto.tools.kafka.node_properties import NodeProperties
-from kafkaproto.tools.running import ToolError
+from kafkaproto.tools.runner import ToolError
 from kafkaproto.uuids import random_uuid, uuid_from_text
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import USAGE, OneLineParser
-from kafkaproto.tools.running import print_error
+from kafkaproto.tools.runner import print_error
 from mockcontroller.command.arguments import add_options
 from mockcontroller.command.process import PROGRAM
 from mockcontroller.options.table import GROUPS
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from mockcontroller.failure_points.report import Report, Result
-    from mockcontroller.failure_points.trying import Progress
+    from mockcontroller.failure_points.runner import Progress
 
 COMMAND = "every-fault"
 _NAME = f"{PROGRAM} {COMMAND}"
@@ -59,9 +59,9 @@ def main(argv: Sequence[str]) -> int:
     forms = {name: said.pop(name) for name in ("form", "junit_xml", "html")}
 
     # What comes next is not needed for the help.
+    from mockcontroller.failure_points.client_under_test import Command
     from mockcontroller.failure_points.every_fault import SETTINGS, mock_options
-    from mockcontroller.failure_points.subjects import Command
-    from mockcontroller.failure_points.trying import Settings, UndisturbedError, try_every_fault
+    from mockcontroller.failure_points.runner import Settings, UndisturbedError, try_every_fault
 
     settings = Settings(**{name: said.pop(name) for name in SETTINGS})
     try:
@@ -93,7 +93,7 @@ _DEFAULTS = {
 def build_parser() -> argparse.ArgumentParser:
     """The parser for the words of the command."""
     from mockcontroller.failure_points.every_fault import USABLE
-    from mockcontroller.failure_points.trying import Settings
+    from mockcontroller.failure_points.runner import Settings
 
     parser = OneLineParser(
         prog=_NAME,
@@ -150,7 +150,7 @@ def _run(tries: Callable[[], Awaitable[Report]]) -> Report:
             found.append(await tries())
             nursery.cancel_scope.cancel()
 
-    from mockcontroller.testing.runs import without_its_group
+    from mockcontroller.embedded.portal import without_its_group
 
     ended: list[int] = []
     found: list[Report] = []

@@ -18,16 +18,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
 from kafkaproto.tools.arguments import USAGE, OneLineParser, add_bootstrap, add_command_config
-from kafkaproto.tools.running import one_line, print_error, run_printing
+from kafkaproto.tools.runner import one_line, print_error, run_printing
 from mockcontroller.command.arguments import add_options
 from mockcontroller.options.table import OPTIONS
 
 if TYPE_CHECKING:
-    from mockcontroller.decisions.upgrade_plan import UpgradePlan
-    from mockcontroller.decisions.why_blocked import Report
     from mockcontroller.storage.directory import MetadataDirectory
     from mockcontroller.storage.progress import ProgressLine
-    from mockcontroller.storage.replaying import Loaded
+    from mockcontroller.storage.replay import Loaded
+    from mockcontroller.upgrade.blockers import Report
+    from mockcontroller.upgrade.plan import UpgradePlan
 
 COMMAND = "explain-upgrade"
 PROGRAM = f"mock-controller {COMMAND}"
@@ -100,12 +100,12 @@ def build_parser() -> argparse.ArgumentParser:
 def _report(options: argparse.Namespace) -> Report | UpgradePlan:
     from kafkaproto.protocol.releases import RELEASES, release_facts
     from kafkaproto.tools.kafka.feature_levels import metadata_version, upgrade_levels
-    from kafkaproto.tools.running import ToolError
-    from mockcontroller.decisions.features import Situation, Update
-    from mockcontroller.decisions.why_blocked import Surroundings, rules_if_checked, why_blocked
+    from kafkaproto.tools.runner import ToolError
+    from mockcontroller.decisions.features.validation import Situation, Update
     from mockcontroller.options.behaviour import VANILLA, Behaviour
     from mockcontroller.options.configs import ConfigSettings
-    from mockcontroller.storage.settling import voters_of
+    from mockcontroller.storage.effective_options import voters_of
+    from mockcontroller.upgrade.blockers import Surroundings, rules_if_checked, why_blocked
 
     try:
         configs = ConfigSettings.of(vars(options))
@@ -135,7 +135,7 @@ def _report(options: argparse.Namespace) -> Report | UpgradePlan:
     around = Surroundings(frozenset(voters), behaviour, runs, rules=rules_if_checked(configs))
     updates = [Update(name, level) for name, level in levels.items()]
     if options.plan:
-        from mockcontroller.decisions.upgrade_plan import plan_upgrade
+        from mockcontroller.upgrade.plan import plan_upgrade
 
         return plan_upgrade(situation, updates, around)
     return why_blocked(situation, updates, around)
@@ -152,7 +152,7 @@ class _Metadata(NamedTuple):
 def _read(options: argparse.Namespace) -> _Metadata:
     """Read the metadata. On a terminal a line shows how far a long read is."""
     from kafkaproto.client import ClientError
-    from kafkaproto.tools.running import ToolError
+    from kafkaproto.tools.runner import ToolError
     from mockcontroller.storage.errors import DirectoryError
     from mockcontroller.storage.progress import ProgressLine
 
@@ -171,7 +171,7 @@ def _read(options: argparse.Namespace) -> _Metadata:
 def _read_directory(options: argparse.Namespace, line: ProgressLine) -> _Metadata:
     from kafkaproto.sets import SchemaSet
     from mockcontroller.storage.directory import MetadataDirectory
-    from mockcontroller.storage.loading import load
+    from mockcontroller.storage.loader import load
 
     directory = MetadataDirectory.find(options.source)
     return _Metadata(directory, load(directory, codec=SchemaSet.bundled(OVERLAY), report=line))
@@ -179,8 +179,8 @@ def _read_directory(options: argparse.Namespace, line: ProgressLine) -> _Metadat
 
 def _read_cluster(options: argparse.Namespace, line: ProgressLine) -> _Metadata:
     from kafkaproto.sets import SchemaSet
-    from kafkaproto.tools.running import load_config
-    from mockcontroller.storage.live import read_cluster
+    from kafkaproto.tools.runner import load_config
+    from mockcontroller.storage.remote_log import read_cluster
 
     def say(text: str) -> None:
         line.end()

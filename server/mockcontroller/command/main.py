@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_all_options
 from mockcontroller.command.process import EXIT_FAILED, PROGRAM, Process, fail, leave_on_signal
-from mockcontroller.listener import standard_streams
+from mockcontroller.logs import stdio
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -89,7 +89,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the command. Returns its exit code, or raises SystemExit for --help, --version and wrong options."""
-    standard_streams.open_missing()
+    stdio.open_missing()
     arguments = sys.argv[1:] if argv is None else argv
     if arguments and arguments[0] in COMMANDS:
         command: Callable[[Sequence[str]], int] = import_module(COMMANDS[arguments[0]]).main

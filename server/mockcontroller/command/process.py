@@ -11,7 +11,7 @@ import signal
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
-from mockcontroller.listener import standard_streams
+from mockcontroller.logs import stdio
 from mockcontroller.options.table import OPTIONS, ConfigError, Scope
 
 if TYPE_CHECKING:
@@ -47,11 +47,11 @@ class Process:
     def __init__(self, parser: argparse.ArgumentParser, said: dict[str, Any]) -> None:
         import logging
 
-        from mockcontroller.listener import logs
+        from mockcontroller.logs import formatters
 
         own = [option for option in OPTIONS.values() if option.scope is Scope.PROCESS]
         self._said = {option.name: said.pop(option.name, option.default) for option in own}
-        logs.configure(self._said["log_format"], level=getattr(logging, self._said["log_level"].upper()))
+        formatters.configure(self._said["log_format"], level=getattr(logging, self._said["log_level"].upper()))
         if self._said["control"] is not None:
             try:
                 self._check_control()
@@ -62,7 +62,7 @@ class Process:
         from kafkaproto.protocol.addresses import Address
 
         try:
-            from mockcontroller.control.guard import is_loopback
+            from mockcontroller.control.auth import is_loopback
         except ModuleNotFoundError as error:
             text = f"--control: the package {error.name} is missing: pip install 'kafkaproto[control]'"
             raise ConfigError(text) from None
@@ -110,7 +110,7 @@ class Process:
 
             assert plan is not None, "there is something to serve"
             return Cluster(plan)
-        from mockcontroller.control.control import Control
+        from mockcontroller.control.service import Control
 
         return Control(self._said["control"], self._said["control_token"], plan)
 
@@ -143,7 +143,7 @@ def _print_ready(served: Served) -> None:
     # What was loaded lives as long as the process. So the garbage collector needn't look through it.
     gc.freeze()
     gc.enable()
-    standard_streams.print_line(json.dumps({"event": "ready", **served.ready_facts}))
+    stdio.print_line(json.dumps({"event": "ready", **served.ready_facts}))
 
 
 def _leave(*_: object) -> NoReturn:
@@ -153,7 +153,7 @@ def _leave(*_: object) -> NoReturn:
 
 def fail(message: str) -> int:
     """Say in one line why it can't serve. Returns the exit code."""
-    from kafkaproto.tools.running import print_error
+    from kafkaproto.tools.runner import print_error
 
     print_error(PROGRAM, message)
     return EXIT_FAILED

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import trio
 
-from mockcontroller.testing.cluster import AsyncMockCluster
-from mockcontroller.testing.runs import without_its_group
+from mockcontroller.embedded.cluster import AsyncMockCluster
+from mockcontroller.embedded.portal import without_its_group
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan

@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 
 from mockcontroller.controller.commits import CommitPipeline
-from mockcontroller.controller.task import Task, Watch
+from mockcontroller.controller.event_queue import Task, Watch
 from mockcontroller.state.node import NodeState
 
 logger = logging.getLogger("mockcontroller.controller")
@@ -35,7 +35,7 @@ class BrokerFencing:
     def _fence_expired(self) -> None:
         # Imported only here, because most mocks have no broker.
         from mockcontroller.decisions.broker_records import FENCED, data_batch, fencing_record
-        from mockcontroller.decisions.partitions import broker_leaves
+        from mockcontroller.decisions.partitions.events import broker_leaves
 
         node = self._state
         if not node.is_active:

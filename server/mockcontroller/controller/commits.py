@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import trio
 
-from mockcontroller.controller.task import Task
+from mockcontroller.controller.event_queue import Task
 from mockcontroller.metadata.log import Draft
 from mockcontroller.state.node import NodeState
 

@@ -33,11 +33,11 @@ import trio
 from kafkaproto import uuids
 from mockcontroller.controller.broker_fencing import BrokerFencing
 from mockcontroller.controller.commits import CommitPipeline
-from mockcontroller.controller.elections import elections_of
+from mockcontroller.controller.event_queue import Task
 from mockcontroller.controller.leadership import Leadership
+from mockcontroller.controller.partition_elections import elections_of
 from mockcontroller.controller.promise import Promise
 from mockcontroller.controller.self_registration import SelfRegistration
-from mockcontroller.controller.task import Task
 from mockcontroller.metadata.log import Batch, Draft, InMemoryLog
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.node import Asker, Dialer, NodeState
@@ -45,8 +45,8 @@ from mockcontroller.state.raft import NO_LEADER, Raft
 
 if TYPE_CHECKING:
     from kafkaproto.sets import SchemaSet
-    from mockcontroller.controller.answering import Answering
-    from mockcontroller.controller.own_brokers import OwnBrokers
+    from mockcontroller.controller.combined_nodes import OwnBrokers
+    from mockcontroller.controller.dispatcher import Answering
     from mockcontroller.exchange.requests import Reply, RequestCheck, RequestContext
     from mockcontroller.metadata.registrations import Endpoint
     from mockcontroller.options.listeners import ListenerKind
@@ -107,7 +107,7 @@ class Controller:
         self._own_brokers: OwnBrokers | None = None
         if self._state.raft.brokers:
             # Imported only here, because most mocks are controllers alone.
-            from mockcontroller.controller.own_brokers import OwnBrokers
+            from mockcontroller.controller.combined_nodes import OwnBrokers
 
             self._own_brokers = OwnBrokers(self._state, self._task)
         self._answering: Answering | None = None
@@ -254,7 +254,7 @@ class Controller:
         self._leadership.hand_over()
 
     def _begin_answering(self) -> Answering:
-        from mockcontroller.controller.answering import Answering
+        from mockcontroller.controller.dispatcher import Answering
 
         self._answering = Answering(self._state, self._task, self._pipeline)
         return self._answering

@@ -20,8 +20,8 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.releases import registered_features
 from kafkaproto.uuids import random_uuid
 from mockcontroller.controller.commits import CommitPipeline
+from mockcontroller.controller.event_queue import Task
 from mockcontroller.controller.promise import Promise
-from mockcontroller.controller.task import Task
 from mockcontroller.metadata import bootstrap
 from mockcontroller.metadata.log import Draft
 from mockcontroller.metadata.quorum import Voter
@@ -30,8 +30,8 @@ from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER, NotLeaderError
 
 if TYPE_CHECKING:
-    from mockcontroller.controller.campaign import Campaign
     from mockcontroller.controller.quorum_check import QuorumCheck
+    from mockcontroller.controller.quorum_election import Campaign
     from mockcontroller.exchange.requests import Reply, RequestContext
 
 ELECTION_BACKOFF_S = 0.05
@@ -221,7 +221,7 @@ class Leadership:
     def _ensure_campaign(self) -> Campaign:
         if self._campaign is None:
             # Imported only here, because few mocks have voters that really run elsewhere.
-            from mockcontroller.controller.campaign import Campaign
+            from mockcontroller.controller.quorum_election import Campaign
 
             self._campaign = Campaign(self._state, self._task, lead=self._elected, told=self._keep_promises)
         return self._campaign
@@ -290,13 +290,13 @@ class Leadership:
             self._pipeline.append(self._first_boot())
         if node.node_id in node.pending.brokers and node.node_id not in node.raft.brokers:
             # It may be what a mock left behind that was killed.
-            from mockcontroller.decisions.own_brokers import changes
+            from mockcontroller.broker_role.registration import changes
 
             while drafts := changes(node):
                 self._pipeline.append(drafts)
         topics = [topic for topic in node.config.configs.topics if node.pending.topics.id_of(topic.name) is None]
         if topics:
-            from mockcontroller.controller.first_topics import topic_batch
+            from mockcontroller.controller.initial_topics import topic_batch
 
             self._pipeline.append([topic_batch(node, topics)])
         self._pipeline.commit(self._keep_promises)

@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 import trio
 
-from mockcontroller.controller.task import Task, Watch
+from mockcontroller.controller.event_queue import Task, Watch
 from mockcontroller.state.node import NodeState
 
 PATIENCE = 1.5

@@ -13,8 +13,8 @@ from functools import partial
 import trio
 
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
+from mockcontroller.controller.event_queue import Task
 from mockcontroller.controller.leadership import Leadership
-from mockcontroller.controller.task import Task
 from mockcontroller.metadata import bootstrap
 from mockcontroller.metadata.log import Draft
 from mockcontroller.metadata.registrations import Endpoint

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 import trio
 
-from mockcontroller.failure_points.subjects import Function
-from mockcontroller.failure_points.trying import Settings, try_every_fault
+from mockcontroller.failure_points.client_under_test import Function
+from mockcontroller.failure_points.runner import Settings, try_every_fault
 from mockcontroller.options.scenario import with_scenario
 from mockcontroller.options.table import OPTIONS, ConfigError, Scope, default_of
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from mockcontroller.failure_points.report import Outcome, last_lines, sentence
 
 if TYPE_CHECKING:
-    from mockcontroller.control.shapes import RequestShape
+    from mockcontroller.embedded.json_views import RequestShape
     from mockcontroller.failure_points.report import Report, Result
 
 _LOOK = Path(__file__).parents[1] / "control" / "page" / "page.css"

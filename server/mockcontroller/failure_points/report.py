@@ -13,7 +13,7 @@ from mockcontroller.failure_points.points import Case, Point, case_text
 if TYPE_CHECKING:
     from rich.console import Console
 
-    from mockcontroller.control.shapes import RequestShape
+    from mockcontroller.embedded.json_views import RequestShape
 
 
 class Outcome(enum.Enum):

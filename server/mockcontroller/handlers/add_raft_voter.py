@@ -18,8 +18,8 @@ from kafkaproto.messages import AddRaftVoterRequest, AddRaftVoterResponse, ApiVe
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION
-from mockcontroller.decisions import voter_changes as changes
-from mockcontroller.decisions.outcomes import Later, Outcome
+from mockcontroller.decisions.quorum import voter_changes as changes
+from mockcontroller.decisions.results import Later, Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.quorum import Voter

@@ -15,7 +15,7 @@ from kafkaproto.messages import AllocateProducerIdsRequest, AllocateProducerIdsR
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import current_broker, data_batch
-from mockcontroller.decisions.outcomes import Outcome
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState

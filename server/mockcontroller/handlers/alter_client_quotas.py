@@ -22,8 +22,8 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.refusals import RefusedError
+from mockcontroller.decisions.results import Outcome
+from mockcontroller.exchange.api_error import RefusedError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState

@@ -19,11 +19,11 @@ from kafkaproto.messages.alter_configs_request import AlterableConfig, AlterConf
 from kafkaproto.messages.alter_configs_response import AlterConfigsResourceResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions import config_forwarding
-from mockcontroller.decisions.config_changes import NewValues, Result, decide, outcome_of
-from mockcontroller.decisions.config_forwarding import check_broker, check_names
-from mockcontroller.decisions.outcomes import Forwarded, Outcome
-from mockcontroller.decisions.refusals import RefusedError
+from mockcontroller.broker_role import config_validation
+from mockcontroller.broker_role.config_validation import check_broker, check_names
+from mockcontroller.decisions.configs.changes import NewValues, Result, decide, outcome_of
+from mockcontroller.decisions.results import Forwarded, Outcome
+from mockcontroller.exchange.api_error import RefusedError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.configs import Resource
@@ -54,7 +54,7 @@ def check_and_forward(node: NodeState, context: RequestContext) -> Outcome | For
         check_names(resource, asked.configs)
         check_broker(node, resource, lambda: {config.name: config.value for config in asked.configs})
 
-    return config_forwarding.check_and_forward(node, context, check, _response)
+    return config_validation.check_and_forward(node, context, check, _response)
 
 
 def _response(results: Iterable[Result]) -> AlterConfigsResponse:

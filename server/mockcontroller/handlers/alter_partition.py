@@ -29,9 +29,9 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import current_broker, data_batch
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.partition_rules import RECOVERED, RECOVERING, Wish
-from mockcontroller.decisions.partitions import Found, PartitionChanges
+from mockcontroller.decisions.partitions.change_builder import RECOVERED, RECOVERING, Wish
+from mockcontroller.decisions.partitions.events import Found, PartitionChanges
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.topics import changed

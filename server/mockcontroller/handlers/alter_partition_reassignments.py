@@ -26,11 +26,11 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.partition_rules import Election, Wish, given_up, is_reassigned, reassigned
-from mockcontroller.decisions.partitions import PartitionChanges, partition_named
-from mockcontroller.decisions.placement import Placer
-from mockcontroller.decisions.refusals import RefusedError
+from mockcontroller.decisions.partitions.change_builder import Election, Wish, given_up, is_reassigned, reassigned
+from mockcontroller.decisions.partitions.events import PartitionChanges, partition_named
+from mockcontroller.decisions.partitions.replica_placement import Placer
+from mockcontroller.decisions.results import Outcome
+from mockcontroller.exchange.api_error import RefusedError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState

@@ -25,9 +25,9 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.broker_records import current_broker, data_batch
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.partition_rules import Wish
-from mockcontroller.decisions.partitions import Found, PartitionChanges
+from mockcontroller.decisions.partitions.change_builder import Wish
+from mockcontroller.decisions.partitions.events import Found, PartitionChanges
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState

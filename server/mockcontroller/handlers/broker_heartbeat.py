@@ -33,8 +33,8 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL, DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.broker_records import FENCED, UNFENCED, current_broker, data_batch, fencing_record
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.partitions import broker_leaves, broker_returns, directories_lost, leads
+from mockcontroller.decisions.partitions.events import broker_leaves, broker_returns, directories_lost, leads
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.brokers import BrokerRegistration

@@ -41,8 +41,8 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.partitions import broker_crashed, broker_leaves
+from mockcontroller.decisions.partitions.events import broker_crashed, broker_leaves
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.controller_registration import endpoints_of, unrecordable_listener
 from mockcontroller.handlers.registry import writes

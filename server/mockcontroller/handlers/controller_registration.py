@@ -32,7 +32,7 @@ from kafkaproto.messages.controller_registration_request import Listener as Cont
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
-from mockcontroller.decisions.outcomes import Outcome
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.log import Draft

@@ -34,7 +34,7 @@ from kafkaproto.protocol.releases import is_since
 from kafkaproto.uuids import random_uuid
 from mockcontroller.decisions import acl_codes
 from mockcontroller.decisions.acl_codes import known
-from mockcontroller.decisions.outcomes import Outcome
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself

@@ -39,10 +39,10 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.uuids import random_uuid
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.config_changes import check_values, cleared_elr
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.placement import Placer
-from mockcontroller.decisions.refusals import RefusedError
+from mockcontroller.decisions.configs.changes import check_values, cleared_elr
+from mockcontroller.decisions.partitions.replica_placement import Placer
+from mockcontroller.decisions.results import Outcome
+from mockcontroller.exchange.api_error import RefusedError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.describe_configs import Configured, configs_of_itself
 from mockcontroller.handlers.registry import decides_itself
@@ -52,7 +52,7 @@ from mockcontroller.options.configs import PARTITIONS_MAX, topic_name_fault
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
-    from mockcontroller.decisions.config_sources import NodeConfigs
+    from mockcontroller.decisions.configs.sources import NodeConfigs
 
 DEFAULT = -1
 Described = list[CreatableTopicConfigs]
@@ -218,7 +218,7 @@ def _created(
 
 def _described(node: NodeState, itself: Callable[[], NodeConfigs], given: Configured) -> Described:
     # With the first topic only: definitions take time to read.
-    from mockcontroller.decisions.config_rules import rules_of
+    from mockcontroller.decisions.configs.rules import rules_of
 
     return [
         CreatableTopicConfigs(

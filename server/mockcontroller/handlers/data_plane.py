@@ -33,7 +33,7 @@ from kafkaproto.messages.fetch_response import FetchableTopicResponse, Partition
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads

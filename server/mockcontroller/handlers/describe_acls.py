@@ -21,7 +21,7 @@ from kafkaproto.messages import DescribeAclsRequest, DescribeAclsResponse
 from kafkaproto.messages.describe_acls_response import AclDescription, DescribeAclsResource
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.decisions import acl_codes
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.acl_search import AclSearch

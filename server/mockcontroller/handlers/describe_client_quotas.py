@@ -20,8 +20,8 @@ from kafkaproto.messages.describe_client_quotas_request import ComponentData
 from kafkaproto.messages.describe_client_quotas_response import EntityData, EntryData, ValueData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.outcomes import Answer
-from mockcontroller.decisions.refusals import RefusedError
+from mockcontroller.decisions.results import Answer
+from mockcontroller.exchange.api_error import RefusedError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState

@@ -23,8 +23,8 @@ from kafkaproto.messages.describe_cluster_response import DescribeClusterBroker
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
-from mockcontroller.decisions.broker_view import BrokerView, authorized_operations
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.broker_role.metadata_cache import BrokerView, authorized_operations
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState

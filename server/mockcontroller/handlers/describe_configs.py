@@ -35,10 +35,10 @@ from kafkaproto.messages.describe_configs_response import (
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.broker_loggers import described_loggers
-from mockcontroller.decisions.config_changes import KNOWN_TYPES, check_name, forbidden
-from mockcontroller.decisions.outcomes import Answer
-from mockcontroller.decisions.refusals import RefusedError
+from mockcontroller.decisions.configs.changes import KNOWN_TYPES, check_name, forbidden
+from mockcontroller.decisions.configs.loggers import described_loggers
+from mockcontroller.decisions.results import Answer
+from mockcontroller.exchange.api_error import RefusedError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
@@ -47,7 +47,7 @@ from mockcontroller.options.table import CONTROLLER_SETTINGS, default_of
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
-    from mockcontroller.decisions.config_sources import Entry, NodeConfigs
+    from mockcontroller.decisions.configs.sources import Entry, NodeConfigs
 
 Configured = tuple[tuple[str, str], ...]
 """Names and values that were set for a resource."""
@@ -140,13 +140,13 @@ def _entries(
     image = node.committed
     if resource.type == ConfigResourceType.TOPIC:
         # Imported only when a topic is asked for, because the definitions take time to read.
-        from mockcontroller.decisions.config_rules import rules_of
+        from mockcontroller.decisions.configs.rules import rules_of
 
         return itself().topic_entries(rules_of(node.config.configs).topic, own)
     if resource.type == ConfigResourceType.GROUP:
         return itself().group_entries(own)
     if resource.type == ConfigResourceType.CLIENT_METRICS:
-        from mockcontroller.decisions.config_sources import metrics_entries
+        from mockcontroller.decisions.configs.sources import metrics_entries
 
         return metrics_entries(own)
     if not resource.name:
@@ -169,8 +169,8 @@ def configs_of_itself(node: NodeState, configs: Configs) -> NodeConfigs:
 
 
 def _node_configs(node: NodeState, configs: Configs, node_id: int, static: Mapping[str, str]) -> NodeConfigs:
-    from mockcontroller.decisions.config_rules import rules_of
-    from mockcontroller.decisions.config_sources import NodeConfigs
+    from mockcontroller.decisions.configs.rules import rules_of
+    from mockcontroller.decisions.configs.sources import NodeConfigs
 
     own = configs.get(Resource(ConfigResourceType.BROKER, str(node_id)), {})
     return NodeConfigs(rules_of(node.config.configs).broker, own, configs.get(ALL_BROKERS, {}), static)

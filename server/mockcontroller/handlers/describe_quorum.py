@@ -25,7 +25,7 @@ from kafkaproto.messages.describe_quorum_response import Listener, PartitionData
 from kafkaproto.messages.describe_quorum_response import Node as QuorumNode
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState

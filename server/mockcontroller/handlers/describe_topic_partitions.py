@@ -24,8 +24,8 @@ from kafkaproto.messages.describe_topic_partitions_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.broker_view import INTERNAL_TOPICS, BrokerView, authorized_operations, may_describe
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.broker_role.metadata_cache import INTERNAL_TOPICS, BrokerView, authorized_operations, may_describe
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.acls import AclPattern

@@ -18,10 +18,10 @@ from kafkaproto.messages.elect_leaders_response import PartitionResult, ReplicaE
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.partition_rules import NO_LEADER, Election, Wish
-from mockcontroller.decisions.partitions import PartitionChanges, partition_named
-from mockcontroller.decisions.refusals import RefusedError
+from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, Wish
+from mockcontroller.decisions.partitions.events import PartitionChanges, partition_named
+from mockcontroller.decisions.results import Outcome
+from mockcontroller.exchange.api_error import RefusedError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState

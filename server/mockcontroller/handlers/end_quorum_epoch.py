@@ -16,8 +16,8 @@ from kafkaproto.messages.end_quorum_epoch_request import PartitionData as Ended
 from kafkaproto.messages.end_quorum_epoch_response import PartitionData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.leader_answers import answer_as_voter, other_epoch
-from mockcontroller.decisions.outcomes import Outcome
+from mockcontroller.decisions.quorum.raft_responses import answer_as_voter, other_epoch
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState

@@ -23,9 +23,9 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import LENGTH_BYTES, Request, peek, with_length
 from kafkaproto.protocol.prefixes import decode_versioned
-from mockcontroller.decisions.forwarding import FORWARDED
-from mockcontroller.decisions.outcomes import Forwarded, Outcome
-from mockcontroller.decisions.refusals import RefusedError
+from mockcontroller.broker_role.forwarding import FORWARDED
+from mockcontroller.decisions.results import Forwarded, Outcome
+from mockcontroller.exchange.api_error import RefusedError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself, handler_of
 from mockcontroller.state.node import NodeState

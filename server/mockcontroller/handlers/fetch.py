@@ -44,8 +44,8 @@ from kafkaproto.messages.fetch_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.leader_answers import leader_endpoints, not_for_this_log, not_led_here
-from mockcontroller.decisions.outcomes import Later, Outcome
+from mockcontroller.decisions.quorum.raft_responses import leader_endpoints, not_for_this_log, not_led_here
+from mockcontroller.decisions.results import Later, Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState

@@ -26,8 +26,8 @@ from kafkaproto.messages.fetch_snapshot_response import (
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.snapshot import SnapshotId as WantedId
-from mockcontroller.decisions.leader_answers import leader_endpoints, not_for_this_log, not_led_here
-from mockcontroller.decisions.outcomes import Later, Outcome
+from mockcontroller.decisions.quorum.raft_responses import leader_endpoints, not_for_this_log, not_led_here
+from mockcontroller.decisions.results import Later, Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.fetch import MOST_BYTES
 from mockcontroller.handlers.registry import decides_itself

@@ -15,8 +15,8 @@ from kafkaproto.messages import FindCoordinatorRequest, FindCoordinatorResponse
 from kafkaproto.messages.find_coordinator_response import Coordinator
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.broker_view import BrokerView
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.broker_role.metadata_cache import BrokerView
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.data_plane import point_to_real_brokers
 from mockcontroller.handlers.registry import reads

@@ -25,12 +25,12 @@ from kafkaproto.messages.incremental_alter_configs_request import AlterableConfi
 from kafkaproto.messages.incremental_alter_configs_response import AlterConfigsResourceResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions import config_forwarding
-from mockcontroller.decisions.broker_loggers import alter_loggers
-from mockcontroller.decisions.config_changes import NewValues, Result, decide, outcome_of
-from mockcontroller.decisions.config_forwarding import check_broker, check_names
-from mockcontroller.decisions.outcomes import Forwarded, Outcome
-from mockcontroller.decisions.refusals import Refusal, RefusedError
+from mockcontroller.broker_role import config_validation
+from mockcontroller.broker_role.config_validation import check_broker, check_names
+from mockcontroller.decisions.configs.changes import NewValues, Result, decide, outcome_of
+from mockcontroller.decisions.configs.loggers import alter_loggers
+from mockcontroller.decisions.results import Forwarded, Outcome
+from mockcontroller.exchange.api_error import Refusal, RefusedError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.configs import Resource
@@ -73,14 +73,14 @@ def check_and_forward(node: NodeState, context: RequestContext) -> Outcome | For
             check_broker(node, resource, lambda: _values_for_a_broker(node, resource, asked.configs))
         return None
 
-    return config_forwarding.check_and_forward(node, context, check, _response)
+    return config_validation.check_and_forward(node, context, check, _response)
 
 
 def _values_for_a_broker(node: NodeState, resource: Resource, configs: Sequence[AlterableConfig]) -> NewValues:
     """A broker fails where it is to change a list that has neither a value nor a default. That is process.roles."""
     for config in configs:
         if config.config_operation in (ConfigOperation.APPEND, ConfigOperation.SUBTRACT):
-            from mockcontroller.decisions.config_rules import rules_of
+            from mockcontroller.decisions.configs.rules import rules_of
 
             key = rules_of(node.config.configs).list_of(resource.type, config.name)
             if key is not None and not key.has_default and config.name not in node.committed.configs.get(resource, {}):
@@ -123,7 +123,7 @@ def _value(node: NodeState, resource: Resource, change: AlterableConfig, current
             return None
         case ConfigOperation.APPEND | ConfigOperation.SUBTRACT as operation:
             # Imported only when a list is changed, because the definitions take time to read.
-            from mockcontroller.decisions.config_rules import rules_of
+            from mockcontroller.decisions.configs.rules import rules_of
 
             key = rules_of(node.config.configs).list_of(resource.type, change.name)
             if key is None:

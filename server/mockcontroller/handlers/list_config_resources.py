@@ -16,8 +16,8 @@ from kafkaproto.messages import ListConfigResourcesRequest, ListConfigResourcesR
 from kafkaproto.messages.list_config_resources_response import ConfigResource
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.broker_view import BrokerView
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.broker_role.metadata_cache import BrokerView
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState

@@ -16,8 +16,8 @@ from kafkaproto.messages.list_partition_reassignments_response import (
     OngoingTopicReassignment,
 )
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.decisions.outcomes import Answer
-from mockcontroller.decisions.partition_rules import is_reassigned
+from mockcontroller.decisions.partitions.change_builder import is_reassigned
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState

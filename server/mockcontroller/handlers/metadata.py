@@ -32,9 +32,9 @@ from kafkaproto.messages.metadata_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.broker_view import INTERNAL_TOPICS, BrokerView, authorized_operations, may_describe
-from mockcontroller.decisions.forwarding import for_leader
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.broker_role.forwarding import for_leader
+from mockcontroller.broker_role.metadata_cache import INTERNAL_TOPICS, BrokerView, authorized_operations, may_describe
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads

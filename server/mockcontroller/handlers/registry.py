@@ -58,8 +58,8 @@ from typing import Any, Generic, NamedTuple, TypeVar
 from kafkaproto.constants import AclOperation
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts
-from mockcontroller.decisions.forwarding import FORWARDED, ask_leader
-from mockcontroller.decisions.outcomes import Answer, Forwarded, Later, Outcome
+from mockcontroller.broker_role.forwarding import FORWARDED, ask_leader
+from mockcontroller.decisions.results import Answer, Forwarded, Later, Outcome
 from mockcontroller.exchange.requests import RequestCheck, RequestContext
 from mockcontroller.options.listeners import ListenerKind
 from mockcontroller.state.node import NodeState

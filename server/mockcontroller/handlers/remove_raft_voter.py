@@ -13,8 +13,8 @@ from kafkaproto.constants import AclOperation
 from kafkaproto.messages import RemoveRaftVoterRequest, RemoveRaftVoterResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions import voter_changes as changes
-from mockcontroller.decisions.outcomes import Outcome
+from mockcontroller.decisions.quorum import voter_changes as changes
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState

@@ -8,7 +8,7 @@ from __future__ import annotations
 from kafkaproto.messages import RenewDelegationTokenResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.decisions.delegation_tokens import refusal
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState

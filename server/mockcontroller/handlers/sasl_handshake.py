@@ -9,7 +9,7 @@ from __future__ import annotations
 from kafkaproto.messages import SaslHandshakeResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState

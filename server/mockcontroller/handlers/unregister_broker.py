@@ -17,8 +17,8 @@ from kafkaproto.messages import UnregisterBrokerRecord, UnregisterBrokerRequest,
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.partitions import broker_leaves
+from mockcontroller.decisions.partitions.events import broker_leaves
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState

@@ -28,14 +28,14 @@ from kafkaproto.messages import UnregisterControllerResponse
 from kafkaproto.messages.decommission import DecommissionControllerResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions import commands
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.retirement import retirement
+from mockcontroller.decisions.quorum.decommission import retirement
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.log import Draft
 from mockcontroller.options.behaviour import Behaviour
 from mockcontroller.state.node import NodeState
+from mockcontroller.upgrade import remedies
 
 logger = logging.getLogger("mockcontroller.handlers")
 
@@ -99,7 +99,7 @@ def _verb(behaviour: Behaviour) -> str:
 
 def _how_to_remove(node: NodeState, controller_id: int) -> str:
     if node.pending.quorum.kraft_version > 0:
-        return f"remove it with '{commands.remove_voter(node.pending.quorum, controller_id)}', then retry"
+        return f"remove it with '{remedies.remove_voter(node.pending.quorum, controller_id)}', then retry"
     return (
         "the quorum is static: stop the node and remove the id from controller.quorum.voters on every node, then retry "
         "(kafka-metadata-quorum remove-controller works from kraft.version 1 on)"

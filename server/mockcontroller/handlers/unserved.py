@@ -10,7 +10,7 @@ from __future__ import annotations
 import logging
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import USUAL_OPERATIONS, ReadHandler

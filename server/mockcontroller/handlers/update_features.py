@@ -30,14 +30,14 @@ from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.update_features_response import UpdatableFeatureResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.feature_records import update_batches
-from mockcontroller.decisions.features import Situation, Update
-from mockcontroller.decisions.outcomes import Outcome
-from mockcontroller.decisions.why_blocked import Report, Surroundings, why_blocked
+from mockcontroller.decisions.features.records import update_batches
+from mockcontroller.decisions.features.validation import Situation, Update
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
+from mockcontroller.upgrade.blockers import Report, Surroundings, why_blocked
 
 RESULTS_LAST_VERSION = 1
 NO_ERROR_TEXT = "NONE"

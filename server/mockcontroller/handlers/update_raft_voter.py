@@ -29,9 +29,9 @@ from kafkaproto.messages import UpdateRaftVoterRequest, UpdateRaftVoterResponse
 from kafkaproto.messages.update_raft_voter_response import CurrentLeader
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions import voter_changes as changes
-from mockcontroller.decisions.leader_answers import other_epoch
-from mockcontroller.decisions.outcomes import Outcome
+from mockcontroller.decisions.quorum import voter_changes as changes
+from mockcontroller.decisions.quorum.raft_responses import other_epoch
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.quorum import Voter

@@ -19,8 +19,8 @@ from kafkaproto.messages import VoteResponse
 from kafkaproto.messages.vote_request import PartitionData as Candidate
 from kafkaproto.messages.vote_response import PartitionData
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.decisions.leader_answers import answer_as_voter, cannot_begin
-from mockcontroller.decisions.outcomes import Outcome
+from mockcontroller.decisions.quorum.raft_responses import answer_as_voter, cannot_begin
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState

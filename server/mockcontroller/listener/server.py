@@ -22,10 +22,10 @@ from mockcontroller.listener.limits import Limits, is_reserved
 from mockcontroller.options.listeners import for_lookup
 
 if TYPE_CHECKING:
-    from mockcontroller.listener.conversation import AnswerFunction, Conversation, RequestHandler, RequestObserver
+    from mockcontroller.listener.session import AnswerFunction, Conversation, RequestHandler, RequestObserver
     from mockcontroller.listener.sockets import SocketWatch
     from mockcontroller.options.listeners import ListenerConfig, ListenerKind
-    from mockcontroller.security.access import Access
+    from mockcontroller.security.listener_security import Access
 
 logger = logging.getLogger("mockcontroller.server")
 
@@ -175,7 +175,7 @@ class Server:
         if full and isinstance(stream, trio.SocketStream):
             stream = _with_lowest_number(stream)
         # This is imported with the first client, since it imports all that reads and answers requests.
-        from mockcontroller.listener.conversation import Conversation
+        from mockcontroller.listener.session import Conversation
 
         conversation = Conversation(
             self._controller,

@@ -18,7 +18,7 @@ from typing import Protocol, Self
 
 import trio
 
-from mockcontroller.listener.logs import flush_requests
+from mockcontroller.logs.formatters import flush_requests
 
 TURN_S = 0.002
 """For so long one client's requests are handled before others have their turn. No request is interrupted."""

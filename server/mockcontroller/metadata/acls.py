@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, ClassVar, NamedTuple, TypeVar
 
 from kafkaproto import messages
 from kafkaproto.constants import AclResourceType, PatternType
-from mockcontroller.metadata.part import Part
+from mockcontroller.metadata.section import Part
 
 if TYPE_CHECKING:
     from kafkaproto.messages import AccessControlEntryRecord, RemoveAccessControlEntryRecord

@@ -13,8 +13,8 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL, DIRECTORY_ASSIGNMENT_LEVEL
-from mockcontroller.metadata.part import Part
 from mockcontroller.metadata.registrations import Endpoint, FeatureRange
+from mockcontroller.metadata.section import Part
 
 if TYPE_CHECKING:
     from kafkaproto.messages import (

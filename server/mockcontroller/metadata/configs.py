@@ -7,7 +7,7 @@ from typing import ClassVar, NamedTuple
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord
-from mockcontroller.metadata.part import Part
+from mockcontroller.metadata.section import Part
 
 
 class Resource(NamedTuple):

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from kafkaproto.messages import FeatureLevelRecord
 from kafkaproto.protocol.releases import METADATA_VERSION
-from mockcontroller.metadata.part import Part
+from mockcontroller.metadata.section import Part
 
 
 class FinalizedFeatures(Part, Mapping[str, int]):

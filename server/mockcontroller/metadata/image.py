@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING, Any, get_type_hints
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.base import Message
 from mockcontroller.metadata.acls import Acls
-from mockcontroller.metadata.addresses_left_out import HoldsAddresses
+from mockcontroller.metadata.address_redaction import HoldsAddresses
 from mockcontroller.metadata.brokers import Brokers
 from mockcontroller.metadata.configs import Configs, Resource
 from mockcontroller.metadata.features import FinalizedFeatures
-from mockcontroller.metadata.kept import ClientQuotas, DelegationTokens, ScramCredentials
+from mockcontroller.metadata.keyed_records import ClientQuotas, DelegationTokens, ScramCredentials
 from mockcontroller.metadata.log import Batch
-from mockcontroller.metadata.part import Part
 from mockcontroller.metadata.producer_ids import ProducerIds
 from mockcontroller.metadata.quorum import QuorumState
 from mockcontroller.metadata.registrations import Registrations
+from mockcontroller.metadata.section import Part
 from mockcontroller.metadata.topics import Topics
 
 if TYPE_CHECKING:

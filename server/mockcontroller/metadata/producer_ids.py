@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, ClassVar
 
 from kafkaproto import messages
-from mockcontroller.metadata.part import PlainPart
+from mockcontroller.metadata.section import PlainPart
 
 if TYPE_CHECKING:
     from kafkaproto.messages import ProducerIdsRecord

@@ -13,8 +13,8 @@ from kafkaproto.messages import KRaftVersionRecord, LeaderChangeMessage, VotersR
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.voters_record import Endpoint, KRaftVersionFeature
 from kafkaproto.messages.voters_record import Voter as RecordVoter
-from mockcontroller.metadata.addresses_left_out import LEFT_OUT_HOST, LEFT_OUT_PORT
-from mockcontroller.metadata.part import PlainPart
+from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST, LEFT_OUT_PORT
+from mockcontroller.metadata.section import PlainPart
 
 
 class Voter(NamedTuple):

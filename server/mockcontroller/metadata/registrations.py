@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, ClassVar, NamedTuple
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.messages.register_controller_record import ControllerEndpoint, ControllerFeature
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from mockcontroller.metadata.addresses_left_out import LEFT_OUT_HOST, LEFT_OUT_PORT
-from mockcontroller.metadata.part import Part
+from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST, LEFT_OUT_PORT
+from mockcontroller.metadata.section import Part
 
 if TYPE_CHECKING:
     from kafkaproto.messages import UnregisterControllerRecord

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, ClassVar
 from kafkaproto import messages
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL, ELIGIBLE_LEADER_REPLICAS_LEVEL
-from mockcontroller.metadata.kept import declared
-from mockcontroller.metadata.part import Part
+from mockcontroller.metadata.keyed_records import declared
+from mockcontroller.metadata.section import Part
 
 if TYPE_CHECKING:
     from kafkaproto.messages import (

@@ -24,8 +24,8 @@ from mockcontroller.options.listeners import ListenerConfig, loopback_of
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
-    from mockcontroller.faults.faults import Faults
-    from mockcontroller.node.changes import Changes
+    from mockcontroller.faults.registry import Faults
+    from mockcontroller.node.notifier import Changes
     from mockcontroller.node.plan import Plan
     from mockcontroller.options.listeners import ListenerKind
     from mockcontroller.options.node import NodeConfig
@@ -144,7 +144,7 @@ class Cluster:
     def changes(self) -> Changes:
         """Happen after each commit and election, and when a fault met a request."""
         if self._changes is None:
-            from mockcontroller.node.changes import Changes
+            from mockcontroller.node.notifier import Changes
 
             self._changes = Changes()
         return self._changes
@@ -158,7 +158,7 @@ class Cluster:
         """The faults that requests to any node may meet."""
         if self._faults is None:
             # Imported only here, because most mocks have none.
-            from mockcontroller.faults.faults import Faults
+            from mockcontroller.faults.registry import Faults
 
             self._faults = Faults([node.node_id for node in self.plan.nodes], changed=self._route, hit=self._changed)
         return self._faults
@@ -211,7 +211,7 @@ class Cluster:
                     task_status.started()
                     await self._stopping.wait()
                     if self.raft.brokers:
-                        from mockcontroller.controller.own_brokers import leave
+                        from mockcontroller.controller.combined_nodes import leave
 
                         await leave(self.raft)
                     for node in self.nodes.values():
@@ -219,7 +219,7 @@ class Cluster:
                 beside.cancel_scope.cancel()
         finally:
             if self.raft.brokers and self.plan.store is not None and self.plan.store.disk_log is not None:
-                from mockcontroller.controller.own_brokers import leave_at_once
+                from mockcontroller.controller.combined_nodes import leave_at_once
 
                 leave_at_once(self._any_node.controller.state)
             self._close_files()
@@ -344,7 +344,7 @@ class Cluster:
         """Have requests pass by the faults, as long as there are any."""
         for node in self.nodes.values():
             if self._faults:
-                from mockcontroller.faults.meeting import MeetingPoint
+                from mockcontroller.faults.injector import MeetingPoint
 
                 node.server.answer_by(MeetingPoint(node.handler, self._faults, self).answer)
             else:

@@ -24,10 +24,10 @@ from mockcontroller.node.plan import OPEN_TO_ALL, Security
 if TYPE_CHECKING:
     from kafkaproto.messages import ApiVersionsResponse
     from kafkaproto.messages.base import Message
-    from mockcontroller.listener.conversation import RequestObserver
     from mockcontroller.listener.limits import Limits
     from mockcontroller.listener.server import OpenListener
-    from mockcontroller.node.proposal import Proposal
+    from mockcontroller.listener.session import RequestObserver
+    from mockcontroller.node.overlay_adapter import Proposal
     from mockcontroller.options.listeners import ListenerConfig
     from mockcontroller.options.node import NodeConfig
     from mockcontroller.state.committer import Committer
@@ -73,7 +73,7 @@ class Node:
         self.handler: Controller | Proposal = self.controller
         """What the listeners give requests to."""
         if config.values["overlay"] is not None:
-            from mockcontroller.node.proposal import Proposal
+            from mockcontroller.node.overlay_adapter import Proposal
 
             self.handler = Proposal(self.controller, config.values["overlay"])
         self.server = Server(self.handler, limits=limits, access=security.access, on_request=on_request)
@@ -125,12 +125,12 @@ class Node:
 
     async def _dial(self, host: str, port: int, seconds: float) -> ApiVersionsResponse | None:
         # Imported only here, because the client takes time to import, and few quorums are ever changed.
-        from mockcontroller.node.dialing import dial
+        from mockcontroller.node.peer_client import dial
 
         return await dial(self._to_others, host, port, seconds)
 
     async def _ask(self, host: str, port: int, seconds: float, request: Message, answer: type[M]) -> M | None:
-        from mockcontroller.node.dialing import ask
+        from mockcontroller.node.peer_client import ask
 
         return await ask(self._to_others, host, port, seconds, request, answer)
 

@@ -21,9 +21,9 @@ from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
     from mockcontroller.options.listeners import ListenerConfig
-    from mockcontroller.security.access import Access
-    from mockcontroller.security.on_the_spot import ClientFiles
-    from mockcontroller.storage.opening import StorageOptions
+    from mockcontroller.security.auto_tls import ClientFiles
+    from mockcontroller.security.listener_security import Access
+    from mockcontroller.storage.startup import StorageOptions
     from mockcontroller.storage.store import Store
 
 STORED = frozenset({"data_dir", "from_", "from_controller"})
@@ -105,7 +105,7 @@ class Plan(NamedTuple):
         faults = _faults(said["fault"]) if "fault" in said else ()
         security = OPEN_TO_ALL
         if not said.keys().isdisjoint(OF_SECURITY):
-            from mockcontroller.node.securing import secured
+            from mockcontroller.node.listener_security import secured
 
             security = secured(listeners, said)
         first, *others = listeners
@@ -174,7 +174,7 @@ def _stored(said: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConf
         return (store.config,), store
     if "data_dir" in said:
         raise ConfigError("--data-dir: a directory is one node's; with --nodes only --from is possible")
-    from mockcontroller.storage.settling import FIRST_START_OPTIONS
+    from mockcontroller.storage.effective_options import FIRST_START_OPTIONS
 
     store = _open_store(said, {name: said.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)})
     facts = store.settled
@@ -185,8 +185,8 @@ def _stored(said: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConf
 
 def _open_store(said: Mapping[str, Any], of_the_node: Mapping[str, Any]) -> Store:
     """Open the directory. On a terminal a line shows how far a long load is."""
-    from mockcontroller.storage.opening import open_store
     from mockcontroller.storage.progress import ProgressLine
+    from mockcontroller.storage.startup import open_store
 
     line = ProgressLine(f"loading {said.get('from_controller') or said.get('from_') or said['data_dir']}")
     try:
@@ -198,8 +198,8 @@ def _open_store(said: Mapping[str, Any], of_the_node: Mapping[str, Any]) -> Stor
 def _storage_options(said: Mapping[str, Any]) -> StorageOptions:
     from pathlib import Path
 
-    from mockcontroller.storage.opening import StorageOptions
-    from mockcontroller.storage.snapshots import SnapshotLimits
+    from mockcontroller.storage.snapshot_generator import SnapshotLimits
+    from mockcontroller.storage.startup import StorageOptions
 
     def value(name: str) -> Any:
         return said.get(name, default_of(name))

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import trio
 
+from mockcontroller.replication.fetch_waiters import Growth
 from mockcontroller.replication.followers import Followers
-from mockcontroller.replication.growth import Growth
 from mockcontroller.replication.snapshots import Copied, Snapshots
 
 MOST_READERS = 2

@@ -11,7 +11,7 @@ from random import Random
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from kafkaproto.protocol.releases import ReleaseFacts
-from mockcontroller.metadata.addresses_left_out import LEFT_OUT_HOST
+from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
 from mockcontroller.metadata.image import Image
 from mockcontroller.options.listeners import LISTENER_KINDS, ListenerKind
@@ -127,7 +127,7 @@ class NodeState:
     @cached_property
     def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]:
         """What the node takes, by kind of listener: lowest and highest version by api key."""
-        from mockcontroller.state.gate import gate_of
+        from mockcontroller.state.api_versions import gate_of
 
         proposed = self.config.values["overlay"]
         overlays: tuple[str | Path, ...] = self.config.overlays

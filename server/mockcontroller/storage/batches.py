@@ -13,10 +13,10 @@ from kafkaproto.messages import NoOpRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.prefixes import decode_metadata_record
 from kafkaproto.protocol.releases import RELEASES
+from kafkaproto.records.backend import Programs
 from kafkaproto.records.batch import RecordBatch
 from kafkaproto.records.entries import decode_control_record
 from kafkaproto.records.errors import BatchError
-from kafkaproto.records.fastest import Programs
 from kafkaproto.sets import SchemaSet
 from mockcontroller.metadata.log import Batch, Record
 from mockcontroller.storage.errors import LoadError

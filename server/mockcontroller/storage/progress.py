@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from typing import TextIO
 
-from mockcontroller.storage.replaying import Progress
+from mockcontroller.storage.replay import Progress
 
 SHOWN_AFTER_S = 1.0
 EVERY_S = 0.2

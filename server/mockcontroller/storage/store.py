@@ -11,12 +11,12 @@ from mockcontroller.metadata.image import Image
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.committer import Committer
 from mockcontroller.state.raft import Raft
-from mockcontroller.storage.committing import DiskCommitter
+from mockcontroller.storage.disk_committer import DiskCommitter
 from mockcontroller.storage.disk_log import DiskLog
+from mockcontroller.storage.effective_options import Settled
 from mockcontroller.storage.errors import os_reason
 from mockcontroller.storage.lock import DirectoryLock
-from mockcontroller.storage.settling import Settled
-from mockcontroller.storage.snapshots import SnapshotKeeper, SnapshotLimits
+from mockcontroller.storage.snapshot_generator import SnapshotKeeper, SnapshotLimits
 
 logger = logging.getLogger("mockcontroller.storage")
 

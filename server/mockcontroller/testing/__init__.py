@@ -1,1 +1,1 @@
-"""For test suites: mocks inside a program, the pytest plugin, and real Kafka's tools."""
+"""The pytest plugin."""

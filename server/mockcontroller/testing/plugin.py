@@ -28,13 +28,13 @@ import pytest
 if TYPE_CHECKING:
     import trio
 
+    from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
+    from mockcontroller.embedded.handle import Watched
+    from mockcontroller.embedded.node import AsyncMockController, MockController
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.options.typed import ClusterOptions, MockOptions
-    from mockcontroller.testing.cluster import AsyncMockCluster, MockCluster
-    from mockcontroller.testing.joining import JoiningNode, Role
-    from mockcontroller.testing.kafka_tools import KafkaTools
-    from mockcontroller.testing.mock import AsyncMockController, MockController
-    from mockcontroller.testing.waiting import Watched
+    from mockcontroller.real_kafka.quorum_member import JoiningNode, Role
+    from mockcontroller.real_kafka.tools import KafkaTools
 
 __all__ = [
     "AsyncMakeMockCluster",
@@ -109,7 +109,7 @@ def _is_trio(request: pytest.FixtureRequest) -> bool:
 @pytest.fixture
 def _requests_in_the_report() -> Iterator[None]:
     """A test that fails shows what the mocks were asked and answered, among the log lines that pytest captures."""
-    from mockcontroller.listener.logs import request_logger
+    from mockcontroller.logs.formatters import request_logger
 
     told = [
         logger
@@ -139,7 +139,7 @@ def make_mock_controller(
     with ExitStack() as running_ones:
 
         def make(**options: Unpack[MockOptions]) -> MockController:
-            from mockcontroller.testing.running import running
+            from mockcontroller.embedded.start import running
 
             return _noted(request, running_ones.enter_context(running(**options)))
 
@@ -161,7 +161,7 @@ def make_mock_cluster(
     with ExitStack() as running_ones:
 
         def make(**options: Unpack[ClusterOptions]) -> MockCluster:
-            from mockcontroller.testing.running import running_cluster
+            from mockcontroller.embedded.start import running_cluster
 
             return _noted(request, running_ones.enter_context(running_cluster(**options)))
 
@@ -183,7 +183,7 @@ def mock_controller(
 @pytest.fixture
 def _make_mock_controller_in_trio(request: pytest.FixtureRequest, nursery: trio.Nursery) -> AsyncMakeMockController:
     async def make(**options: Unpack[MockOptions]) -> AsyncMockController:
-        from mockcontroller.testing.running import start
+        from mockcontroller.embedded.start import start
 
         return _noted(request, await start(nursery, **options))
 
@@ -193,7 +193,7 @@ def _make_mock_controller_in_trio(request: pytest.FixtureRequest, nursery: trio.
 @pytest.fixture
 def _make_mock_cluster_in_trio(request: pytest.FixtureRequest, nursery: trio.Nursery) -> AsyncMakeMockCluster:
     async def make(**options: Unpack[ClusterOptions]) -> AsyncMockCluster:
-        from mockcontroller.testing.running import start_cluster
+        from mockcontroller.embedded.start import start_cluster
 
         return _noted(request, await start_cluster(nursery, **options))
 
@@ -221,7 +221,7 @@ def kafka_tools() -> GetKafkaTools:
     known: dict[str, KafkaTools | str] = {}
 
     def get(version: str) -> KafkaTools:
-        from mockcontroller.testing.kafka_tools import KafkaTools, KafkaUnavailable
+        from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable
 
         if version not in known:
             try:
@@ -285,7 +285,7 @@ def _real_nodes(
         node_id: int | None = None,
         **server_properties: object,
     ) -> JoiningNode:
-        from mockcontroller.testing.joining import join_mock
+        from mockcontroller.real_kafka.quorum_member import join_mock
 
         kafka_tools(version)
         node = join_mock(mock, role, version, node_id or first_id + len(started), server_properties)
@@ -308,7 +308,7 @@ def _real_nodes(
 def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Add the logs of real nodes that run to the report of a test that fails."""
     report = yield
-    real_node = sys.modules.get("mockcontroller.testing.real_node")
+    real_node = sys.modules.get("mockcontroller.real_kafka.process")
     if report.failed and real_node is not None:
         report.sections += [(f"log of {node}", node.log_tail()) for node in real_node.running_nodes()]
     return report

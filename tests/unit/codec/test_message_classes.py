@@ -24,7 +24,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.decommission import DecommissionControllerRequest
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
-from kafkaproto.schema.folders import bundled_folder
+from kafkaproto.schema.directories import bundled_folder
 
 from .samples import Definition, definition, field, text
 

@@ -13,7 +13,7 @@ from kafkaproto import SchemaError, SchemaSet
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, load_facts, release_facts
-from kafkaproto.schema.folders import data_folder
+from kafkaproto.schema.directories import data_folder
 
 LATEST = {
     "4.0": (25, "4.0-IV3"),

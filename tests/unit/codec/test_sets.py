@@ -13,7 +13,7 @@ import kafkaproto
 from kafkaproto import Message, SchemaError, SchemaSet, UnknownMessageError
 from kafkaproto.messages.static_configs import BrokerRegistrationRequest
 from kafkaproto.schema.definitions import bundled_definition
-from kafkaproto.schema.folders import bundled_folder
+from kafkaproto.schema.directories import bundled_folder
 from kafkaproto.schema.model import MessageKind
 
 from .samples import definition, field, text

@@ -28,7 +28,7 @@ from kafkaproto.tools.kafka import kafka_cluster, kafka_features, kafka_metadata
 from mockcontroller import running, running_cluster
 from mockcontroller.command.main import main
 from mockcontroller.metadata.quorum import Voter as RecordedVoter
-from tests.unit.decisions.test_feature_decisions import OF_4_0, OF_4_4, broker, controller
+from tests.unit.decisions.features.test_validation import OF_4_0, OF_4_4, broker, controller
 
 Capture = pytest.CaptureFixture[str]
 

@@ -13,10 +13,10 @@ import trio
 import trustme
 
 from kafkaproto.client import AdminClient, ClientConfig, ClientError
-from kafkaproto.client.logins import Login, PasswordLogin, TokenLogin
+from kafkaproto.client.sasl_mechanisms import Login, PasswordLogin, TokenLogin
 from kafkaproto.security.stores import ssl_context
 from mockcontroller.command.main import main
-from mockcontroller.security.tokens import UNSECURED
+from mockcontroller.security.oauth_tokens import UNSECURED
 from tests.certificates import PASSWORD, Certificates
 
 from .process import MockProcess

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.config import validators
+from kafkaproto.config.builtin import broker_configs, topic_configs
 from kafkaproto.config.constraints import EXAMPLES, Constraint, Constraints, describe, load_constraints
 from kafkaproto.config.definitions import ConfigDef
-from kafkaproto.config.known import broker_configs, topic_configs
 from kafkaproto.config.values import ConfigError
 from kafkaproto.protocol.releases import release_facts
 

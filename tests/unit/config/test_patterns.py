@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from kafkaproto.config.known import definitions
+from kafkaproto.config.builtin import definitions
 from kafkaproto.config.patterns import MAX_REPEATED, Pattern
 from tests.growth import grows_in_proportion
 

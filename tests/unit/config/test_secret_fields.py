@@ -7,7 +7,7 @@ from itertools import pairwise
 
 import pytest
 
-from kafkaproto.config.known import definitions
+from kafkaproto.config.builtin import definitions
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.layout import nodes
 from kafkaproto.layout.resolve import resolve

@@ -12,9 +12,9 @@ import pytest
 
 import kafkaproto
 from kafkaproto.config import validators
+from kafkaproto.config.builtin import broker_configs, topic_configs
 from kafkaproto.config.constraints import Constraint, Constraints
 from kafkaproto.config.definitions import ConfigDef, ConfigType
-from kafkaproto.config.known import broker_configs, topic_configs
 from kafkaproto.config.secrets import HIDDEN, count_hidden, hide_in_form, is_open, shown
 from kafkaproto.config.static import collect_static_configs
 from kafkaproto.config.validators import Check
@@ -40,7 +40,7 @@ from kafkaproto.messages.static_configs.register_broker_record import BrokerStat
 TOPIC, BROKER = ConfigResourceType.TOPIC, ConfigResourceType.BROKER
 CANARY = "canary-\u00e9-7f3a"
 
-FACTS = json.loads((kafkaproto.schema.folders.data_folder() / "releases" / "configs-4.4.0.json").read_text("utf-8"))
+FACTS = json.loads((kafkaproto.schema.directories.data_folder() / "releases" / "configs-4.4.0.json").read_text("utf-8"))
 SENSITIVE = [fact["name"] for fact in FACTS["broker"] if fact["sensitive"]]
 HIDDEN_NAMES = [
     *SENSITIVE,

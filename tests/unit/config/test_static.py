@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.config.builtin import broker_configs
 from kafkaproto.config.definitions import ConfigDef, ConfigType
-from kafkaproto.config.known import broker_configs
 from kafkaproto.config.static import collect_static_configs, read_properties
 from kafkaproto.config.values import ConfigError
-from kafkaproto.schema.folders import data_folder
+from kafkaproto.schema.directories import data_folder
 
 REQUIRED = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
 FACTS = json.loads((data_folder() / "releases" / "configs-4.4.0.json").read_text("utf-8"))["broker"]

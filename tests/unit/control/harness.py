@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 import trio
 
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.control.control import Control
-from mockcontroller.testing.runs import in_a_thread
+from mockcontroller.control.service import Control
+from mockcontroller.embedded.portal import in_a_thread
 
 TIMEOUT_S = 60.0
 

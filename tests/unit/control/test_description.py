@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from openapi_spec_validator import validate
 
-from mockcontroller.control.operations import OPERATIONS
+from mockcontroller.control.routes import OPERATIONS
 from mockcontroller.options.faults import WORDS
 from tests.unit.control.harness import Port
 

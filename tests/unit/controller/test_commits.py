@@ -21,9 +21,9 @@ from kafkaproto.messages import (
     RegisterControllerRecord,
 )
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
-from mockcontroller.controller import answering
+from mockcontroller.controller import dispatcher
 from mockcontroller.controller.controller import Controller
-from mockcontroller.decisions.outcomes import Outcome
+from mockcontroller.decisions.results import Outcome
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers import registry
 from mockcontroller.handlers.registry import WriteHandler
@@ -267,8 +267,8 @@ async def test_an_unserved_api_is_named_in_the_log(
     caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """35 in the api's own form."""
-    monkeypatch.setattr(answering, "HANDLERS", {"controller": {}})
-    monkeypatch.setattr(answering, "handler_of", lambda *_: None)
+    monkeypatch.setattr(dispatcher, "HANDLERS", {"controller": {}})
+    monkeypatch.setattr(dispatcher, "handler_of", lambda *_: None)
     async with running() as peer:
         with caplog.at_level(logging.WARNING):
             reply = await peer.reply(BeginQuorumEpochRequest(), 1)

@@ -20,7 +20,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
 from mockcontroller.handlers.registry import handler_of
-from mockcontroller.listener.logs import TextFormatter
+from mockcontroller.logs.formatters import TextFormatter
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.log import Draft, InMemoryLog
 from mockcontroller.state.raft import Raft

@@ -48,7 +48,7 @@ _MAINS: dict[str, Callable[[Sequence[str]], int]] = {
     "kafkaproto": kafkaproto_command.main,
     "mock-controller": mock_controller.main,
 }
-_REAL_KAFKA = "mockcontroller.testing.real_kafka_command"
+_REAL_KAFKA = "mockcontroller.command.real_kafka"
 _READY = ('{"event": "ready"', "listening on ")
 _SERVERS = {
     "kafkaproto": ("kafkaproto.tools.inspect.kafkaproto_command", "--listen", "127.0.0.1:0"),

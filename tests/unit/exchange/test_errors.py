@@ -34,7 +34,7 @@ from kafkaproto.protocol.releases import RELEASES, release_facts
 from kafkaproto.schema.model import ArrayType, Primitive, StructType
 from kafkaproto.sets import SchemaSet
 from mockcontroller.exchange.errors import error_response, outcome_of
-from mockcontroller.state.gate import gate_of
+from mockcontroller.state.api_versions import gate_of
 
 SET = SchemaSet.bundled()
 

@@ -18,7 +18,7 @@ from kafkaproto.messages import AlterUserScramCredentialsRequest, AlterUserScram
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialUpsertion
 from mockcontroller import AsyncMockCluster, MockCluster, aevery_fault, every_fault
 from mockcontroller.failure_points.report import Outcome, Report
-from mockcontroller.failure_points.trying import UndisturbedError
+from mockcontroller.failure_points.runner import UndisturbedError
 from mockcontroller.options.table import ConfigError
 
 BOTH = ["9990=4.0", "9991=4.0"]

@@ -17,9 +17,9 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from mockcontroller import AsyncMockCluster, arunning_cluster
+from mockcontroller.embedded.handle import AsyncMockFault
 from mockcontroller.options.faults import ACTIONS
 from mockcontroller.options.listeners import LISTENER_KINDS, ListenerKind
-from mockcontroller.testing.waiting import AsyncMockFault
 from tests.unit.controller.harness import NOW_S, Peer
 from tests.unit.controller.large_messages import Plausible, large_message
 from tests.unit.controller.test_work import plausible

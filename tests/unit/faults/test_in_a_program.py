@@ -11,8 +11,8 @@ import trio.testing
 from kafkaproto.client import AdminClient, ClientConfig
 from kafkaproto.client.errors import ClientError, ConnectionLostError
 from mockcontroller import AsyncMockCluster, AsyncMockController, arunning, arunning_cluster, running, running_cluster
+from mockcontroller.embedded.handle import FaultNeverMetError
 from mockcontroller.options.table import ConfigError
-from mockcontroller.testing.waiting import FaultNeverMetError
 
 STALE = 9990
 NODES = "3000=4.4,3001=4.4,3002=4.4"

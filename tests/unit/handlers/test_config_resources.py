@@ -17,7 +17,7 @@ from kafkaproto.messages import (
     IncrementalAlterConfigsResponse,
 )
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
-from mockcontroller.decisions.broker_loggers import LEVELS
+from mockcontroller.decisions.configs.loggers import LEVELS
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.log import Draft
 from tests.unit.controller.harness import running

@@ -10,7 +10,7 @@ import kafkaproto
 from kafkaproto.messages import ControllerRegistrationRequest
 from kafkaproto.messages.controller_registration_request import Feature, Listener
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, release_facts
-from mockcontroller.decisions.retirement import marked
+from mockcontroller.decisions.quorum.decommission import marked
 from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from tests.unit.controller.harness import STALE, registration, running
 

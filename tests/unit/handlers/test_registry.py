@@ -16,25 +16,25 @@ from kafkaproto.messages import BeginQuorumEpochRequest, BeginQuorumEpochRespons
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller import handlers
-from mockcontroller.decisions.forwarding import ask_leader
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.broker_role.forwarding import ask_leader
+from mockcontroller.decisions.results import Answer
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers import registry
 from mockcontroller.handlers.registry import HANDLERS, handler_of, reads
-from mockcontroller.state.gate import gate_of
+from mockcontroller.state.api_versions import gate_of
 from mockcontroller.state.node import NodeState
 from tests.unit.controller.harness import running
 
 NO_APIS = {"__init__", "data_plane", "registry", "unserved"}
-SHARED = {"mockcontroller.decisions.forwarding", "mockcontroller.handlers.data_plane"}
+SHARED = {"mockcontroller.broker_role.forwarding", "mockcontroller.handlers.data_plane"}
 """Modules with handlers for many apis of brokers."""
 FENCED_LEADER_EPOCH = 74
 BEGIN_QUORUM_EPOCH = f"""
 from kafkaproto.messages import BeginQuorumEpochResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts
-from mockcontroller.decisions.forwarding import ask_leader
-from mockcontroller.decisions.outcomes import Answer
+from mockcontroller.broker_role.forwarding import ask_leader
+from mockcontroller.decisions.results import Answer
 from mockcontroller.handlers.registry import reads
 
 @reads(ApiKey.BEGIN_QUORUM_EPOCH)

@@ -21,9 +21,9 @@ from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.exchange.requests import Reply, RequestCheck, RequestContext
-from mockcontroller.listener import logs
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import OpenListener, Server
+from mockcontroller.logs import formatters
 from mockcontroller.options.listeners import ListenerConfig, ListenerKind
 from mockcontroller.security.scram import ScramKeys
 from tests.unit.listener.inputs import GATE, SCHEMA_SET, frame, unregister
@@ -123,7 +123,7 @@ class Expensive(AtOnce):
 
 def log_request(context: RequestContext, reply: Reply) -> None:
     """As a conversation does, which then owes the flush."""
-    log = logs.request_log()
+    log = formatters.request_log()
     assert log is not None
     log(context, reply)
 
@@ -246,5 +246,5 @@ async def receive_rest(stream: trio.SocketStream) -> bytes:
 def configured() -> io.StringIO:
     """The command's own log, with no other handler beside it."""
     stream = io.StringIO()
-    logs.configure("text", stream=stream)
+    formatters.configure("text", stream=stream)
     return stream

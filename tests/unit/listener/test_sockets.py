@@ -13,9 +13,9 @@ import trio
 import trio.testing
 
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.listener.conversation import Conversation
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import Server, open_listeners
+from mockcontroller.listener.session import Conversation
 from mockcontroller.listener.sockets import SocketWatch
 from tests.unit.listener.inputs import unregister
 from tests.unit.listener.stand_ins import (
@@ -31,7 +31,7 @@ from tests.unit.listener.stand_ins import (
     receive_rest,
     unregisters,
 )
-from tests.unit.listener.test_conversation import EXCHANGES
+from tests.unit.listener.test_session import EXCHANGES
 
 pytestmark = pytest.mark.skipif(SocketWatch.made() is None, reason="there is no watch on this system")
 

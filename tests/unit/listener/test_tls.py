@@ -15,11 +15,11 @@ import trustme
 from kafkaproto.security.stores import ssl_context
 from mockcontroller.listener.server import Server
 from mockcontroller.listener.tls import with_tls
-from mockcontroller.security.access import Access
+from mockcontroller.security.listener_security import Access
 from tests.certificates import Certificates
 from tests.soak.handshakes import HELLO
 from tests.unit.listener.stand_ins import CONTROLLER, Client, answers, client_of, unregisters
-from tests.unit.listener.test_admission import Witness
+from tests.unit.listener.test_handshake import Witness
 
 ALERT = bytes.fromhex("15 03 03 00 02 02 50")
 

@@ -13,10 +13,10 @@ from kafkaproto.messages import ConfigRecord, NoOpRecord, PartitionChangeRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.native import backend
 from kafkaproto.protocol.prefixes import encode_metadata_record
+from kafkaproto.records.backend import Programs
 from kafkaproto.records.batch import HEADER, decode_batch
 from kafkaproto.records.entries import metadata_batch, read_entries
 from kafkaproto.records.errors import BatchError
-from kafkaproto.records.fastest import Programs
 from kafkaproto.sets import SchemaSet
 
 pytestmark = pytest.mark.skipif(backend == "pure", reason="only the codec in C reads whole batches")

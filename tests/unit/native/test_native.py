@@ -259,7 +259,7 @@ def test_memory_that_ends_at_any_moment_is_an_error_and_no_crash() -> None:
     seen = run("""
 import _testcapi, random
 from kafkaproto.records import Record, Header
-from kafkaproto.records.fastest import _in_c
+from kafkaproto.records.backend import _in_c
 from tests.golden.corpora import structs
 from tests.property.all_paths import codec_of
 from tests.property.random_messages import random_message

@@ -11,7 +11,7 @@ import pytest
 from kafkaproto.errors import SchemaError
 from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, load_facts, release_facts
-from kafkaproto.schema.folders import data_folder
+from kafkaproto.schema.directories import data_folder
 from mockcontroller.options.behaviour import Behaviour
 from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.node import NodeConfig, StaleRegistration

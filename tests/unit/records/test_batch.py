@@ -25,7 +25,7 @@ from kafkaproto.records import (
     restamp,
 )
 from kafkaproto.records.fields import LONG_VARINT, FieldReader
-from kafkaproto.records.reading import read_records
+from kafkaproto.records.record_decoder import read_records
 
 from .samples import BATCH_1000, COUNT_AT, RECORDS_AT, broken, random_records, sealed
 

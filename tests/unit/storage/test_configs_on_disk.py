@@ -25,9 +25,9 @@ from kafkaproto.sets import SchemaSet
 from mockcontroller import MockController, running, running_cluster
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.loading import load
+from mockcontroller.storage.loader import load
 from tests.unit.command.process import run
-from tests.unit.decisions.test_config_audit import telling
+from tests.unit.decisions.configs.test_audit import telling
 from tests.unit.handlers.test_brokers import CLUSTER_ID
 from tests.unit.handlers.test_configs import (
     APPEND,

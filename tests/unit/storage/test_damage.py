@@ -18,8 +18,8 @@ from mockcontroller.metadata.snapshot import write_snapshot
 from mockcontroller.options.table import ConfigError
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.loading import load
-from mockcontroller.storage.opening import StorageOptions, open_store
+from mockcontroller.storage.loader import load
+from mockcontroller.storage.startup import StorageOptions, open_store
 from tests.unit.command.process import run
 from tests.unit.storage.samples import (
     CLUSTER_ID,

@@ -28,10 +28,10 @@ from kafkaproto.records.log import LogWriter, log_segments, read_log
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import SnapshotReader, snapshot_id, snapshots
 from mockcontroller import MockController, MockOptions, running
-from mockcontroller.metadata.addresses_left_out import LEFT_OUT_HOST
+from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.loading import load
+from mockcontroller.storage.loader import load
 from tests.unit.storage.client import Client
 from tests.unit.storage.samples import CLUSTER_ID, PARTITION, cluster_directory, fingerprints, registered
 

@@ -22,8 +22,8 @@ from mockcontroller.metadata.log import Batch, Draft
 from mockcontroller.storage import disk_log
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.disk_log import DiskLog
-from mockcontroller.storage.loading import load
-from mockcontroller.storage.recovering import align
+from mockcontroller.storage.loader import load
+from mockcontroller.storage.recovery import align
 
 NOW_MS = 1_800_000_000_000
 

@@ -11,15 +11,15 @@ from typing import Any
 
 import pytest
 
-from kafkaproto.records.formatting import format_folder, write_first_snapshot
 from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties
+from kafkaproto.records.storage_format import format_folder, write_first_snapshot
 from mockcontroller import running
 from mockcontroller.metadata.log import Draft
 from mockcontroller.metadata.snapshot import write_snapshot
 from mockcontroller.storage.directory import MetadataDirectory
-from mockcontroller.storage.loading import load
-from mockcontroller.storage.opening import StorageOptions, open_store
+from mockcontroller.storage.loader import load
+from mockcontroller.storage.startup import StorageOptions, open_store
 from tests.unit.storage.samples import CLUSTER_ID, NOW_MS, PARTITION, cluster_directory, registered, write
 
 

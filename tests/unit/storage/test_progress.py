@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 
 from mockcontroller.storage.progress import ProgressLine, progress_text, time_text
-from mockcontroller.storage.replaying import Progress
+from mockcontroller.storage.replay import Progress
 
 
 class Terminal(io.StringIO):

@@ -14,9 +14,9 @@ from kafkaproto.native import backend
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
 from mockcontroller import running
-from mockcontroller.broker import command as mock_broker
 from mockcontroller.command import main as mock_controller
-from mockcontroller.testing import real_kafka_command as real_kafka
+from mockcontroller.command import mock_broker as mock_broker
+from mockcontroller.command import real_kafka as real_kafka
 
 Capture = pytest.CaptureFixture[str]
 Main = Callable[[Sequence[str]], int]

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import kafkaproto
-from kafkaproto.schema.folders import bundled_folder
+from kafkaproto.schema.directories import bundled_folder
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.codec.samples import definition, field, text
 from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, failure

@@ -12,13 +12,13 @@ import trio
 
 import kafkaproto
 from kafkaproto import SchemaSet
-from kafkaproto.captures.reading import read_input
-from kafkaproto.captures.writing import CaptureWriter
+from kafkaproto.captures.capture import read_input
+from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.messages import MetadataRequest, MetadataResponse, ProduceRequest
 from kafkaproto.messages.metadata_response import MetadataResponseBroker
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.tools.inspect.tapping import Tap
-from tests.unit.captures.test_reading import pairs, request
+from kafkaproto.tools.inspect.proxy import Tap
+from tests.unit.captures.test_capture import pairs, request
 from tests.unit.tools.inspect.command_runs import Capture, failure
 
 BUNDLED = SchemaSet.bundled()

@@ -34,7 +34,7 @@ from kafkaproto.messages.metadata_response import MetadataResponseTopic
 from kafkaproto.protocol.frames import Request
 from kafkaproto.tools.kafka.config_changes import parse_added
 from kafkaproto.tools.kafka.kafka_configs import main
-from kafkaproto.tools.running import ToolError
+from kafkaproto.tools.runner import ToolError
 from tests.unit.client.scripted import BROKER_APIS, CONTROLLER_APIS, ScriptedNode, cluster, tcp_nodes
 from tests.unit.tools import in_process
 

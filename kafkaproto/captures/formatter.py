@@ -1,0 +1,137 @@
+"""Tells of requests and their answers: as a line, or as JSON with everything that is in them."""
+
+from __future__ import annotations
+
+from kafkaproto.captures.conversations import Exchange
+from kafkaproto.captures.frames import Frame
+from kafkaproto.captures.summary import Digester
+from kafkaproto.config.secrets import hide_in_form
+from kafkaproto.contents import opened
+from kafkaproto.errors import KafkaProtoError, UnknownMessageError
+from kafkaproto.explanation.rows import Explanation, Kind, Row
+from kafkaproto.jsonform import JsonValue
+from kafkaproto.messages import EnvelopeRequest, EnvelopeResponse
+from kafkaproto.messages.base import Message
+from kafkaproto.protocol.frames import LENGTH_BYTES, peek, with_length
+from kafkaproto.sets import SchemaSet
+
+
+def api_name(schemas: SchemaSet, api_key: int) -> str:
+    """The name that the request and the answer have in common."""
+    try:
+        return schemas.request(api_key).NAME.removesuffix("Request")
+    except UnknownMessageError:
+        return f"api {api_key}"
+
+
+class Teller:
+    """Tells of exchanges in their order, since it learns the names of topics from the earlier ones.
+
+    ``hidden`` is how many secrets were left out of the JSON so far.
+    """
+
+    def __init__(self, schemas: SchemaSet, *, show_secrets: bool = False) -> None:
+        self._schemas = schemas
+        self._show_secrets = show_secrets
+        self._digester = Digester(schemas)
+        self.hidden = 0
+
+    def api(self, exchange: Exchange) -> str:
+        """The name of the api, or what the frames are instead of a request and its answer."""
+        if exchange.api_key is None:
+            return "SASL token" if exchange.request else "answer"
+        return api_name(self._schemas, exchange.api_key)
+
+    def asked(self, exchange: Exchange) -> str:
+        """What the request asks for, or why that isn't known."""
+        request = self._request(exchange)
+        if isinstance(request, EnvelopeRequest):
+            within = _enveloped(request, None)
+            return f"{self.api(within)} {within.version}: {self.asked(within)}"
+        return request if isinstance(request, str) else self._digester.digest(request)
+
+    def came(self, exchange: Exchange) -> str:
+        """What came of it, or why that isn't known."""
+        request, answer = self._request(exchange), self._answer(exchange)
+        if isinstance(request, EnvelopeRequest) and isinstance(answer, EnvelopeResponse) and answer.response_data:
+            return self.came(_enveloped(request, answer))
+        return answer if isinstance(answer, str) else self._digester.outcome(answer)
+
+    def explain(self, exchange: Exchange) -> tuple[Explanation | None, Explanation | None]:
+        """Explain the request and its answer, as far as they are there."""
+        asked = answered = None
+        topics = self._digester.topics
+        if exchange.request is not None:
+            data = exchange.request.data
+            asked = _token(exchange.request) if exchange.api_key is None else self._schemas.explain_request(data)
+            asked = opened(self._schemas, asked, topics=topics)
+        if exchange.answer is not None:
+            key, version = exchange.api_key, exchange.answered_version
+            if key is None or version is None:
+                answered = _token(exchange.answer)
+            else:
+                answered = self._schemas.explain_response(exchange.answer.data, key, version)
+            answered = opened(self._schemas, answered, topics=topics, request=asked)
+        return asked, answered
+
+    def to_json(self, exchange: Exchange) -> dict[str, JsonValue]:
+        """Both messages in Kafka's JSON form. In place of one that can't be read there is a text that says why."""
+        version = exchange.version
+        request, answer = self._request(exchange), self._answer(exchange)
+        return {
+            "api": self.api(exchange),
+            "version": version,
+            "correlationId": exchange.correlation_id,
+            "request": request if isinstance(request, str) else self._form(request, version or 0),
+            "answer": answer if isinstance(answer, str) else self._form(answer, exchange.answered_version or 0),
+        }
+
+    def _form(self, message: Message, version: int) -> JsonValue:
+        form = self._schemas.to_json(message, version)
+        if not self._show_secrets:
+            self.hidden += hide_in_form(message, form)
+        return form
+
+    def _request(self, exchange: Exchange) -> Message | str:
+        frame = exchange.request
+        if frame is None:
+            return "not captured"
+        if exchange.api_key is None or frame.missing:
+            return _size(frame)
+        try:
+            return self._schemas.decode_request(frame.data).body
+        except KafkaProtoError as error:
+            return f"broken: {error}"
+
+    def _answer(self, exchange: Exchange) -> Message | str:
+        frame, key, version = exchange.answer, exchange.api_key, exchange.answered_version
+        if frame is None:
+            return "no answer"
+        if key is None or version is None or frame.missing:
+            return _size(frame)
+        try:
+            return self._schemas.decode_response(frame.data, key, version).body
+        except KafkaProtoError as error:
+            return f"broken: {error}"
+
+
+def _enveloped(request: EnvelopeRequest, answer: EnvelopeResponse | None) -> Exchange:
+    """What a broker hands on for a client, and what came of that. Both lack the length in front."""
+    asked = with_length(request.request_data)
+    answered = b"" if answer is None else with_length(answer.response_data or b"")
+    return Exchange(Frame(0, 0.0, asked, len(asked)), Frame(0, 0.0, answered, len(answered)), *peek(asked))
+
+
+def _token(frame: Frame) -> Explanation:
+    """What is sent to log in after version 0 of SaslHandshake. It has no header, and is a secret."""
+    head, token = frame.data[:LENGTH_BYTES], frame.data[LENGTH_BYTES:]
+    rows = (
+        Row(0, head, 0, "length", "length", 0, Kind.FIELD, "int32", frame.size - LENGTH_BYTES),
+        Row(LENGTH_BYTES, token, 0, "token", "token", 0, Kind.FIELD, "bytes", token, hidden=True),
+    )
+    return Explanation("SASL token", frame.data, rows, None)
+
+
+def _size(frame: Frame) -> str:
+    size = frame.size - LENGTH_BYTES
+    return f"{size} bytes, {frame.missing} of them not captured" if frame.missing else f"{size} bytes"

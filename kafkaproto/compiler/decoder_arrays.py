@@ -1,0 +1,84 @@
+"""Writes the source that reads arrays.
+
+Numbers are read in one call. Of structs, several are read together if possible. All others are read one by one.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from kafkaproto.compiler import decoder_runs, runtime
+from kafkaproto.compiler.source import CODES, plus, singular
+from kafkaproto.layout import nodes
+
+if TYPE_CHECKING:
+    from kafkaproto.compiler.decoder import Reader, Store
+
+
+def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
+    """Read an array. Returns the local variable with its length."""
+    element = node.element
+    if isinstance(element, nodes.Fixed) and element.scalar is not nodes.Scalar.UUID:
+        return _numbers(reader, node, element.scalar, store, name)
+    source, shift = reader.source, int(node.compact)
+    length = reader.length(node.compact, "i", name, of=runtime.long_count)
+    count = plus(length, -shift)
+    # A compact count needs no check here. If it has one byte, it is small, and a wrong one is noticed at the end of the
+    # data. Larger ones are checked in `long_count`.
+    if not node.compact:
+        left = plus(f"{reader.size()} - o", -reader.distance)
+        reader.refuse_if(f"{count} > {left} or {length} > {nodes.MAX_ELEMENTS + shift}")
+    reader.move()
+
+    def read() -> None:
+        items = source.fresh(name)
+        if not isinstance(element, nodes.Struct):
+            source.line(f"{items} = []")
+            source.line(store(items))
+            with source.block(f"for _ in range({count}):"):
+                _element(reader, element, items)
+                reader.settle()
+        elif decoder_runs.is_fixed(element):
+            decoder_runs.fixed_items(reader, element, count, items, store)
+        elif decoder_runs.is_regular(element):
+            decoder_runs.regular_items(reader, element, count, items, store)
+        else:
+            decoder_runs.plain_items(reader, element, count, items, store)
+
+    reader.null_or(length, shift, node.nullable, store, read)
+    return length
+
+
+def _numbers(reader: Reader, node: nodes.Array, scalar: nodes.Scalar, store: Store, name: str) -> str:
+    source, shift, code = reader.source, int(node.compact), CODES[scalar]
+    length = reader.length(node.compact, "i", name, of=runtime.long_length)
+    global_name = f"NUMBERS{'_COMPACT' if shift else ''}_{code.replace('?', 'o')}"
+    table = source.once(global_name, lambda: runtime.Numbers(shift, code))
+
+    def read() -> None:
+        # A starred target would take three times as long as this list.
+        source.line(store(f"[*{table}[{length}](data, {reader.here})]"))
+        times = f"{scalar.size} * {length}" if scalar.size > 1 else length
+        source.line(f"o += {plus(times, reader.distance - shift * scalar.size)}")
+
+    if node.nullable:
+        reader.null_or(length, shift, True, store, read)
+    else:
+        read()  # the table refuses null
+        reader.distance = 0
+    return length
+
+
+def _element(reader: Reader, element: nodes.Fixed | nodes.Text | nodes.Blob, items: str) -> None:
+    def store(expression: str) -> str:
+        return f"{items}.append({expression})"
+
+    match element:
+        case nodes.Text():
+            reader.text(element, store, singular(items))
+        case nodes.Blob():
+            reader.blob(element, store, singular(items))
+        case nodes.Fixed():
+            raw = reader.source.fresh(f"raw_{singular(items)}")
+            reader.run.append((CODES[element.scalar], raw))
+            reader.then(lambda: reader.source.line(store(reader.uuid(raw))))

@@ -1,0 +1,62 @@
+"""Reads and writes the records of a batch by the fastest way there is.
+
+That is the codec in C if it is there. What it refuses goes to the Python code, which reads or writes it, or says what
+is wrong.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, TypeVar
+
+from kafkaproto.errors import Refused
+from kafkaproto.native import backend
+from kafkaproto.records import record_decoder, record_encoder
+from kafkaproto.records.record import Header, Record
+
+if TYPE_CHECKING:
+    from kafkaproto.native import _native
+
+P = TypeVar("P")
+Programs = dict[bytes, "tuple[_native.Program, int]"]
+"""The codec in C and the version of metadata records, by the first three bytes of their values."""
+
+if backend == "native":
+    from kafkaproto.native import _native
+
+    _in_c = _native.Records(Record, Header)
+
+    def read_records(
+        data: bytes, start: int, index: int, count: int, base_offset: int, base_timestamp: int
+    ) -> tuple[list[Record], int]:
+        """As in the module ``reading``."""
+        try:
+            return _in_c.read(data, start, count, base_offset, base_timestamp)
+        except Refused:
+            return record_decoder.read_records(data, start, index, count, base_offset, base_timestamp)
+
+    def read_metadata(
+        data: bytes, start: int, count: int, programs: Programs, pair: type[P]
+    ) -> tuple[tuple[P, ...], int] | None:
+        """Read metadata records as messages, each in a ``pair`` with its version. ``None`` if one is refused."""
+        try:
+            return _in_c.read_metadata(data, start, count, programs, pair)
+        except Refused:
+            return None
+
+    def encode_records(records: Sequence[Record], base_offset: int, base_timestamp: int) -> bytes:
+        """As in the module ``packing``."""
+        try:
+            return _in_c.write(records, base_offset, base_timestamp)
+        except Exception:  # an unusual value may cause any error
+            return record_encoder.encode_records(records, base_offset, base_timestamp)
+
+else:
+
+    def read_metadata(
+        data: bytes, start: int, count: int, programs: Programs, pair: type[P]
+    ) -> tuple[tuple[P, ...], int] | None:
+        """Only the codec in C can do this."""
+        return None
+
+    read_records, encode_records = record_decoder.read_records, record_encoder.encode_records

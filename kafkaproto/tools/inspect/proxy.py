@@ -1,0 +1,231 @@
+"""A tap: connections to nodes go through it, and each request on them is told with its answer.
+
+Answers name the nodes of the cluster. The tap listens for each of these too, and puts its own addresses into the
+answers, so that clients stay with it. What it can't read, as TLS, it hands on as it is.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
+from functools import partial
+from itertools import count
+
+import trio
+
+from kafkaproto.captures.capture import TLS, Dialogue
+from kafkaproto.captures.conversations import Conversation, Exchange
+from kafkaproto.captures.nodes import named_nodes
+from kafkaproto.captures.pcap_writer import CaptureWriter
+from kafkaproto.captures.tcp_reassembly import Piece
+from kafkaproto.errors import KafkaProtoError
+from kafkaproto.protocol.addresses import PORT_MAX, Address
+from kafkaproto.protocol.frames import LENGTH_BYTES
+from kafkaproto.sets import SchemaSet
+
+_RECEIVE_BYTES = 65_536
+_MOST = 2**30
+"""No frame is as long as this. Other protocols seem to have such."""
+
+
+class Tap:
+    """Listens in the nursery until that is cancelled.
+
+    * ``exchanged`` gets each request when its answer has come, or when none can come any more. The number in front is
+      the one that it has in the saved capture.
+    * ``note`` gets what else there is to say about a connection.
+    * ``asked`` is awaited with each request, which only then goes on to its node.
+    * ``save`` writes all that was sent, with the addresses that the nodes really have.
+    """
+
+    def __init__(
+        self,
+        schemas: SchemaSet,
+        nursery: trio.Nursery,
+        exchanged: Callable[[int, Dialogue, Exchange], None],
+        note: Callable[[str], None],
+        save: CaptureWriter | None = None,
+        asked: Callable[[Exchange], Awaitable[None]] | None = None,
+    ) -> None:
+        self.schemas = schemas
+        self.exchanged = exchanged
+        self.note = note
+        self.save = save
+        self.asked = asked
+        self._nursery = nursery
+        self._doors: dict[Address, Address] = {}
+        self._opening = trio.Lock()
+        self._connections = 0
+        self.numbers = count(1)
+
+    async def listen(self, at: Address, node: Address) -> Address:
+        """Listen for connections to this node, and return the address. Raises ``OSError``."""
+        listeners = await trio.open_tcp_listeners(at.port, host=at.host or None)
+        self._nursery.start_soon(partial(trio.serve_listeners, partial(self._serve, node), listeners))
+        door = _address(listeners[0].socket.getsockname())
+        self._doors[node] = door
+        return door
+
+    async def door(self, node: Address) -> Address:
+        """Where the tap listens for this node. If it doesn't yet, it does now, on the next port that is free."""
+        async with self._opening:
+            for name in (node, *await _resolved(node)):
+                if name in self._doors:
+                    return self._doors[name]
+            last = list(self._doors.values())[-1]
+            try:
+                door = await self.listen(Address(last.host, min(last.port + 1, PORT_MAX)), node)
+            except OSError:
+                door = await self.listen(Address(last.host, 0), node)
+            self.note(f"listening on {door} for {node}")
+            return door
+
+    async def _serve(self, node: Address, client: trio.SocketStream) -> None:
+        async with client:
+            try:
+                server = await trio.open_tcp_stream(node.host, node.port)
+            except OSError as error:
+                self.note(f"{node} can't be reached: {error}")
+                return
+            async with server:
+                self._connections += 1
+                # The node may be named by its address later.
+                real = _address(server.socket.getpeername())
+                self._doors.setdefault(real, self._doors[node])
+                dialogue = Dialogue(self._connections, _address(client.socket.getpeername()), real)
+                await _Connection(self, dialogue, client, server).run()
+
+
+def _address(name: tuple[str, int]) -> Address:
+    return Address(*name[:2])
+
+
+async def _resolved(node: Address) -> list[Address]:
+    """The addresses of IP that the node's name stands for, if it is known here."""
+    try:
+        found = await trio.socket.getaddrinfo(node.host, node.port, type=trio.socket.SOCK_STREAM)
+    except OSError:
+        return []
+    return [Address(str(name[0]), node.port) for *_, name in found]
+
+
+class _Connection:
+    def __init__(self, tap: Tap, dialogue: Dialogue, client: trio.SocketStream, server: trio.SocketStream) -> None:
+        assert dialogue.client is not None
+        assert dialogue.server is not None
+        self._tap, self._dialogue, self._client, self._server = tap, dialogue, client, server
+        self._conversation = Conversation(tap.schemas, from_begin=True)
+        self._waiting: deque[tuple[int, Exchange]] = deque()
+        self._is_readable = True
+        self._saved = None
+        if tap.save is not None:
+            self._saved = tap.save.connection(dialogue.client, dialogue.server, time.time())
+
+    async def run(self) -> None:
+        """Hand on what both sides send, until the server has ended the connection."""
+        try:
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(self._ask)
+                with suppress(trio.BrokenResourceError, trio.ClosedResourceError):
+                    await self._answer()
+                nursery.cancel_scope.cancel()
+        finally:
+            # Also when the tap ends before the connection does.
+            self._tell_up_to(None)
+            if self._saved is not None:
+                for by_client in (True, False):
+                    self._saved.end(time.time(), by_client=by_client)
+
+    async def _ask(self) -> None:
+        try:
+            while data := await self._client.receive_some(_RECEIVE_BYTES):
+                self._sent(data, by_client=True)
+                for exchange in self._read(data):
+                    if self._tap.asked is not None:
+                        await self._tap.asked(exchange)
+                await self._server.send_all(data)
+            await self._server.send_eof()
+        except (trio.BrokenResourceError, trio.ClosedResourceError):
+            await self._server.aclose()
+
+    def _read(self, data: bytes) -> list[Exchange]:
+        """The requests that this ends."""
+        if not self._is_readable:
+            return []
+        found = list(self._conversation.asked(Piece(0, time.time(), data)))
+        self._waiting += [(next(self._tap.numbers), exchange) for exchange in found]
+        if data.startswith(TLS) and not self._waiting:
+            self._give_up("is encrypted by TLS, so that it can't be read, and neither can other nodes be found in it")
+        elif self._conversation.skipped:
+            self._give_up("has something else than Kafka's protocol")
+        return found
+
+    def _give_up(self, why: str) -> None:
+        self._is_readable = False
+        self._tap.note(f"connection {self._dialogue.number}: {why}")
+
+    async def _answer(self) -> None:
+        held = bytearray()
+        while data := await self._server.receive_some(_RECEIVE_BYTES):
+            self._sent(data, by_client=False)
+            held += data
+            for frame in self._frames(held):
+                await self._client.send_all(await self._answered(frame) if self._is_readable else frame)
+        self._tell_up_to(None)
+        await self._client.send_all(held)
+        await self._client.send_eof()
+
+    def _frames(self, held: bytearray) -> Iterator[bytes]:
+        """Take the frames that are whole, or everything if the connection can't be read."""
+        while held:
+            size = len(held)
+            if self._is_readable:
+                size = LENGTH_BYTES + int.from_bytes(held[:LENGTH_BYTES], "big")
+                if len(held) < LENGTH_BYTES or len(held) < size < _MOST:
+                    return
+                if size >= _MOST:
+                    self._give_up("has something else than Kafka's protocol")
+                    continue
+            yield bytes(held[:size])
+            del held[:size]
+
+    async def _answered(self, frame: bytes) -> bytes:
+        """Tell of the request that has this answer. Returns the answer for the client."""
+        for exchange in self._conversation.answered(Piece(0, time.time(), frame)):
+            if exchange.request is None:
+                self._tap.exchanged(next(self._tap.numbers), self._dialogue, exchange)
+            else:
+                self._tell_up_to(exchange)
+            frame = await self._renamed(exchange, frame)
+        return frame
+
+    def _tell_up_to(self, last: Exchange | None) -> None:
+        """Tell of this request and of those before it. Answers come in order, so these can't have any more."""
+        while self._waiting:
+            number, exchange = self._waiting.popleft()
+            self._tap.exchanged(number, self._dialogue, exchange)
+            if exchange is last:
+                return
+
+    async def _renamed(self, exchange: Exchange, frame: bytes) -> bytes:
+        """The answer with the tap's own addresses for the nodes that it names."""
+        key, version = exchange.api_key, exchange.answered_version
+        if key is None or version is None:
+            return frame
+        try:
+            answer = self._tap.schemas.decode_response(frame, key, version)
+            nodes = list(named_nodes(answer.body))
+            for node in nodes:
+                door = await self._tap.door(Address(node.host, node.port))
+                node.host, node.port = _address(self._client.socket.getsockname()).host, door.port
+            if nodes:
+                return self._tap.schemas.encode_response(answer.body, version, correlation_id=answer.correlation_id)
+        except (KafkaProtoError, OSError) as error:
+            self._tap.note(f"connection {self._dialogue.number}: an answer keeps the addresses of its nodes: {error}")
+        return frame
+
+    def _sent(self, data: bytes, *, by_client: bool) -> None:
+        if self._saved is not None:
+            self._saved.add(data, time.time(), by_client=by_client)

@@ -1,0 +1,98 @@
+"""The cluster as a broker shows it to the clients of one of its listeners."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.messages import PartitionRecord
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.decisions.partitions.change_builder import NO_LEADER
+from mockcontroller.decisions.partitions.events import has_online_directory
+from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.metadata.acls import CLUSTER, AclPattern
+from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
+from mockcontroller.metadata.brokers import BrokerRegistration
+from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.state.node import NodeState
+
+INTERNAL_TOPICS = frozenset({"__consumer_offsets", "__transaction_state", "__share_group_state"})
+
+_ON_CLUSTER = (
+    AclOperation.CREATE, AclOperation.ALTER, AclOperation.DESCRIBE, AclOperation.CLUSTER_ACTION,
+    AclOperation.DESCRIBE_CONFIGS, AclOperation.ALTER_CONFIGS, AclOperation.IDEMPOTENT_WRITE,
+)  # fmt: skip
+_ON_TOPIC = (
+    AclOperation.READ, AclOperation.WRITE, AclOperation.CREATE, AclOperation.DELETE, AclOperation.ALTER,
+    AclOperation.DESCRIBE, AclOperation.DESCRIBE_CONFIGS, AclOperation.ALTER_CONFIGS,
+)  # fmt: skip
+"""The operations that an ACL on CLUSTER or on a topic can name."""
+
+
+def authorized_operations(node: NodeState, context: RequestContext, resource: AclPattern = CLUSTER) -> int:
+    """What the client may do: one bit for each operation, by its id. There is none if it may not even describe."""
+    if not node.permits(context, AclOperation.DESCRIBE, resource, quietly=True):
+        return 0
+    operations = _ON_CLUSTER if resource == CLUSTER else _ON_TOPIC
+    return sum(1 << operation for operation in operations if node.permits(context, operation, resource, quietly=True))
+
+
+def may_describe(node: NodeState, context: RequestContext, topic: str, *, quietly: bool = False) -> bool:
+    """Whether the client may know that there is such a topic."""
+    return node.permits(context, AclOperation.DESCRIBE, AclPattern(AclResourceType.TOPIC, topic), quietly=quietly)
+
+
+class Leader(NamedTuple):
+    """Who leads a partition, or why nobody does whom the client could reach."""
+
+    broker_id: int
+    error_code: int
+
+
+class BrokerView:
+    """``brokers`` are those that are registered and have an address here, and ``alive`` those of them that serve."""
+
+    def __init__(self, node: NodeState, context: RequestContext) -> None:
+        self._node = node
+        registered, ours = node.committed.brokers, node.raft.brokers.get(node.node_id, ())
+        listener = next((listener for listener in ours if listener.name == context.client.listener), None)
+        found = {registration: _endpoint(broker, listener) for registration, broker in registered.items()}
+        self.brokers: Mapping[int, Endpoint] = {
+            endpoint: there for endpoint, there in found.items() if there is not None
+        }
+        self.alive = {broker_id: there for broker_id, there in self.brokers.items() if not registered[broker_id].fenced}
+
+    @property
+    def controller_id(self) -> int:
+        """The broker that clients are to ask for changes. Each of them would do, and no controller."""
+        return self._node.node_id if self._node.node_id in self.alive else next(iter(self.alive), NO_LEADER)
+
+    def leader(self, partition: PartitionRecord) -> Leader:
+        """The leader of a partition."""
+        if partition.leader in self.alive:
+            return Leader(partition.leader, 0)
+        return Leader(NO_LEADER, int(ErrorCode.LEADER_NOT_AVAILABLE))
+
+    def offline(self, partition: PartitionRecord) -> list[int]:
+        """The replicas that can't be reached."""
+        return [replica for replica in partition.replicas if not self._is_online(partition, replica)]
+
+    def _is_online(self, partition: PartitionRecord, broker_id: int) -> bool:
+        return broker_id in self.alive and has_online_directory(
+            partition, broker_id, frozenset(self._node.committed.brokers[broker_id].log_dirs)
+        )
+
+
+def _endpoint(broker: BrokerRegistration, ours: Endpoint | None) -> Endpoint | None:
+    """Where clients of one of our listeners reach the broker.
+
+    Whoever started a real broker need not know what the mock's listener is called. So if it has none of that name, its
+    first one with the same security protocol is taken. Nobody is told where a broker of a copied cluster was, as they
+    would write to that cluster.
+    """
+    reached = [endpoint for endpoint in broker.endpoints if endpoint.host != LEFT_OUT_HOST]
+    if ours is None:
+        return next(iter(reached), None)
+    alike = [endpoint for endpoint in reached if endpoint.security_protocol == ours.security_protocol]
+    return next((endpoint for endpoint in reached if endpoint.name == ours.name), next(iter(alike), None))

@@ -1,0 +1,123 @@
+"""Makes nodes of the mock brokers of the cluster, as long as no real broker serves.
+
+Clients ask brokers, so one that has only brokers' addresses needs at least one. A node with a broker's listener is one
+under its own id, as a node with both roles is: always unfenced, and without a data plane. It has one log directory.
+
+Once a real broker is unfenced, one batch gives it what only nodes of the mock have, and unregisters these nodes.
+Otherwise new partitions would be put on them, and producers and consumers would wait there for ever.
+When no real broker serves any more, they are brokers again.
+
+A mock that was killed has left its registration behind. The next one knows it by its incarnation id, and takes it away.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from kafkaproto.messages import PartitionChangeRecord, UnregisterBrokerRecord
+from kafkaproto.messages.base import Message
+from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
+from mockcontroller.decisions.broker_records import UNFENCED, data_batch, fencing_record
+from mockcontroller.decisions.partitions.change_builder import NO_LEADER
+from mockcontroller.decisions.partitions.events import (
+    Found,
+    broker_leaves,
+    broker_returns,
+    directory_of,
+    partitions,
+)
+from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
+from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
+from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.registrations import Endpoint, FeatureRange
+from mockcontroller.state.node import NodeState
+
+
+def changes(node: NodeState) -> Sequence[Draft]:
+    """The next batch that is needed until the right nodes are brokers. There is none once they are."""
+    brokers = node.pending.brokers
+    own = {broker_id for broker_id, registered_id in brokers.items() if node.is_own(registered_id)}
+    real = [broker.broker_id for broker in brokers.values() if broker.broker_id not in own and _serves(broker)]
+    if own and real:
+        return [data_batch(node, *_handed_over(node, own, real))]
+    for broker_id, endpoints in node.raft.brokers.items() if not real else ():
+        records = list(_joining(node, broker_id, endpoints))
+        if records:
+            return [data_batch(node, *records)]
+    # A node that was killed is fenced when its session is over, as any broker is.
+    for broker_id in sorted(own - node.raft.brokers.keys() - node.raft.dead):
+        return [data_batch(node, *broker_leaves(node, broker_id), _unregistered(node, broker_id))]
+    return []
+
+
+def _serves(broker: BrokerRegistration) -> bool:
+    """Whether clients can go to it. Brokers of a copied cluster run elsewhere."""
+    return not broker.fenced and not _is_copied(broker)
+
+
+def _is_copied(broker: BrokerRegistration) -> bool:
+    return all(endpoint.host == LEFT_OUT_HOST for endpoint in broker.endpoints)
+
+
+def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Iterator[Message]:
+    """What is missing until that node is an unfenced broker with these endpoints."""
+    before = node.pending.brokers.get(broker_id)
+    if before is None or _is_copied(before) or (node.is_own(before) and before.endpoints != endpoints):
+        if before is not None:
+            yield from broker_leaves(node, broker_id)
+        yield _registration(node, broker_id, endpoints).record(node.pending.features.metadata_version or 0)
+    elif before.fenced and node.is_own(before):
+        yield fencing_record(before, UNFENCED)
+        yield from broker_returns(node, broker_id)
+        # Topics that the log began with have no replicas, as there was no broker yet.
+        for found in partitions(node):
+            if not found.partition.replicas:
+                yield _moved(node, found, [broker_id], [broker_id])
+
+
+def _registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> BrokerRegistration:
+    incarnation_id = own_incarnation(broker_id)
+    return BrokerRegistration(
+        broker_id,
+        node.pending.end_offset,
+        incarnation_id,
+        endpoints,
+        tuple(FeatureRange(name, low, high) for name, (low, high) in node.facts.feature_ranges().items()),
+        log_dirs=(incarnation_id,),
+    )
+
+
+def _unregistered(node: NodeState, broker_id: int) -> UnregisterBrokerRecord:
+    return UnregisterBrokerRecord(broker_id=broker_id, broker_epoch=node.pending.brokers[broker_id].epoch)
+
+
+def _handed_over(node: NodeState, own: set[int], real: Sequence[int]) -> Iterator[Message]:
+    """Real brokers get what only nodes of the mock have."""
+    for number, found in enumerate(state for state in partitions(node) if not own.isdisjoint(state.partition.replicas)):
+        replicas = [replica for replica in found.partition.replicas if replica not in own] or [real[number % len(real)]]
+        yield _moved(node, found, replicas, real)
+    for broker_id in sorted(own):
+        yield _unregistered(node, broker_id)
+
+
+def _moved(node: NodeState, found: Found, replicas: Sequence[int], alive: Collection[int]) -> PartitionChangeRecord:
+    """The partition with other replicas. There was no message in it, so one that is alive is in sync."""
+    topic_id, old = found
+    isr = [replica for replica in old.isr if replica in replicas] or [
+        replica for replica in replicas if replica in alive
+    ]
+    change = PartitionChangeRecord(
+        topic_id=topic_id,
+        partition_id=old.partition_id,
+        replicas=list(replicas),
+        isr=isr,
+        leader=next((replica for replica in isr if replica in alive), NO_LEADER),
+    )
+    if old.removing_replicas or old.adding_replicas:
+        change.removing_replicas = change.adding_replicas = []
+    if old.eligible_leader_replicas or old.last_known_elr:
+        change.eligible_leader_replicas = change.last_known_elr = []
+    if node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL):
+        known = dict(zip(old.replicas, old.directories, strict=False))
+        change.directories = [known.get(replica) or directory_of(node, replica) for replica in replicas]
+    return change

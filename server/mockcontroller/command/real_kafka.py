@@ -1,0 +1,155 @@
+"""``real-kafka``: real Kafka's nodes and tools from the command line, without an installation of Kafka.
+
+A node joins the quorum that a controller's address leads to, a mock's or another.  It prints exactly one line on
+stdout, when it is ready.  A tool has the streams and the exit code of Kafka's own.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import re
+import signal
+import sys
+import threading
+from collections.abc import Sequence
+from pathlib import Path
+from types import FrameType
+from typing import TYPE_CHECKING
+
+from kafkaproto.tools.arguments import OneLineParser
+from mockcontroller.logs.stdio import print_line
+
+if TYPE_CHECKING:
+    from mockcontroller.real_kafka.quorum_member import JoiningNode
+
+PROGRAM = "real-kafka"
+EXIT_FAILED = 1
+NODES = ("broker", "controller")
+
+_LEFT_OUT = re.compile(
+    r".*\.class(\.name)?|(kafka\.)?metrics?\.reporters|security\.providers|remote\.log\.storage\.system\.enable"
+)
+"""What is not taken from a file of a real node, besides what is replaced: what loads classes.
+
+They may be missing here, or work on what belongs to the real cluster, as those of a remote storage do.  An authorizer
+would refuse everything to the clients here, since the listener knows no users.
+"""
+
+_DESCRIPTION = """\
+Runs a real broker, a real controller or one of Kafka's own tools, of the release that is named.
+Its jars are fetched once by Maven and kept. Java 17 or later is needed.
+
+  real-kafka 4.4.0 broker --bootstrap-controller 127.0.0.1:9093
+  real-kafka 4.4.0 kafka-cluster list-endpoints --bootstrap-controller 127.0.0.1:9093
+
+A node joins the quorum of that controller, mock or real, and listens on 127.0.0.1. When a broker is
+unfenced, or a controller registered, one line of JSON is printed on stdout, and nothing else ever is:
+  {"event": "ready", "role": "broker", "node_id": 1, "bootstrap_server": "127.0.0.1:40123", "log": "..."}
+It ends on SIGTERM or SIGINT. Exit codes: 0 ended by a signal; 1 it could not start, or ended by itself;
+2 wrong options.
+"""
+
+
+def build_parser() -> argparse.ArgumentParser:
+    """The options of a node."""
+    parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
+    parser.add_argument("version", metavar="VERSION", help="a release of Kafka, from 4.0.0 on")
+    parser.add_argument("role", metavar="broker|controller|TOOL",
+                        help="what to run; everything behind the name of a tool is for the tool")  # fmt: skip
+    parser.add_argument("--bootstrap-controller", "-C", metavar="HOST:PORT,...", help="controllers to join")
+    parser.add_argument("--node-id", metavar="ID", type=int, default=None,
+                        help="default: that of --data-dir or --config, else 1 for a broker and 3001 for a "
+                        "controller")  # fmt: skip
+    parser.add_argument("--port", metavar="PORT", type=int, default=0, help="port to listen on; default: any free one")
+    parser.add_argument("--data-dir", metavar="DIR", type=Path, action="append", default=[],
+                        help="keep the data there, and go on with what is there, such as a copy of a broker's folder; "
+                        "once for each folder of a broker that has several; default: a new one, which is removed at "
+                        "the end")  # fmt: skip
+    parser.add_argument("--config", metavar="FILE", type=Path,
+                        help="a server.properties; its roles, listeners, quorum and log.dirs are replaced, the "
+                        "folders that it names are never opened, and classes that it names are not loaded")  # fmt: skip
+    return parser
+
+
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run the command, and return its exit code. Raises SystemExit for --help and wrong options."""
+    from kafkaproto.tools.runner import print_error
+    from mockcontroller.real_kafka.process import NodeFailedError
+    from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable, main_class
+
+    words = list(sys.argv[1:] if argv is None else argv)
+    parser = build_parser()
+    try:
+        if len(words) > 1 and words[1] not in NODES and not words[0].startswith("-") and not words[1].startswith("-"):
+            tool = main_class(words[1], words[0])
+            command = KafkaTools(words[0]).command(tool, *words[2:])
+            sys.stdout.flush()
+            os.execv(command[0], command)
+        node = _node(parser, parser.parse_args(words))
+        return _run(node)
+    except (NodeFailedError, KafkaUnavailable, OSError, EOFError) as error:
+        print_error(PROGRAM, str(error))
+        return EXIT_FAILED
+    except ValueError as error:
+        parser.error(str(error))
+
+
+def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> JoiningNode:
+    from kafkaproto.properties import entries
+    from kafkaproto.records.state_files import META_PROPERTIES_FILE, read_meta_properties
+    from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
+    from mockcontroller.real_kafka.tools import parse_version
+
+    parse_version(options.version)
+    if options.role not in NODES:
+        parser.error(f"{options.role}: the name of a tool comes right behind the version, and its options after that")
+    if options.bootstrap_controller is None:
+        parser.error("--bootstrap-controller must be given: the controllers that --config names are not used")
+    found = entries(options.config.read_text("iso-8859-1")) if options.config is not None else []
+    properties = {entry.key: entry.value for entry in found if not _LEFT_OUT.fullmatch(entry.key)}
+    kept = [directory / META_PROPERTIES_FILE for directory in options.data_dir]
+    said = [options.node_id, *(read_meta_properties(path).node_id for path in kept if path.exists())]
+    usual = 1 if options.role == "broker" else 3001
+    return JoiningNode(
+        options.version,
+        options.role,
+        find_quorum(options.bootstrap_controller),
+        int(next(candidate for candidate in (*said, properties.get("node.id"), usual) if candidate is not None)),
+        properties=properties,
+        data_dirs=options.data_dir,
+        port=options.port,
+    )
+
+
+def _run(node: JoiningNode) -> int:
+    told = threading.Event()
+
+    def end(_number: int, _frame: FrameType | None) -> None:
+        told.set()
+        # This ends a start that is under way too.
+        node.terminate()
+
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, end)
+    try:
+        with node:
+            ready = {
+                "event": "ready",
+                "role": node.role,
+                "node_id": node.node_id,
+                "bootstrap_server": node.bootstrap,
+                "log": str(node.log_file),
+            }
+            print_line(json.dumps(ready))
+            node.wait()
+    except Exception:
+        if told.is_set():
+            return 0
+        raise
+    return 0 if told.is_set() else EXIT_FAILED
+
+
+if __name__ == "__main__":
+    sys.exit(main())

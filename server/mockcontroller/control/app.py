@@ -1,0 +1,186 @@
+"""The control port: HTTP, with JSON in both directions. Errors are ``{"error": "..."}`` with a status of their own."""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+from collections.abc import Awaitable, Callable, Mapping, MutableMapping
+from contextlib import aclosing
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, get_type_hints
+
+import trio
+from hypercorn.config import Config
+from hypercorn.trio import serve as serve_http
+from starlette.applications import Starlette
+from starlette.exceptions import HTTPException
+from starlette.responses import FileResponse, JSONResponse, Response
+from starlette.routing import Mount, Route
+from starlette.staticfiles import StaticFiles
+
+from kafkaproto.client import ClientError
+from mockcontroller.control.auth import Guard
+from mockcontroller.control.routes import OPERATIONS, NotThereError, Operation
+from mockcontroller.node.cluster import ListenError, listen_for
+from mockcontroller.options.faults import WORDS
+from mockcontroller.options.listeners import ListenerConfig, loopback_of
+from mockcontroller.options.table import ConfigError
+from mockcontroller.storage.errors import DirectoryError
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+
+    from kafkaproto.protocol.addresses import Address
+    from mockcontroller.control.clusters import Clusters
+
+DESCRIPTION = Path(__file__).with_name("openapi.json")
+"""Written by ``make generate``."""
+
+PAGE = Path(__file__).with_name("page")
+
+_PAGE_MAY = (
+    "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; frame-ancestors 'none'"
+)
+
+_BODY_MAX = 1024 * 1024
+
+_STATUS: Mapping[type[Exception], int] = {
+    ConfigError: 400,
+    NotThereError: 404,
+    TimeoutError: 408,
+    # What can't be done now: an address that is taken, a folder that is in use, a node that runs already.
+    ListenError: 409,
+    DirectoryError: 409,
+    ClientError: 409,
+    ValueError: 409,
+}
+"""The first class that fits counts."""
+
+_READ: Mapping[object, Callable[[str], Any]] = {int: WORDS["skip"].read, float: WORDS["delay"].read}
+"""What reads the words of a path or query that aren't texts."""
+
+_log = logging.getLogger("mockcontroller.control")
+
+_http_log = logging.getLogger("mockcontroller.control.http")
+# The ready line says already where it listens.
+_http_log.setLevel(logging.WARNING)
+
+
+async def serve(
+    clusters: Clusters, address: Address, token: str | None = None, *, task_status: trio.TaskStatus[str]
+) -> None:
+    """Serve the control port until it is cancelled. ``task_status`` reports its URL, once it can be asked.
+
+    Raises ``ListenError`` if the address can't be listened on.
+    """
+    opened = (await listen_for([0], [ListenerConfig("CONTROL", "controller", address)]))[0][0]
+    reached = loopback_of(opened.config.listen)
+    guard = Guard(reached, token)
+    config = Config()
+    config.errorlog = _http_log
+    config.include_server_header = False
+    task_status.started(f"http://{reached}")
+    try:
+        while True:
+            # A server takes its sockets along when it ends, so it gets copies.
+            sockets = [
+                os.dup(socket.socket.fileno()) for socket in opened.sockets if isinstance(socket, trio.SocketListener)
+            ]
+            config.bind = [f"fd://{socket}" for socket in sockets]
+            try:
+                await serve_http(_app(clusters, guard), config)  # type: ignore[arg-type]
+            except Exception:
+                _log.exception("the control port failed, and begins anew")
+    finally:
+        with trio.CancelScope(shield=True):
+            await opened.aclose()
+
+
+class _Page(StaticFiles):
+    """The page for people. It has no secrets, so everybody may load it; what it shows, it has to ask for."""
+
+    async def get_response(self, path: str, scope: MutableMapping[str, Any]) -> Response:
+        response = await super().get_response(path, scope)
+        response.headers["Content-Security-Policy"] = _PAGE_MAY
+        return response
+
+
+def _app(clusters: Clusters, guard: Guard) -> Starlette:
+    async def answer(operation: Operation, request: Request) -> Response:
+        result = await operation.run(clusters, **await _arguments(operation.run, request))
+        return Response(status_code=204) if result is None else JSONResponse(result, operation.status)
+
+    async def describe(_: Request) -> Response:
+        return FileResponse(DESCRIPTION, media_type="application/json")
+
+    def route(path: str, method: str, respond: Callable[[Request], Awaitable[Response]]) -> Route:
+        async def endpoint(request: Request) -> Response:
+            guard.check(request)
+            return await respond(request)
+
+        return Route(path, endpoint, methods=[method])
+
+    return Starlette(
+        routes=[
+            route("/openapi.json", "GET", describe),
+            *(route(operation.path, operation.method, partial(answer, operation)) for operation in OPERATIONS),
+            Mount("/", _Page(directory=PAGE, html=True)),
+        ],
+        exception_handlers={Exception: _failed, HTTPException: _refused, **dict.fromkeys(_STATUS, _refused)},
+    )
+
+
+async def _refused(_: Request, error: Exception) -> Response:
+    """The answer to a request that is wrong, or can't be served now."""
+    if isinstance(error, HTTPException):
+        detail = (
+            "there is no such request; GET /openapi.json has all" if error.status_code in (404, 405) else error.detail
+        )
+        return JSONResponse({"error": detail}, error.status_code, error.headers)
+    status = next(status for kind, status in _STATUS.items() if isinstance(error, kind))
+    return JSONResponse({"error": str(error)}, status)
+
+
+async def _failed(_: Request, error: Exception) -> Response:
+    """The answer where the mock itself is wrong. Its log has the rest."""
+    return JSONResponse({"error": f"the mock failed: {type(error).__name__}"}, 500)
+
+
+async def _arguments(run: Callable[..., object], request: Request) -> dict[str, Any]:
+    """What the function is called with, by the names of its arguments."""
+    types = {name: annotation for name, annotation in get_type_hints(run).items() if name not in ("clusters", "return")}
+    said: dict[str, Any] = {**request.path_params}
+    for name, value in request.query_params.multi_items():
+        if name not in types or name == "body" or name in said:
+            known = ", ".join(
+                annotation for annotation in types if annotation != "body" and annotation not in request.path_params
+            )
+            raise ConfigError(f"{name}: not a word of this query; {f'it has {known}' if known else 'it has none'}")
+        said[name] = value
+    found = {name: _read(name, value, types[name]) for name, value in said.items()}
+    return {**found, "body": await _body(request)} if "body" in types else found
+
+
+def _read(name: str, text: str, type_: object) -> Any:
+    try:
+        return _READ.get(type_, str)(text)
+    except ValueError as error:
+        raise ConfigError(f"{name}={text}: {error}") from None
+
+
+async def _body(request: Request) -> dict[str, Any]:
+    data = b""
+    async with aclosing(request.stream()) as stream:
+        async for piece in stream:
+            data += piece
+            if len(data) > _BODY_MAX:
+                raise HTTPException(413, f"the body is longer than {_BODY_MAX:,} bytes")
+    try:
+        body = json.loads(data or b"{}")
+    except ValueError as error:
+        raise ConfigError(f"the body is no JSON: {error}") from None
+    if not isinstance(body, dict):
+        raise ConfigError("the body has to be a JSON object, as {}")
+    return body

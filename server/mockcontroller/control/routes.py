@@ -1,0 +1,285 @@
+"""Everything that can be asked of the control port: one function for each request.
+
+The routes come from here, and so does the description for other languages (``openapi.json``, by ``make generate``). To
+add a request, write its function. Its docstring, the types of its arguments and what it returns are the description:
+
+* ``number``, ``fault_id`` and ``node_id`` are in the path, where it has them;
+* ``body`` is the JSON object that is sent;
+* all others are in the query, as ``?api=UnregisterController&wait=5``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Any, NamedTuple, TypedDict, TypeVar, cast
+
+from mockcontroller.control.clusters import Clusters
+from mockcontroller.embedded.cluster import AsyncMockCluster
+from mockcontroller.embedded.json_views import (
+    ClusterShape,
+    FaultShape,
+    RecordShape,
+    RequestShape,
+    StateShape,
+    UpgradeShape,
+    cluster_shape,
+    explained,
+    fault_shape,
+    record_shapes,
+    request_shape,
+    state_shape,
+    upgrade_shape,
+)
+from mockcontroller.embedded.start import plan_of_any
+from mockcontroller.faults.typed import FaultWords
+from mockcontroller.options.faults import WORDS, api_keys
+from mockcontroller.options.table import ConfigError
+from mockcontroller.options.typed import AnyOptions
+
+T = TypeVar("T")
+
+
+class NotThereError(LookupError):
+    """There is no cluster, fault or node of that number."""
+
+
+class Operation(NamedTuple):
+    """A request: its method and path, the function that answers it, and the status that it has then."""
+
+    method: str
+    path: str
+    run: Callable[..., Awaitable[Any]]
+    status: int
+
+
+OPERATIONS: list[Operation] = []
+"""In the order of the description."""
+
+
+def _serves(
+    method: str, path: str, status: int = 200
+) -> Callable[[Callable[..., Awaitable[Any]]], Callable[..., Awaitable[Any]]]:
+    def add(run: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
+        OPERATIONS.append(Operation(method, path, run, status))
+        return run
+
+    return add
+
+
+def _mock(clusters: Clusters, number: int) -> AsyncMockCluster:
+    if number not in clusters:
+        raise NotThereError(f"there is no cluster {number}")
+    return clusters[number]
+
+
+# -- Clusters
+
+
+@_serves("GET", "/clusters")
+async def list_clusters(clusters: Clusters) -> list[ClusterShape]:
+    """All clusters that run."""
+    return [cluster_shape(number, mock.cluster) for number, mock in clusters.items()]
+
+
+@_serves("POST", "/clusters", 201)
+async def make_cluster(clusters: Clusters, body: AnyOptions) -> ClusterShape:
+    """Start a cluster. The options are those of mock-controller, by their names in a program."""
+    number = await clusters.start(await plan_of_any(body))
+    return cluster_shape(number, clusters[number].cluster)
+
+
+@_serves("GET", "/clusters/{number}")
+async def get_cluster(clusters: Clusters, number: int) -> ClusterShape:
+    """One cluster. Its node_id is that of the node that leads now, or -1."""
+    return cluster_shape(number, _mock(clusters, number).cluster)
+
+
+@_serves("DELETE", "/clusters/{number}", 204)
+async def end_cluster(clusters: Clusters, number: int) -> None:
+    """End a cluster."""
+    _mock(clusters, number)
+    await clusters.end(number)
+
+
+class ForkBody(TypedDict, total=False):
+    """How the other cluster differs."""
+
+    new_cluster_id: bool
+
+
+@_serves("POST", "/clusters/{number}/fork", 201)
+async def fork_cluster(clusters: Clusters, number: int, body: ForkBody) -> ClusterShape:
+    """Start another cluster with the same nodes and the same state. Each may change then without the other."""
+    _mock(clusters, number)
+    forked = await clusters.fork(number, **body)
+    return cluster_shape(forked, clusters[forked].cluster)
+
+
+@_serves("POST", "/clusters/{number}/reset")
+async def reset_cluster(clusters: Clusters, number: int) -> ClusterShape:
+    """Begin anew with the state that the cluster had at its start, at the same addresses."""
+    mock = _mock(clusters, number)
+    await mock.reset()
+    return cluster_shape(number, mock.cluster)
+
+
+# -- Nodes
+
+
+@_serves("POST", "/clusters/{number}/nodes/{node_id}/elect")
+async def elect_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
+    """Let that node lead."""
+    mock = _mock(clusters, number)
+    await mock.elect(node_id)
+    return cluster_shape(number, mock.cluster)
+
+
+@_serves("POST", "/clusters/{number}/nodes/{node_id}/kill")
+async def kill_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
+    """Let that node crash."""
+    mock = _mock(clusters, number)
+    await mock.kill(node_id)
+    return cluster_shape(number, mock.cluster)
+
+
+@_serves("POST", "/clusters/{number}/nodes/{node_id}/start")
+async def start_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
+    """Start a node again that was killed, at its address."""
+    mock = _mock(clusters, number)
+    await mock.start(node_id)
+    return cluster_shape(number, mock.cluster)
+
+
+# -- Faults
+
+
+@_serves("GET", "/clusters/{number}/faults")
+async def list_faults(clusters: Clusters, number: int) -> list[FaultShape]:
+    """The faults that requests may meet."""
+    return [fault_shape(fault) for fault in _mock(clusters, number).cluster.faults.values()]
+
+
+class FaultBody(FaultWords, total=False):
+    """Which requests meet the fault, and what happens to them."""
+
+    api: str | int
+
+
+@_serves("POST", "/clusters/{number}/faults", 201)
+async def set_fault(clusters: Clusters, number: int, body: FaultBody) -> FaultShape:
+    """Have requests meet a fault."""
+    mock = _mock(clusters, number)
+    api = body.pop("api", None)
+    return fault_shape(mock.cluster.faults[mock.fault(api, **cast(FaultWords, body)).id])
+
+
+def _fault(clusters: Clusters, number: int, fault_id: int) -> Any:
+    faults = _mock(clusters, number).cluster.faults
+    if fault_id not in faults:
+        raise NotThereError(f"cluster {number} has no fault {fault_id}")
+    return faults[fault_id]
+
+
+@_serves("GET", "/clusters/{number}/faults/{fault_id}")
+async def get_fault(clusters: Clusters, number: int, fault_id: int, hits: int = 1, wait: float = 0) -> FaultShape:
+    """A fault. With wait, the answer comes once it has met so many hits, or after so many seconds with status 408."""
+    fault = _fault(clusters, number, fault_id)
+    if wait:
+        await clusters[number].wait_for(lambda: fault.hits >= hits, timeout=wait)
+    return fault_shape(fault)
+
+
+@_serves("POST", "/clusters/{number}/faults/{fault_id}/release")
+async def release_fault(clusters: Clusters, number: int, fault_id: int) -> FaultShape:
+    """Let the requests go on that a fault holds. Later ones aren't held any more."""
+    fault = _fault(clusters, number, fault_id)
+    fault.release()
+    return fault_shape(fault)
+
+
+@_serves("DELETE", "/clusters/{number}/faults/{fault_id}", 204)
+async def remove_fault(clusters: Clusters, number: int, fault_id: int) -> None:
+    """Remove a fault. The requests that it holds go on."""
+    _fault(clusters, number, fault_id).remove()
+
+
+# -- What came, and what became of it
+
+
+async def _found(mock: AsyncMockCluster, find: Callable[[], list[T]], wait: float, what: str) -> list[T]:
+    try:
+        return await mock.wait_for(find, timeout=wait) if wait else find()
+    except TimeoutError:
+        raise TimeoutError(f"no {what} came in {wait:g} s") from None
+
+
+@_serves("GET", "/clusters/{number}/requests")
+async def list_requests(
+    clusters: Clusters, number: int, api: str | None = None, offset: int = 0, wait: float = 0
+) -> list[RequestShape]:
+    """The requests that came, of one api or of all, from that offset on.
+
+    With wait, the answer comes as soon as there is one, or after so many seconds with status 408.
+    """
+    mock = _mock(clusters, number)
+    key = None if api is None else _api_key(api)
+
+    def find() -> list[RequestShape]:
+        came = enumerate(mock.received[offset:], offset)
+        return [request_shape(index, request) for index, request in came if key in (None, request.api_key)]
+
+    return await _found(mock, find, wait, api or "request")
+
+
+def _api_key(api: str) -> int:
+    try:
+        return api_keys()[WORDS["api"].read(api)]
+    except ValueError as error:
+        raise ConfigError(f"api={api}: {error}") from None
+
+
+@_serves("GET", "/clusters/{number}/requests/{offset}")
+async def explain_request(clusters: Clusters, number: int, offset: int) -> Mapping[str, Any]:
+    """The bytes of a request, field by field, as kafkaproto explain has them in its JSON."""
+    mock = _mock(clusters, number)
+    if offset >= len(mock.received):
+        raise NotThereError(f"cluster {number} has no request {offset}")
+    return explained(mock.received[offset], mock.cluster.state.schema_set)
+
+
+@_serves("DELETE", "/clusters/{number}/requests", 204)
+async def forget_requests(clusters: Clusters, number: int) -> None:
+    """Forget the requests that came, so that wait is for new ones. The state stays."""
+    _mock(clusters, number).clear()
+
+
+@_serves("GET", "/clusters/{number}/records")
+async def list_records(
+    clusters: Clusters,
+    number: int,
+    type: str | None = None,
+    offset: int = 0,
+    wait: float = 0,
+) -> list[RecordShape]:
+    """The committed records of the metadata log from that offset on, of one type, as RegisterControllerRecord, or all.
+
+    With wait, the answer comes as soon as there is one, or after so many seconds with status 408.
+    """
+    mock = _mock(clusters, number)
+
+    def find() -> list[RecordShape]:
+        return [record for record in record_shapes(mock.cluster, offset) if type in (None, record["type"])]
+
+    return await _found(mock, find, wait, type or "record")
+
+
+@_serves("GET", "/clusters/{number}/state")
+async def get_state(clusters: Clusters, number: int) -> StateShape:
+    """Who leads, which nodes and voters there are, and all that the committed metadata says."""
+    return state_shape(_mock(clusters, number).cluster)
+
+
+@_serves("GET", "/clusters/{number}/upgrade")
+async def explain_upgrade(clusters: Clusters, number: int, release_version: str | None = None) -> UpgradeShape:
+    """What blocks an upgrade to that version, or to the newest one that the controllers know."""
+    return upgrade_shape(_mock(clusters, number).cluster, release_version)

@@ -1,0 +1,65 @@
+"""The control port and the clusters behind it, as one thing that a process runs."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.control.app import serve
+from mockcontroller.control.auth import is_loopback
+from mockcontroller.control.clusters import Clusters
+from mockcontroller.options.table import ConfigError
+
+if TYPE_CHECKING:
+    from kafkaproto.protocol.addresses import Address
+    from mockcontroller.embedded.cluster import AsyncMockCluster
+    from mockcontroller.node.plan import Plan
+
+
+class Control:
+    """It starts, tells what it is, and stops as a `Cluster` does.
+
+    ``plan`` is that of the first cluster, if there is one from the start.
+    """
+
+    def __init__(self, address: Address, token: str | None = None, plan: Plan | None = None) -> None:
+        """Raises `ConfigError` for an address that other machines reach, if there is no token."""
+        if not token and not is_loopback(address.host):
+            raise ConfigError(f"--control {address}: other machines could reach it; give a --control-token")
+        self._address = address
+        self._token = token
+        self._first = plan
+        self._url = ""
+        self._clusters: Clusters | None = None
+        self._serving = trio.CancelScope()
+
+    async def start_in(self, nursery: trio.Nursery) -> None:
+        """Start in a nursery, and run there until `stop`. Raises ``ListenError`` if an address can't be listened on."""
+        self._clusters = Clusters(nursery)
+        if self._first is not None:
+            await self._clusters.start(self._first)
+        self._url = await nursery.start(self._serve, self._clusters)
+
+    async def _serve(self, clusters: Clusters, *, task_status: trio.TaskStatus[str]) -> None:
+        with self._serving:
+            await serve(clusters, self._address, self._token, task_status=task_status)
+
+    def stop(self) -> None:
+        """Serve no more. The clusters answer what has come to them, and end."""
+        self._serving.cancel()
+        for mock in self._mocks():
+            mock.cluster.stop()
+
+    @property
+    def ready_facts(self) -> dict[str, object]:
+        """What clients have to know, as the ready line says it."""
+        first = self._mocks()[:1]
+        return {**(first[0].cluster.ready_facts if first else {}), "control": self._url}
+
+    def take_unmet_faults(self) -> list[str]:
+        """See `Cluster.take_unmet_faults`."""
+        return [fault for mock in self._mocks() for fault in mock.cluster.take_unmet_faults()]
+
+    def _mocks(self) -> list[AsyncMockCluster]:
+        return [] if self._clusters is None else list(self._clusters.values())

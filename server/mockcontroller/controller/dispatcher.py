@@ -1,0 +1,196 @@
+"""Answers a request: checks who may send it, calls the handler, and writes the records of its outcome.
+
+Nothing in here waits. The controller's task calls it, or another task that finds that one idle (see ``task``).
+
+The module is imported at the first request. It needs the handlers, the api keys and the error codes, and a node that
+was only started needs none of them.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.controller.forwarding import ask_leader, is_from_no_leader
+from mockcontroller.controller.promise import Promise
+from mockcontroller.decisions.results import Forwarded, Later, Outcome
+from mockcontroller.exchange.errors import error_response
+from mockcontroller.exchange.requests import Reply, RequestContext
+from mockcontroller.handlers.registry import HANDLERS, ReadHandler, WriteHandler, handler_of
+from mockcontroller.handlers.unserved import unserved
+
+if TYPE_CHECKING:
+    from kafkaproto.messages.base import Message
+    from mockcontroller.controller.commits import CommitPipeline
+    from mockcontroller.controller.event_queue import Task
+    from mockcontroller.state.node import NodeState
+
+logger = logging.getLogger("mockcontroller.controller")
+
+
+class _Inner(Promise[Reply]):
+    """Keeps another promise, with what it makes of its own value."""
+
+    __slots__ = ("_outer", "outer_of")
+
+    def __init__(self, outer: Promise[Reply], outer_of: Callable[[Reply], Reply]) -> None:
+        super().__init__()
+        self._outer = outer
+        self.outer_of = outer_of
+
+    def keep(self, value: Reply) -> None:
+        self._outer.keep(self.outer_of(value))
+
+
+class Answering:
+    def __init__(self, state: NodeState, task: Task, pipeline: CommitPipeline) -> None:
+        self._state = state
+        self._task = task
+        self._pipeline = pipeline
+
+    def answer_to(self, context: RequestContext, promise: Promise[Reply]) -> None:
+        """Keep the promise with the answer, as soon as that may leave."""
+        answer = self.answer(context, promise)
+        if isinstance(answer, Reply):
+            promise.keep(answer)
+
+    def answer(self, context: RequestContext, promise: Promise[Reply] | None = None) -> Reply | Promise[Reply]:
+        """The answer, or a promise of it if it may not leave yet. Raises nothing.
+
+        If somebody waits for a promise already, it is given as ``promise``, and that one is returned.
+        """
+        state = self._state
+        try:
+            key, kind = context.request.header.request_api_key, context.client.kind
+            handler = HANDLERS[kind].get(key) or handler_of(key, kind) or unserved(key)
+            if (
+                state.authorizer is not None
+                and handler.operation is not None
+                and not state.permits(context, handler.operation)
+            ):
+                return self._error(
+                    context, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "the principal may not do this to the cluster"
+                )
+            if isinstance(handler, WriteHandler):
+                if not state.is_active:
+                    return self._not_controller(context)
+                return self._write(handler.function(state, context), context, promise)
+            if isinstance(handler, ReadHandler):
+                answer = handler.function(state, context)
+                version = context.request.api_version if answer.version is None else answer.version
+                if answer.beside is not None:
+                    self._task.start_soon(partial(self._ask_beside, answer.beside))
+                return Reply(answer.body, version)
+            found = handler.function(state, context)
+            if isinstance(found, Later):
+                return self._wait(found, context, promise)
+            if isinstance(found, Forwarded):
+                return self._forward(found, context, promise or Promise())
+            return self._write(found, context, promise)
+        except Exception as error:
+            return self._crashed(context, error)
+
+    def _crashed(self, context: RequestContext, error: Exception) -> Reply:
+        logger.error("api key %d from %s failed", context.request.api_key, context.client.peer, exc_info=error)
+        return self._error(context, ErrorCode.UNKNOWN_SERVER_ERROR, "the mock failed; its log says how")
+
+    def _forward(self, found: Forwarded, context: RequestContext, promise: Promise[Reply]) -> Reply | Promise[Reply]:
+        version = context.request.api_version
+        if found.to_leader:
+            return self._ask_leader(found, promise)
+        inner = _Inner(
+            promise,
+            lambda inner_reply: Reply(
+                found.wrap(inner_reply.body, inner_reply.version), version, forwarded=(found.context, inner_reply)
+            ),
+        )
+        answer = self.answer(found.context, inner)
+        if isinstance(answer, Reply):
+            return inner.outer_of(answer)
+        return promise
+
+    async def _ask_beside(self, context: RequestContext) -> None:
+        reply = await ask_leader(self._state, context)
+        if reply.outcome != "NONE":
+            logger.info("%s for %s: %s", context.api_name, context.client.peer, reply.outcome)
+
+    def _ask_leader(self, found: Forwarded, promise: Promise[Reply]) -> Reply | Promise[Reply]:
+        def finished(reply: Reply) -> Reply:
+            return Reply(found.wrap(reply.body, reply.version), reply.version, reply.records)
+
+        answer = self.answer(found.context) if self._state.is_active else None
+        if isinstance(answer, Promise) and answer.settled:
+            answer = answer.result
+        if isinstance(answer, Reply) and not is_from_no_leader(answer):
+            return finished(answer)
+
+        async def wait() -> None:
+            try:
+                if isinstance(answer, Promise):
+                    reply = await self._task.wait(answer)
+                    if not is_from_no_leader(reply):
+                        promise.keep(finished(reply))
+                        return
+                promise.keep(finished(await ask_leader(self._state, found.context)))
+            except Exception as error:
+                promise.keep(self._crashed(found.context, error))
+
+        self._task.start_soon(wait)
+        return promise
+
+    def _wait(self, later: Later, context: RequestContext, promise: Promise[Reply] | None) -> Promise[Reply]:
+        epoch = self._state.epoch
+        if later.changes_voters:
+            self._state.voter_change_epoch = epoch
+        kept = promise or Promise[Reply]()
+        found = Promise[Any]()
+
+        async def step() -> None:
+            try:
+                found.keep(await later.step())
+            except Exception as error:
+                found.fail(error)
+            self._task.put(decide)
+
+        def decide() -> None:
+            if later.changes_voters and self._state.voter_change_epoch == epoch:
+                self._state.voter_change_epoch = -1
+            try:
+                answer = self._write(later.then(self._state, found.result), context, kept)
+            except Exception as error:
+                answer = self._crashed(context, error)
+            if isinstance(answer, Reply):
+                kept.keep(answer)
+
+        self._task.start_soon(step)
+        return kept
+
+    def _write(
+        self, outcome: Outcome, context: RequestContext, promise: Promise[Reply] | None
+    ) -> Reply | Promise[Reply]:
+        body, batches = outcome.body, outcome.batches
+        reply = Reply(body, context.request.header.request_api_version)
+        if batches:
+            self._pipeline.append(batches)
+            reply.records = tuple(record.message for draft in batches for record in draft.records)
+        # Only the active node has commits to wait for.
+        if outcome.waits and self._state.is_active:
+            promise = promise or Promise()
+            self._pipeline.commit(partial(promise.keep, reply), partial(self._lost, outcome.lost, context, promise))
+            return promise
+        if batches:
+            self._pipeline.commit()
+        return reply
+
+    def _lost(self, body: Message | None, context: RequestContext, promise: Promise[Reply]) -> None:
+        promise.keep(self._not_controller(context) if body is None else Reply(body, context.request.api_version))
+
+    def _not_controller(self, context: RequestContext) -> Reply:
+        return self._error(context, *self._state.not_controller())
+
+    def _error(self, context: RequestContext, code: ErrorCode, text: str) -> Reply:
+        body = error_response(self._state.schema_set, context.request, code, text)
+        return Reply(body, context.request.api_version)

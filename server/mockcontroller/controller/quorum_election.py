@@ -1,0 +1,100 @@
+"""Finds out who leads where some voters are real nodes elsewhere, and has this node elected if nobody does.
+
+The node leads only with the votes of a majority, as real voters do, so it never leads beside one of them.  While one of
+them leads, it asks again and again who does: nobody tells a node that is no voter, and brokers may still ask here.  It
+never fetches their log.  So once a real node has led, this one gets no votes any more.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from functools import partial
+
+import trio
+
+from mockcontroller.controller.event_queue import Task
+from mockcontroller.controller.remote_voters import VotersElsewhere
+from mockcontroller.state.node import NodeState
+from mockcontroller.state.raft import NO_LEADER, Heard
+
+ROUND_S, FOLLOWING_ROUND_S = 0.5, 2.0
+"""Between two rounds of questions while nobody leads, and while a node elsewhere does."""
+
+CANDIDATE_TIMEOUT_S = 1.0
+"""So long a candidate elsewhere that got this node's vote has time to win. After this, the node may want to lead."""
+
+logger = logging.getLogger("mockcontroller.controller")
+
+
+class Campaign:
+    """``lead`` is called in the controller's task when the node may begin that epoch as its leader. ``told`` is called
+    after each round, when as much is known as can be.
+    """
+
+    def __init__(self, state: NodeState, task: Task, *, lead: Callable[[int], None], told: Callable[[], None]) -> None:
+        self._state = state
+        self._task = task
+        self._lead = lead
+        self._told = told
+        self._elsewhere = VotersElsewhere(state)
+        self._running = False
+
+    @property
+    def needed(self) -> bool:
+        """Whether there are real voters to ask."""
+        return self._state.ask is not None and bool(self._elsewhere.found())
+
+    def begin(self, after: float = 0.0) -> None:
+        """Ask until a node here leads. Does nothing if that goes on already."""
+        if not self._running:
+            self._running = True
+            self._task.start_soon(partial(self._run, after))
+
+    def let_candidates_win_first(self) -> None:
+        """`begin`, but after the time that an election elsewhere takes."""
+        self.begin(CANDIDATE_TIMEOUT_S)
+
+    async def _run(self, after: float) -> None:
+        raft = self._state.raft
+        rounds_to_wait, waited = 0, 0
+        await trio.sleep(after)
+        while raft.leader is None:
+            reached = self._elsewhere.reached
+            heard = await self._elsewhere.who_leads() if self.needed else Heard(0)
+            if self._elsewhere.reached > reached:
+                # One of them is back, and its vote may be what was missing.
+                rounds_to_wait = waited = 0
+            if heard.leader_id not in (NO_LEADER, *raft.members):
+                await self._task.do(partial(raft.hear_of, heard))
+                rounds_to_wait = waited = 0
+            elif waited < rounds_to_wait:
+                waited += 1
+            elif await self._elected(max(heard.epoch, raft.epoch) + 1):
+                break
+            else:
+                # Each vote that is asked for disturbs the others, who may be about to elect one of them.
+                rounds_to_wait, waited = min(2 * rounds_to_wait + 1, 15), 0
+            await self._task.do(self._told)
+            await trio.sleep(ROUND_S if raft.leader_id == NO_LEADER else FOLLOWING_ROUND_S)
+        self._running = False
+
+    async def _elected(self, epoch: int) -> bool:
+        node, raft = self._state, self._state.raft
+        # Of several nodes here one is enough.
+        first = min((member for member in raft.members if member in node.voter_ids), default=NO_LEADER)
+        if not node.may_lead or raft.leader is not None or node.node_id != first:
+            return False
+        # The epoch begins here only with a majority: nodes that ask must not hear of one without a leader.
+        votes = {voter_id for voter_id in node.voter_ids if voter_id not in raft.real | raft.dead}
+        if self.needed:
+            votes |= await self._elsewhere.votes(epoch)
+        if raft.epoch >= epoch:
+            # Another candidate got this node's vote for that epoch meanwhile.
+            return False
+        if 2 * len(votes) <= len(node.voter_ids):
+            missing = ", ".join(str(voter_id) for voter_id in node.voter_ids if voter_id not in votes)
+            logger.warning("this node can't lead: it needs votes of the voters %s, which run elsewhere", missing)
+            return False
+        await self._task.do(partial(self._lead, epoch))
+        return raft.leader is not None

@@ -1,0 +1,125 @@
+"""Checks all configs before metadata.version changes (C5): is every value allowed at the new level?
+
+Static configs are those that brokers told when they registered. Fenced brokers count too. Dynamic configs are those in
+ConfigRecords. Each value is looked at by itself, even if another one overrides it.
+
+What can't be looked at is named too: brokers that told no configs, and values that were not told.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cache
+from typing import NamedTuple
+
+from kafkaproto.config.definitions import Violation
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.protocol.releases import METADATA_VERSION
+from mockcontroller.decisions.configs.rules import ConfigRules
+from mockcontroller.decisions.features.validation import Situation, Update, in_kafkas_order
+from mockcontroller.metadata.configs import Resource
+from mockcontroller.metadata.image import Image
+
+
+class Finding(NamedTuple):
+    """A value that is not allowed.
+
+    ``resource`` says what it belongs to, and ``static`` whether a broker told it when it registered.
+    """
+
+    resource: Resource
+    static: bool
+    violation: Violation
+
+    @property
+    def broker_id(self) -> int | None:
+        """``None`` for the config of a topic, and for the default of all brokers."""
+        kind, name = self.resource
+        return int(name) if kind == ConfigResourceType.BROKER and name.isascii() and name.isdigit() else None
+
+    @property
+    def owner(self) -> str:
+        """What the value belongs to, in words."""
+        kind, name = self.resource
+        if kind == ConfigResourceType.TOPIC:
+            return f"topic {name}"
+        return f"broker {name}" if name else "the default of all brokers"
+
+    @property
+    def reason(self) -> str:
+        """One line with the node or topic, the config, its value as it may be shown (C8), and the rule."""
+        return f"{self.owner}, {'static' if self.static else 'dynamic'} {self.violation}"
+
+    def as_json(self) -> dict[str, object]:
+        broken = self.violation
+        return {
+            "owner": self.owner, "static": self.static, "name": broken.config, "value": broken.value,
+            "rules": list(broken.rules),
+        }  # fmt: skip
+
+
+class Omission(NamedTuple):
+    """Configs of a broker that can't be checked.
+
+    ``names`` are those whose values the broker did not tell, as they are sensitive. If there are none, the broker told
+    no configs at all.
+    """
+
+    broker_id: int
+    level: int
+    names: tuple[str, ...] = ()
+
+    @property
+    def text(self) -> str:
+        """One line."""
+        return f"broker {self.broker_id} {self.reason}: they are not audited for level {self.level}"
+
+    @property
+    def reason(self) -> str:
+        if not self.names:
+            return "told no static configs"
+        return f"did not tell the values of {', '.join(self.names)}, which are sensitive"
+
+    def as_json(self) -> dict[str, object]:
+        return {"nodeId": self.broker_id, "names": list(self.names) or None, "reason": self.reason}
+
+
+class Audit(NamedTuple):
+    """Everything that stands against a change of metadata.version, and what could not be looked at."""
+
+    findings: tuple[Finding, ...]
+    omissions: tuple[Omission, ...]
+
+
+def audit(image: Image, rules: ConfigRules, level: int) -> Audit:
+    """Look at every config: first what each broker told, in the order of their ids, and then what is in the log."""
+    findings: list[Finding] = []
+    omissions: list[Omission] = []
+
+    @cache
+    def violations(kind: int, name: str, value: str) -> list[Violation]:
+        # Most brokers have the same value for most configs.
+        return rules.violations(kind, name, value, level)
+
+    for broker_id, broker in image.brokers.items():
+        owner = Resource(ConfigResourceType.BROKER, str(broker_id))
+        untold = tuple(name for name, value in broker.static_configs if value is None)
+        if untold or not broker.static_configs:
+            omissions.append(Omission(broker_id, level, untold))
+        for name, value in broker.static_configs:
+            if value is not None:
+                findings += [
+                    Finding(owner, True, violation) for violation in violations(ConfigResourceType.BROKER, name, value)
+                ]
+    for resource, configs in image.configs.items():
+        if resource.type not in (ConfigResourceType.BROKER, ConfigResourceType.TOPIC):
+            continue
+        for name, value in sorted(configs.items()):
+            findings += [Finding(resource, False, violation) for violation in violations(resource.type, name, value)]
+    return Audit(tuple(findings), tuple(omissions))
+
+
+def change_of_level(situation: Situation, updates: Sequence[Update]) -> Update | None:
+    """The update that gives the cluster another metadata.version. ``None`` if there is none."""
+    found = next((update for update in in_kafkas_order(updates) if update.feature == METADATA_VERSION), None)
+    return None if found is None or found.level == situation.level(METADATA_VERSION) else found

@@ -1,0 +1,302 @@
+"""What IncrementalAlterConfigs and AlterConfigs have in common: their checks, and the records that they write.
+
+These are the checks of one resource, in the order that was measured on real 4.4.0 controllers:
+
+1. UNSUPPORTED_VERSION (35) for a type of resources that doesn't exist.
+2. INVALID_REQUEST (42) for a resource that the request names twice.
+3. CLUSTER_AUTHORIZATION_FAILED (31), or the same for a topic (29) or group (30), without the right to ALTER_CONFIGS.
+4. NOT_CONTROLLER (41) for the whole request, if the node is not active and a resource has passed the checks so far.
+5. What the operation itself refuses.
+6. INVALID_CONFIG (40) while eligible leader replicas are finalized, if min.insync.replicas is altered for one broker,
+   or taken away from the cluster.
+7. INVALID_REQUEST (42) for a broker's id that is no number from 0 on, and for a topic, a group or a subscription to
+   metrics without a name.
+8. INVALID_TOPIC_EXCEPTION (17) for a name that no topic can have.
+9. INVALID_CONFIG (40) for bad values of a topic, a group or a subscription. Those of a topic are checked each by itself
+   and then together. For a config that no subscription has, and for an interval that is out of range, it is
+   INVALID_REQUEST (42).
+10. BROKER_ID_NOT_REGISTERED (102) or UNKNOWN_TOPIC_OR_PARTITION (3) for a broker or topic that doesn't exist.
+
+With validation on, the values of brokers are checked as well, and only values that change are checked (C4).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaproto.config.values import whole_number
+from kafkaproto.constants import AclOperation, AclResourceType, ConfigResourceType
+from kafkaproto.messages import ClearElrRecord, ConfigRecord
+from kafkaproto.messages.base import Message
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
+from kafkaproto.schema.config_facts import PARTS
+from mockcontroller.decisions.results import Outcome
+from mockcontroller.exchange.api_error import Refusal, RefusedError
+from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.metadata.acls import CLUSTER, AclPattern
+from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
+from mockcontroller.metadata.configs import Resource
+from mockcontroller.metadata.log import Draft
+from mockcontroller.options.configs import topic_name_fault
+from mockcontroller.state.node import NodeState
+
+if TYPE_CHECKING:
+    from kafkaproto.config.definitions import ConfigDef
+
+KNOWN_TYPES = frozenset(ConfigResourceType)
+"""The types of resources that have configs, and that of loggers."""
+
+NO_TOPIC = Resource(ConfigResourceType.TOPIC, "")
+
+INTERVAL = "interval.ms"
+
+
+NewValues = Mapping[str, str | None]
+"""The wanted value of each config, by name. ``None`` takes the value away."""
+
+
+class Decision(NamedTuple):
+    """``refusals`` has an entry for each resource of the request. It is ``None`` if the resource's changes are made.
+
+    ``batches`` has the records of these changes. If the request names a resource twice, it gets one result if its type
+    is in ``merged``, and two otherwise.
+    """
+
+    refusals: list[Refusal | None]
+    batches: tuple[Draft, ...] = ()
+    merged: Collection[int] = ()
+
+
+Result = tuple[Resource, int, str | None]
+"""Resource, error code and text."""
+
+
+def outcome_of(
+    node: NodeState, resources: Sequence[Resource], decision: Decision, respond: Callable[[Iterable[Result]], Message]
+) -> Outcome:
+    """The outcome of either request. If the commit fails, every resource is answered with 41."""
+    lost = Decision([node.not_controller()] * len(resources))
+    waits = None in decision.refusals
+    return Outcome(
+        respond(_results(resources, decision)),
+        decision.batches,
+        waits=waits,
+        lost=respond(_results(resources, lost)),
+    )
+
+
+def _results(resources: Sequence[Resource], decision: Decision) -> Iterator[Result]:
+    found = {
+        (resource, None if resource.type in decision.merged else place): refusal
+        for place, (resource, refusal) in enumerate(zip(resources, decision.refusals, strict=True))
+    }
+    for (resource, _), refusal in found.items():
+        code, text = (ErrorCode.NONE, None) if refusal is None else refusal
+        yield resource, int(code), text
+
+
+def decide(
+    node: NodeState,
+    context: RequestContext,
+    resources: Sequence[Resource],
+    wanted: Callable[[int], NewValues],
+    *,
+    validate_only: bool,
+    loggers: Callable[[int], Refusal | None] | None = None,
+) -> Decision:
+    """``wanted`` gives the new values for the resource at that place of the request. It may raise ``RefusedError``.
+
+    ``loggers`` alters the levels of loggers at that place. It is ``None`` for the request that can't do so.
+    """
+    counts = Counter(resources)
+    refusals: list[Refusal | None] = []
+    asked: list[int] = []
+    for place, resource in enumerate(resources):
+        if loggers is not None and resource.type == ConfigResourceType.BROKER_LOGGER:
+            refusals.append(loggers(place))
+            continue
+        refusal = _refusal_at_once(node, context, resource, counts[resource])
+        refusals.append(refusal)
+        if refusal is None:
+            asked.append(place)
+    if asked and not node.is_active:
+        return Decision([node.not_controller()] * len(resources))
+    records: list[ConfigRecord] = []
+    for place in asked:
+        resource = resources[place]
+        try:
+            found = list(_records(node.pending.configs.get(resource, {}), resource, wanted(place)))
+            _check_result(node, resource, found)
+            records += found
+        except RefusedError as error:
+            refusals[place] = error.refusal
+    batches = (Draft.data(*records, *cleared_elr(node, records)),) if records and not validate_only else ()
+    return Decision(refusals, batches, KNOWN_TYPES if loggers is None else PARTS)
+
+
+def cleared_elr(node: NodeState, records: Iterable[ConfigRecord]) -> list[ClearElrRecord]:
+    """The records that follow these configs while eligible leader replicas are finalized (KIP-966).
+
+    A change of min.insync.replicas, of a topic or of the cluster, changes which replicas may lead, so that what
+    partitions remember of them is void.
+    """
+    if not node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0):
+        return []
+    changed = dict.fromkeys(record.resource_name for record in records if record.name == MIN_INSYNC_REPLICAS)
+    return [ClearElrRecord(topic_name=name) for name in changed]
+
+
+def _refusal_at_once(node: NodeState, context: RequestContext, resource: Resource, count: int) -> Refusal | None:
+    """Make the checks that come before the one whether the node is active."""
+    if resource.type not in KNOWN_TYPES:
+        return ErrorCode.UNSUPPORTED_VERSION, f"there is no resource type {resource.type}"
+    if count > 1:
+        return ErrorCode.INVALID_REQUEST, "the resource stands twice in the request"
+    refusal = forbidden(node, context, resource, AclOperation.ALTER_CONFIGS)
+    if refusal is None and resource.type == ConfigResourceType.BROKER_LOGGER:
+        return ErrorCode.INVALID_REQUEST, "levels of loggers are not altered by this request"
+    return refusal
+
+
+def forbidden(node: NodeState, context: RequestContext, resource: Resource, operation: AclOperation) -> Refusal | None:
+    """The refusal (29, 30 or 31) if the client may not do the operation with the configs of the resource."""
+    code, what, protected = _AUTHORIZED_BY.get(resource.type, _BY_CLUSTER)
+    pattern = CLUSTER if protected == AclResourceType.CLUSTER else AclPattern(protected, resource.name)
+    if node.permits(context, operation, pattern):
+        return None
+    return code, f"the principal may not do this to configs of the {what}"
+
+
+_BY_CLUSTER = (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "cluster", AclResourceType.CLUSTER)
+_AUTHORIZED_BY: Mapping[int, tuple[ErrorCode, str, AclResourceType]] = {
+    ConfigResourceType.TOPIC: (ErrorCode.TOPIC_AUTHORIZATION_FAILED, "topic", AclResourceType.TOPIC),
+    ConfigResourceType.GROUP: (ErrorCode.GROUP_AUTHORIZATION_FAILED, "group", AclResourceType.GROUP),
+}
+"""By type of resource: error code, noun, and the type that ACLs for it have. For all other types the ACLs of the
+cluster count.
+"""
+
+
+def _records(current: Mapping[str, str], resource: Resource, values: NewValues) -> Iterator[ConfigRecord]:
+    for name, value in values.items():
+        # Kafka writes a broker's config even if nothing changes, so that the broker reads its files again.
+        if resource.type == ConfigResourceType.BROKER or current.get(name) != value:
+            yield ConfigRecord(resource_type=resource.type, resource_name=resource.name, name=name, value=value)
+
+
+def _check_result(node: NodeState, resource: Resource, records: Sequence[ConfigRecord]) -> None:
+    eligible_replicas = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
+    if eligible_replicas and resource.type == ConfigResourceType.BROKER:
+        for record in records:
+            if record.name == MIN_INSYNC_REPLICAS and (resource.name or record.value is None):
+                what = "of one broker can't be altered" if resource.name else "of the cluster can't be taken away"
+                text = f"{MIN_INSYNC_REPLICAS} {what} while {ELIGIBLE_LEADER_REPLICAS_VERSION} is finalized"
+                raise RefusedError(ErrorCode.INVALID_CONFIG, text)
+    if resource == NO_TOPIC:
+        raise RefusedError(ErrorCode.INVALID_REQUEST, "topics have no default configs of their own")
+    check_name(resource)
+    current = node.pending.configs.get(resource, {})
+    changed = {
+        record.name: record.value
+        for record in records
+        if record.value is not None and current.get(record.name) != record.value
+    }
+    result = {**current, **{record.name: record.value for record in records}}
+    check_values(node, resource, {name: value for name, value in result.items() if value is not None}, changed)
+    _check_exists(node, resource)
+
+
+def check_name(resource: Resource) -> None:
+    """Raise ``RefusedError`` for a name that no such resource can have."""
+    if resource.type == ConfigResourceType.TOPIC:
+        fault = topic_name_fault(resource.name)
+        if fault is not None:
+            raise RefusedError(ErrorCode.INVALID_TOPIC_EXCEPTION, fault)
+    elif resource.type in (ConfigResourceType.CLIENT_METRICS, ConfigResourceType.GROUP):
+        if not resource.name:
+            what = "groups" if resource.type == ConfigResourceType.GROUP else "subscriptions to client metrics"
+            raise RefusedError(ErrorCode.INVALID_REQUEST, f"{what} have no default configs, so each needs a name")
+    elif resource.name:
+        broker_id = whole_number(resource.name, 32)
+        if broker_id is None or broker_id < 0:
+            raise RefusedError(ErrorCode.INVALID_REQUEST, f"{resource.name!r} is no id of a broker")
+
+
+def check_values(node: NodeState, resource: Resource, result: Mapping[str, str], changed: Mapping[str, str]) -> None:
+    """Raise ``RefusedError`` for a bad value.
+
+    With validation on, only values that change are looked at. Otherwise all are, but for those of brokers.
+    """
+    settings = node.config.configs
+    broker = resource.type == ConfigResourceType.BROKER
+    looked_at = changed if settings.validation else {} if broker else result
+    if not looked_at:
+        return
+    # Imported only when there is a value to check, because the definitions take time to read.
+    from kafkaproto.config.builtin import definitions
+    from mockcontroller.decisions.configs.rules import rules_of
+
+    part = PARTS[resource.type]
+    own = {"broker": rules_of(settings).broker, "topic": rules_of(settings).topic}
+    known = own.get(part) or definitions(part)
+    metrics = resource.type == ConfigResourceType.CLIENT_METRICS
+    unknown = [] if broker else [name for name in looked_at if known.key_of(name) is None]
+    if unknown:
+        code = ErrorCode.INVALID_REQUEST if metrics else ErrorCode.INVALID_CONFIG
+        raise RefusedError(code, f"no {part.replace('_', ' ')} has a config {unknown[0]}")
+    level = node.pending.features.metadata_version if settings.validation else None
+    violations = [violation for name, value in looked_at.items() for violation in known.violations(name, value, level)]
+    if violations:
+        out_of_range = metrics and any(violation.config == INTERVAL for violation in violations)
+        parsed = all(_is_parsed(known, violation.config, looked_at[violation.config]) for violation in violations)
+        code = ErrorCode.INVALID_REQUEST if out_of_range and parsed else ErrorCode.INVALID_CONFIG
+        raise RefusedError(code, "; ".join(str(violation) for violation in violations))
+    if resource.type == ConfigResourceType.TOPIC:
+        _check_together(known, result, looked_at)
+
+
+def _check_together(known: ConfigDef, result: Mapping[str, str], looked_at: Mapping[str, str]) -> None:
+    """Raise ``RefusedError`` if values of a topic contradict each other, or this node can't have them.
+
+    What was set for brokers while they run doesn't matter.
+    """
+    if not looked_at.keys().isdisjoint(_LAGS):
+        texts = [result.get(name) or known.keys[name].default_text or "" for name in _LAGS]
+        # With validation on, a value that is not altered is not checked, and may be no number at all.
+        if all(_is_parsed(known, name, text) for name, text in zip(_LAGS, texts, strict=True)):
+            least, most = (int(text.strip()) for text in texts)
+            if least > most:
+                text = f"{_LAGS[0]}={least} is above {_LAGS[1]}={most}"
+                raise RefusedError(ErrorCode.INVALID_CONFIG, text)
+    if known.parse(_TIERED, looked_at.get(_TIERED, "false")):
+        text = f"{_TIERED}: this node has no remote log storage (remote.log.storage.system.enable)"
+        raise RefusedError(ErrorCode.INVALID_CONFIG, text)
+
+
+_LAGS = ("min.compaction.lag.ms", "max.compaction.lag.ms")
+_TIERED = "remote.storage.enable"
+
+
+def _is_parsed(known: ConfigDef, name: str, value: str) -> bool:
+    """Whether the text is a value of the config's type. It may still break a rule."""
+    from kafkaproto.config.values import ConfigError
+
+    try:
+        parsed = known.parse(name, value)
+    except ConfigError:
+        return False
+    return not isinstance(parsed, tuple) or "" not in parsed
+
+
+def _check_exists(node: NodeState, resource: Resource) -> None:
+    image = node.pending
+    if resource.type == ConfigResourceType.TOPIC:
+        if image.topics.id_of(resource.name) is None:
+            raise RefusedError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {resource.name}")
+    elif resource.type == ConfigResourceType.BROKER and resource.name:
+        number = int(resource.name)
+        if number not in image.brokers and number not in image.registrations:
+            raise RefusedError(ErrorCode.BROKER_ID_NOT_REGISTERED, f"no node {number} is registered")

@@ -1,0 +1,1 @@
+"""Feature updates: validation and records."""

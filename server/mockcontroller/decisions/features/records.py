@@ -1,0 +1,71 @@
+"""The records of a feature update that was accepted, as real controllers of 4.2 and 4.4 write them.
+
+They make one batch. If eligible leader replicas are turned on, it begins with the configs that make that safe. Then
+comes a FeatureLevelRecord for each update, in the order of the updates.
+
+A change of kraft.version is written in a control batch of its own, before the others. In their batch a NoOpRecord
+stands for it, so that there is an offset to wait for.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kafkaproto.constants import ConfigResourceType, UpgradeType
+from kafkaproto.messages import ConfigRecord, FeatureLevelRecord, KRaftVersionRecord, NoOpRecord, VotersRecord
+from kafkaproto.messages.base import Message
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION
+from mockcontroller.decisions.features.validation import Situation, Update, in_kafkas_order
+from mockcontroller.metadata.bootstrap import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
+from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
+from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.quorum import Voter
+
+
+def update_batches(situation: Situation, updates: Sequence[Update], voters: Sequence[Voter]) -> tuple[Draft, ...]:
+    """The batches that make the updates. If kraft.version is raised, ``voters`` are recorded."""
+    wanted = in_kafkas_order(updates)
+    batches = []
+    if raises_kraft_version(situation, wanted):
+        level = next(update.level for update in wanted if update.feature == KRAFT_VERSION)
+        batches.append(
+            Draft.control_batch(
+                KRaftVersionRecord(kraft_version=level), VotersRecord(voters=[voter.entry() for voter in voters])
+            )
+        )
+    records = [*_safety_records(situation.image.configs, wanted), *_level_records(wanted)]
+    if records:
+        batches.append(Draft.data(*records))
+    return tuple(batches)
+
+
+def raises_kraft_version(situation: Situation, updates: Sequence[Update]) -> bool:
+    """Whether a static quorum becomes dynamic."""
+    return any(update.feature == KRAFT_VERSION and update.level > situation.level(KRAFT_VERSION) for update in updates)
+
+
+def _level_records(updates: Sequence[Update]) -> Iterator[Message]:
+    for update in updates:
+        if update.feature != KRAFT_VERSION:
+            yield FeatureLevelRecord(name=update.feature, feature_level=update.level)
+        elif update.upgrade_type == UpgradeType.UPGRADE:
+            yield NoOpRecord()
+
+
+def _safety_records(configs: Configs, updates: Sequence[Update]) -> Iterator[ConfigRecord]:
+    """With eligible leader replicas the cluster's min.insync.replicas must be known to the controllers, and no broker
+    may have its own (KIP-966).
+    """
+    if not any(update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION and update.level > 0 for update in updates):
+        return
+    if MIN_INSYNC_REPLICAS not in configs.get(ALL_BROKERS, {}):
+        yield _config(ALL_BROKERS, DEFAULT_MIN_INSYNC_REPLICAS)
+    for resource, values in configs.items():
+        if resource.type == ConfigResourceType.BROKER and resource != ALL_BROKERS and MIN_INSYNC_REPLICAS in values:
+            yield _config(resource, None)
+
+
+def _config(resource: Resource, value: str | None) -> ConfigRecord:
+    return ConfigRecord(
+        resource_type=int(resource.type), resource_name=resource.name, name=MIN_INSYNC_REPLICAS, value=value
+    )

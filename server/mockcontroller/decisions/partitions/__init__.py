@@ -1,0 +1,1 @@
+"""Partitions: replica placement, leader election and ISR changes."""

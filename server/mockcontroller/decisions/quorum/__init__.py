@@ -1,0 +1,1 @@
+"""Quorum membership: voter changes, Raft responses and decommissioning."""

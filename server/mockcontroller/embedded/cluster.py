@@ -1,0 +1,248 @@
+"""Several nodes of one quorum inside a program, as a test sees them: who leads, and what each node received.
+
+The nodes share one log, so its records and registrations are the same at each node. Commits are held, or fail, for all
+nodes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping
+from concurrent.futures import Future
+from typing import TYPE_CHECKING, Generic, TypeVar
+
+import trio
+
+from mockcontroller.embedded.handle import Blocking, InTrio, Watched
+from mockcontroller.embedded.node import (
+    AsyncMockController,
+    ForClients,
+    MockController,
+    MockNode,
+    bootstrap_server_of,
+)
+from mockcontroller.embedded.portal import here, in_run_of
+from mockcontroller.embedded.request_history import ReceivedRequests
+from mockcontroller.node.cluster import Cluster
+from mockcontroller.state.committer import HeldCommitter
+
+if TYPE_CHECKING:
+    from kafkaproto.messages import RegisterControllerRecord
+    from kafkaproto.messages.base import Message
+    from mockcontroller.embedded.portal import InItsRun
+    from mockcontroller.exchange.requests import RequestContext
+    from mockcontroller.node.plan import Plan
+
+N = TypeVar("N", bound=MockNode)
+T = TypeVar("T")
+
+
+class Nodes(ForClients, Watched, Generic[N]):
+    """What a mock shows of its nodes, one or several. It may be asked from any thread."""
+
+    _node_type: type[N]
+
+    def __init__(self, plan: Plan, in_its_run: InItsRun) -> None:
+        self._received = {node.node_id: ReceivedRequests() for node in plan.nodes}
+        self._all_received = ReceivedRequests()
+        super().__init__(Cluster(plan, on_request=self._note), in_its_run)
+
+    async def start_in(self, nursery: trio.Nursery) -> None:
+        """See `Cluster.start_in`."""
+        await self._cluster.start_in(nursery)
+
+    def node(self, node_id: int) -> N:
+        """A node that runs. May be called only in the trio run that the mock belongs to."""
+        return self._node_type(self._cluster, node_id, self._received[node_id], self._in_its_run)
+
+    @property
+    def bootstrap(self) -> str:
+        """For ``--bootstrap-controller``: the addresses of all nodes, also of those that were killed."""
+        return ",".join(str(address) for address in self._cluster.addresses().values())
+
+    @property
+    def bootstrap_server(self) -> str:
+        """For ``--bootstrap-server`` and ``bootstrap.servers``: the same with the brokers' listeners.
+
+        Raises LookupError if there are none.
+        """
+        return bootstrap_server_of(self._cluster.addresses("broker").values())
+
+    @property
+    def cluster_id(self) -> str:
+        """See `MockController.cluster_id`."""
+        return self._cluster.cluster_id
+
+    @property
+    def nodes(self) -> Mapping[int, N]:
+        """The nodes that run, by id: each with its own ``bootstrap`` and ``received``."""
+        return self._in_its_run(lambda: {node_id: self.node(node_id) for node_id in self._cluster.nodes})
+
+    @property
+    def active_id(self) -> int:
+        """The id of the node that leads, -1 as long as none does.  It may be a voter that was never started."""
+        return self._in_its_run(lambda: self._cluster.active_id)
+
+    @property
+    def active(self) -> N:
+        """The node that leads. Raises LookupError if no node that runs does."""
+        return self.nodes[self.active_id]
+
+    @property
+    def received(self) -> ReceivedRequests:
+        """The requests that any node received, as `MockController.received`. Each has its ``node_id``."""
+        return self._all_received
+
+    @property
+    def registrations(self) -> Mapping[int, RegisterControllerRecord]:
+        """See `MockController.registrations`."""
+        return next(iter(self.nodes.values())).registrations
+
+    @property
+    def records(self) -> list[Message]:
+        """See `MockController.records`."""
+        return next(iter(self.nodes.values())).records
+
+    def clear(self) -> None:
+        """Forget the requests that any node received."""
+        for received in (self._all_received, *self._received.values()):
+            received.forget(self._cluster.raft.high_watermark)
+
+    def hold_commits(self) -> None:
+        """Do what `MockController.hold_commits` does, whichever node leads."""
+        self._for_committers(HeldCommitter.hold)
+
+    def release_commits(self) -> None:
+        """Do what `MockController.release_commits` does."""
+        self._for_committers(HeldCommitter.release)
+
+    def fail_commits(self) -> None:
+        """As `MockController.fail_commits`, at the node that leads; LookupError where none that runs does."""
+        self.active.fail_commits()
+
+    def _for_committers(self, function: Callable[[HeldCommitter], None]) -> None:
+        def for_each() -> None:
+            for node in self._cluster.plan.nodes:
+                function(self._cluster.committer_of(node.node_id))
+
+        self._in_its_run(for_each)
+
+    def _forget(self) -> None:
+        self.clear()
+        self.release_commits()
+
+    def _note(self, node_id: int, context: RequestContext) -> None:
+        for received in (self._received[node_id], self._all_received):
+            received.note(context, self._cluster.nodes[node_id].controller.state)
+        self._cluster.changes.happened()
+
+
+class AsyncMockCluster(Nodes[AsyncMockController], InTrio):
+    """A cluster in the trio run that uses it."""
+
+    _node_type = AsyncMockController
+
+    def __init__(self, plan: Plan) -> None:
+        super().__init__(plan, here)
+
+    async def elect(self, node_id: int) -> None:
+        """Let that node lead in a new epoch; what waited for a commit gets 41.  ValueError for one that can't, for
+        instance without a majority of the voters.
+        """
+        await self._cluster.elect(node_id)
+
+    async def resign(self) -> int:
+        """Let the active node resign, so that the next voter leads.
+
+        Returns the id of who leads then: once it is active, or -1 at once where no majority of the voters is there.
+        """
+        return await self._cluster.resign()
+
+    async def kill(self, node_id: int) -> int:
+        """End a node as a crash would.  Its registration stays; it is a voter as before, and neither leads nor
+        acknowledges until `start`.
+
+        Returns who leads then. If this node did, that is -1 at once. The others go on naming it for the time of
+        ``controller_quorum_fetch_timeout_ms``, and then elect another one.
+        """
+        return await self._cluster.kill(node_id)
+
+    async def start(self, node_id: int) -> None:
+        """Start a killed node again, at its address; it registers anew.  Where that brings a majority of the voters
+        back, it leads.
+        """
+        await self._cluster.start(node_id)
+
+    async def reset(self) -> None:
+        """Begin anew with the state that the cluster had at its start, at the same addresses and under the same id.
+
+        Connections are closed, killed nodes are there again, and received requests are forgotten. ValueError with a
+        ``data_dir``.
+        """
+        self._forget()
+        await self._cluster.reset()
+
+    async def fork(self, nursery: trio.Nursery, *, new_cluster_id: bool = False) -> AsyncMockCluster:
+        """Start another cluster with the same nodes and the same committed state, in that nursery.
+
+        Each may change then without the other. It has the same cluster id, unless it is to get a new one.
+        """
+        made = AsyncMockCluster(self._cluster.fork(new_cluster_id=new_cluster_id))
+        await made.start_in(nursery)
+        return made
+
+
+class MockCluster(Nodes[MockController], Blocking):
+    """A cluster in a thread of its own.  Its methods may be called from any other thread."""
+
+    _node_type = MockController
+
+    def __init__(self, plan: Plan, token: trio.lowlevel.TrioToken, nursery: trio.Nursery) -> None:
+        super().__init__(plan, in_run_of(token))
+        self._token = token
+        self._nursery = nursery
+
+    def elect(self, node_id: int) -> None:
+        """See `AsyncMockCluster.elect`."""
+        self._do(lambda: self._cluster.elect(node_id))
+
+    def resign(self) -> int:
+        """See `AsyncMockCluster.resign`."""
+        return self._do(self._cluster.resign)
+
+    def kill(self, node_id: int) -> int:
+        """See `AsyncMockCluster.kill`."""
+        return self._do(lambda: self._cluster.kill(node_id))
+
+    def start(self, node_id: int) -> None:
+        """See `AsyncMockCluster.start`."""
+        self._do(lambda: self._cluster.start(node_id))
+
+    def reset(self) -> None:
+        """See `AsyncMockCluster.reset`."""
+        self._forget()
+        self._do(self._cluster.reset)
+
+    def fork(self, *, new_cluster_id: bool = False) -> MockCluster:
+        """See `AsyncMockCluster.fork`. The other cluster ends with this one."""
+
+        async def fork() -> MockCluster:
+            made = MockCluster(self._cluster.fork(new_cluster_id=new_cluster_id), self._token, self._nursery)
+            await made.start_in(self._nursery)
+            return made
+
+        return self._do(fork)
+
+    def _do(self, function: Callable[[], Awaitable[T]]) -> T:
+        result: Future[T] = Future()
+
+        async def run() -> None:
+            try:
+                result.set_result(await function())
+            except trio.Cancelled:
+                result.set_exception(trio.RunFinishedError("the cluster has ended"))
+                raise
+            except Exception as error:
+                result.set_exception(error)
+
+        self._token.run_sync_soon(self._nursery.start_soon, run)
+        return result.result()

@@ -1,0 +1,224 @@
+"""Sets faults and waits for what comes: by blocking a thread, or in the trio run of the mock.
+
+Whoever waits looks again when a request came, something was committed, another node leads, or a fault met a request. So
+nothing is asked for over and over.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections import Counter
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import TYPE_CHECKING, Any, TypeVar, Unpack, overload
+
+import trio
+
+from kafkaproto.sets import SchemaSet
+from mockcontroller.options.table import ConfigError
+
+if TYPE_CHECKING:
+    from kafkaproto.messages.base import Message
+    from mockcontroller.embedded.portal import InItsRun
+    from mockcontroller.embedded.request_history import ReceivedRequests
+    from mockcontroller.faults.fault import Fault
+    from mockcontroller.faults.typed import FaultWords
+    from mockcontroller.node.cluster import Cluster
+
+T = TypeVar("T")
+
+TIMEOUT_S = 30.0
+"""How long is waited unless a test says another time: long enough for a client in Java on a busy machine."""
+
+
+class FaultNeverMetError(AssertionError):
+    """A test ends, and a fault that it has set met no request. So it didn't test what it was written for."""
+
+
+class Watched:
+    """What both ways to wait have in common. ``node_id`` is the node that is looked at, or ``None`` for all."""
+
+    def __init__(self, cluster: Cluster, in_its_run: InItsRun, node_id: int | None = None) -> None:
+        self._cluster = cluster
+        self._in_its_run = in_its_run
+        self._watched_id = node_id
+
+    @property
+    def cluster(self) -> Cluster:
+        """What runs. It may be asked only in the trio run that it belongs to."""
+        return self._cluster
+
+    @property
+    def received(self) -> ReceivedRequests:
+        """The requests that arrived."""
+        raise NotImplementedError
+
+    def check_faults(self) -> None:
+        """Raise `FaultNeverMetError` if a fault has met no request, and wasn't ``optional``. Each is told once.
+
+        This is called at the end of a test, and of a block of ``running``.
+        """
+        unmet = self._in_its_run(self._cluster.take_unmet_faults)
+        if unmet:
+            raise FaultNeverMetError(f"no request met the fault {', nor '.join(unmet)}; {self._came()}")
+
+    def _set_fault(self, api: str | int | None, words: FaultWords) -> Fault:
+        from mockcontroller.faults.fault import Fault
+        from mockcontroller.options.faults import words_of_text
+
+        said = words_of_text(api) if isinstance(api, str) else {"api": api}
+        own = {} if self._watched_id is None else {"node": self._watched_id}
+        fault = Fault.parse({**said, **own, **words})
+        self._in_its_run(lambda: self._cluster.faults.add(fault))
+        return fault
+
+    def _awaited(self, what: str | int | Callable[[], T]) -> tuple[Callable[[], Any], Callable[[], str]]:
+        """What finds it, if it is there, and what says that it isn't."""
+        if callable(what):
+            return what, lambda: "what was waited for didn't come"
+        from mockcontroller.options.faults import WORDS, api_keys, nearest
+
+        keys = api_keys()
+        if what in keys or not isinstance(what, str):
+            api = WORDS["api"].read(what)
+            return lambda: self.received.first(keys[api]), lambda: f"no {api} came; {self._came()}"
+        records = [name for name in SchemaSet.bundled().names if not name.endswith(("Request", "Response"))]
+        if what not in records:
+            raise ConfigError(f"{what} is neither an api nor a record{nearest(what, (*keys, *records))}")
+        return lambda: self._in_its_run(lambda: self._record(what)), lambda: f"no {what} was committed"
+
+    def _record(self, name: str) -> Message | None:
+        log, end_offset = self._cluster.raft.log, self._cluster.raft.high_watermark
+        batches = log.between(max(self.received.records_since, log.start_offset), end_offset)
+        return next(
+            (record.message for batch in batches for record in batch.records if name == record.message.NAME), None
+        )
+
+    def _came(self) -> str:
+        counts = Counter(request.api for request in list(self.received))
+        return f"what came: {', '.join(f'{api} ({count})' for api, count in counts.items()) or 'nothing'}"
+
+
+class Blocking(Watched):
+    """For code without trio."""
+
+    def fault(self, api: str | int | None = None, /, **words: Unpack[FaultWords]) -> MockFault:
+        """Have requests meet a fault: ``fault("UnregisterController", error="NOT_CONTROLLER")``.
+
+        ``docs/faults.md`` has all words. ConfigError, a ValueError, for one that is wrong.
+        """
+        return MockFault(self._set_fault(api, words), self._in_its_run, self._until)
+
+    @overload
+    def wait_for(self, what: str | int, timeout: float = ...) -> Any: ...
+    @overload
+    def wait_for(self, what: Callable[[], T], timeout: float = ...) -> T: ...
+    def wait_for(self, what: str | int | Callable[[], T], timeout: float = TIMEOUT_S) -> Any:
+        """Wait for a request, a record or a state, and return it. TimeoutError after so many seconds.
+
+        * The name of an api, as ``"DescribeCluster"``, or its key, is for a request. It is the first in `received`.
+        * The name of a record, as ``"UnregisterControllerRecord"``, is for one that is committed.
+        * A function is for a state: ``lambda: 9990 not in mock.registrations``. It is called again whenever something
+          changes, until it returns something that counts as true.
+
+        Requests and records from before the last `clear` don't count.
+        """
+        return self._until(*self._awaited(what), timeout)
+
+    def _until(self, find: Callable[[], T | None], missing: Callable[[], str], timeout: float) -> T:
+        ends = time.monotonic() + timeout
+        while True:
+            changed = threading.Event()
+            self._in_its_run(partial(self._cluster.changes.call_at_next, changed.set))
+            found = find()
+            if found:
+                return found
+            if not changed.wait(max(0.0, ends - time.monotonic())):
+                raise TimeoutError(f"{missing()} (after {timeout:g} s)")
+
+
+class InTrio(Watched):
+    """For code in the trio run of the mock."""
+
+    def fault(self, api: str | int | None = None, /, **words: Unpack[FaultWords]) -> AsyncMockFault:
+        """See `Blocking.fault`."""
+        return AsyncMockFault(self._set_fault(api, words), self._in_its_run, self._until)
+
+    @overload
+    async def wait_for(self, what: str | int, timeout: float = ...) -> Any: ...
+    @overload
+    async def wait_for(self, what: Callable[[], T], timeout: float = ...) -> T: ...
+    async def wait_for(self, what: str | int | Callable[[], T], timeout: float = TIMEOUT_S) -> Any:
+        """See `Blocking.wait_for`."""
+        return await self._until(*self._awaited(what), timeout)
+
+    async def _until(self, find: Callable[[], T | None], missing: Callable[[], str], timeout: float) -> T:
+        ends = trio.current_time() + timeout
+        while True:
+            changed = trio.Event()
+            self._cluster.changes.call_at_next(changed.set)
+            found = find()
+            if found:
+                return found
+            with trio.move_on_at(ends) as waiting:
+                await changed.wait()
+            if waiting.cancelled_caught:
+                raise TimeoutError(f"{missing()} (after {timeout:g} s)")
+
+
+class _AnyFault:
+    def __init__(self, fault: Fault, in_its_run: InItsRun) -> None:
+        self._fault = fault
+        self._in_its_run = in_its_run
+
+    def __repr__(self) -> str:
+        return repr(self._fault)
+
+    @property
+    def id(self) -> int:
+        """No other fault has it."""
+        return self._fault.id
+
+    @property
+    def hits(self) -> int:
+        """How many requests it has met."""
+        return self._fault.hits
+
+    def release(self) -> None:
+        """Let the requests go on that it holds. Later ones aren't held any more."""
+        self._in_its_run(self._fault.release)
+
+    def remove(self) -> None:
+        """Meet no more requests, and let those go on that it holds."""
+        self._in_its_run(self._fault.remove)
+
+    def _has_met(self, hits: int) -> Callable[[], bool]:
+        return lambda: self._fault.hits >= hits
+
+    def _missing(self) -> str:
+        return f"{self._fault.hits} requests met the fault {self._fault}"
+
+
+class MockFault(_AnyFault):
+    """A fault that was set for code without trio."""
+
+    def __init__(self, fault: Fault, in_its_run: InItsRun, until: Callable[..., object]) -> None:
+        super().__init__(fault, in_its_run)
+        self._until = until
+
+    def wait(self, timeout: float = TIMEOUT_S, *, hits: int = 1) -> None:
+        """Return once it has met so many requests. TimeoutError if that takes longer than so many seconds."""
+        self._until(self._has_met(hits), self._missing, timeout)
+
+
+class AsyncMockFault(_AnyFault):
+    """A fault that was set in the trio run of the mock."""
+
+    def __init__(self, fault: Fault, in_its_run: InItsRun, until: Callable[..., Awaitable[object]]) -> None:
+        super().__init__(fault, in_its_run)
+        self._until = until
+
+    async def wait(self, timeout: float = TIMEOUT_S, *, hits: int = 1) -> None:
+        """See `MockFault.wait`."""
+        await self._until(self._has_met(hits), self._missing, timeout)

@@ -1,0 +1,164 @@
+"""What goes over the control port as JSON, and how the objects of a mock become it. Secrets are ``[hidden]`` (C8)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any, TypedDict
+
+from kafkaproto.config.secrets import hide_in_form
+from kafkaproto.errors import KafkaProtoError
+from kafkaproto.sets import SchemaSet
+from mockcontroller.metadata.record_versions import record_version
+from mockcontroller.options.table import ConfigError
+
+if TYPE_CHECKING:
+    from kafkaproto.messages.base import Message
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.faults.fault import Fault
+    from mockcontroller.node.cluster import Cluster
+
+
+class ClusterShape(TypedDict):
+    """A cluster that runs. Whatever else the ready line of a mock says is here too."""
+
+    id: int
+    bootstrap_controller: str
+    cluster_id: str
+    node_id: int
+
+
+class FaultShape(TypedDict):
+    """A fault. ``words`` are those that were said."""
+
+    id: int
+    hits: int
+    words: Mapping[str, Any]
+
+
+class RequestShape(TypedDict):
+    """A request that arrived. ``body`` is Kafka's JSON form, and ``offset`` counts the requests that are known."""
+
+    offset: int
+    api: str
+    version: int
+    client_id: str | None
+    principal: str
+    node: int
+    body: Mapping[str, Any]
+
+
+class RecordShape(TypedDict):
+    """A committed record of the metadata log. ``data`` is Kafka's JSON form."""
+
+    offset: int
+    type: str
+    version: int
+    data: Mapping[str, Any]
+
+
+class NodeShape(TypedDict):
+    """A node, which may have been killed."""
+
+    id: int
+    address: str
+    runs: bool
+
+
+class UpgradeShape(TypedDict):
+    """What blocks an upgrade. ``lines`` are for people."""
+
+    blocked: bool
+    lines: list[str]
+    obstacles: list[Mapping[str, Any]]
+
+
+class StateShape(TypedDict):
+    """What is committed. ``metadata`` has the records of a snapshot, by type."""
+
+    active_id: int
+    epoch: int
+    nodes: list[NodeShape]
+    voters: list[int]
+    metadata: Mapping[str, list[Mapping[str, Any]]]
+
+
+def cluster_shape(number: int, cluster: Cluster) -> ClusterShape:
+    """The facts that a ready line has, with the number of the cluster."""
+    return {"id": number, **cluster.ready_facts}  # type: ignore[typeddict-item]
+
+
+def fault_shape(fault: Fault) -> FaultShape:
+    """A fault, and how often it was met."""
+    return {"id": fault.id, "hits": fault.hits, "words": dict(fault.words)}
+
+
+def request_shape(offset: int, one: ReceivedRequest) -> RequestShape:
+    """A request as ``received`` has it."""
+    body = one.json
+    hide_in_form(one.body, body)
+    return {
+        "offset": offset, "api": one.api, "version": one.api_version, "client_id": one.client_id,
+        "principal": one.principal, "node": one.node_id, "body": body,
+    }  # fmt: skip
+
+
+def explained(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str, Any]:
+    """The request's bytes, as a client of this version sends them. What no version has has no bytes."""
+    try:
+        frame = schema_set.encode_request(one.body, one.api_version, client_id=one.client_id)
+    except KafkaProtoError as error:
+        raise ValueError(f"this request can't be explained: {error}") from None
+    return schema_set.explain_request(frame).to_json()
+
+
+def record_shapes(cluster: Cluster, offset: int) -> Iterator[RecordShape]:
+    """The committed records from that offset on, as far as the log still has them."""
+    log = cluster.raft.log
+    for batch in log.between(max(offset, log.start_offset), cluster.raft.high_watermark):
+        for found, record in enumerate(batch.records, batch.base_offset):
+            if found >= offset:
+                data = _record_data(record.message, record.version)
+                yield {"offset": found, "type": record.message.NAME, "version": record.version, "data": data}
+
+
+def _record_data(message: Message, version: int) -> Mapping[str, Any]:
+    data = SchemaSet.bundled("static-configs").to_json(message, version)
+    hide_in_form(message, data)
+    return data
+
+
+def state_shape(cluster: Cluster) -> StateShape:
+    """The state of the cluster now."""
+    image, running = cluster.state.committed, cluster.nodes
+    level = image.features.metadata_version or 0
+    metadata: dict[str, list[Mapping[str, Any]]] = {}
+    for message in image.records():
+        metadata.setdefault(message.NAME, []).append(_record_data(message, record_version(message, level)))
+    return {
+        "active_id": cluster.active_id,
+        "epoch": cluster.raft.epoch,
+        "nodes": [
+            {"id": node_id, "address": str(address), "runs": node_id in running}
+            for node_id, address in cluster.addresses().items()
+        ],
+        "voters": sorted(cluster.state.voter_ids),
+        "metadata": metadata,
+    }
+
+
+def upgrade_shape(cluster: Cluster, release_version: str | None) -> UpgradeShape:
+    """What the node that leads would say, or any other while none does."""
+    from kafkaproto.tools.kafka.feature_levels import upgrade_levels
+    from kafkaproto.tools.runner import ToolError
+    from mockcontroller.decisions.features.validation import Update
+    from mockcontroller.handlers.update_features import situation_of
+    from mockcontroller.upgrade.blockers import Surroundings, why_blocked
+
+    leader = cluster.nodes.get(cluster.active_id)
+    node = cluster.state if leader is None else leader.controller.state
+    try:
+        levels = upgrade_levels(release_version or node.facts.latest_production_metadata_version.version)
+    except ToolError as error:
+        raise ConfigError(f"release_version: {error}") from None
+    report = why_blocked(situation_of(node), [Update(*item) for item in levels.items()], Surroundings.of(node))
+    return {"blocked": report.blocked, "lines": list(report.lines()), "obstacles": report.as_json()["obstacles"]}

@@ -1,0 +1,180 @@
+"""One node of a mock inside a program, as a test sees it: what arrived, what is registered, and its commits."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING
+
+from mockcontroller.embedded.handle import Blocking, InTrio, Watched
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from kafkaproto.messages import RegisterControllerRecord
+    from kafkaproto.messages.base import Message
+    from kafkaproto.protocol.addresses import Address
+    from mockcontroller.embedded.portal import InItsRun
+    from mockcontroller.embedded.request_history import ReceivedRequests
+    from mockcontroller.node.cluster import Cluster
+    from mockcontroller.state.committer import HeldCommitter
+
+
+def bootstrap_server_of(addresses: Iterable[Address]) -> str:
+    """See `MockController.bootstrap_server`."""
+    found = ",".join(map(str, addresses))
+    if not found:
+        raise LookupError('the mock has no broker\'s listener; start it with broker_listen="127.0.0.1:0"')
+    return found
+
+
+class ForClients:
+    """The files by which clients get in at a mock with ``tls="auto"``. Without that there is a LookupError."""
+
+    _cluster: Cluster
+
+    @property
+    def ca_file(self) -> str:
+        """The path of the certificate to trust, in PEM."""
+        return self._client_file("ca_file")
+
+    @property
+    def client_properties(self) -> str:
+        """For ``--command-config``: the path of Kafka's client properties. They log in as the first ``sasl_user``."""
+        return self._client_file("client_properties")
+
+    def _client_file(self, name: str) -> str:
+        found = self._cluster.client_files.get(name)
+        if found is None:
+            raise LookupError('the mock has no such file; start it with tls="auto"')
+        return found
+
+
+class MockNode(ForClients, Watched):
+    """A mock controller that is running. Its methods may be called from the code that it was started for, at any
+    time.
+    """
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        node_id: int,
+        received: ReceivedRequests,
+        in_its_run: InItsRun,
+    ) -> None:
+        """Made by `running`, `arunning` and `start`. ``in_its_run`` calls a function where the node runs."""
+        super().__init__(cluster, in_its_run, node_id if cluster.plan.several else None)
+        self._store = cluster.plan.store
+        self._node = cluster.nodes[node_id]
+        self._address = cluster.addresses()[node_id]
+        self._broker_address = cluster.addresses("broker").get(node_id)
+        self._received = received
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.node_id} of cluster {self.cluster_id} at {self.bootstrap}>"
+
+    @property
+    def bootstrap(self) -> str:
+        """For ``--bootstrap-controller``: ``127.0.0.1:40123``."""
+        return str(self._address)
+
+    @property
+    def bootstrap_server(self) -> str:
+        """For ``--bootstrap-server`` and ``bootstrap.servers``, with which most clients begin.
+
+        Raises LookupError if the mock has no broker's listener: ``broker_listen="127.0.0.1:0"`` gives it one.
+        """
+        return bootstrap_server_of([] if self._broker_address is None else [self._broker_address])
+
+    @property
+    def host(self) -> str:
+        """The host of `bootstrap`, an IPv6 address without brackets."""
+        return self._address.host
+
+    @property
+    def port(self) -> int:
+        """The TCP port of `bootstrap`."""
+        return self._address.port
+
+    @property
+    def cluster_id(self) -> str:
+        """22 characters of URL-safe base64, unless an option gave another text."""
+        return self._node.cluster_id
+
+    @property
+    def node_id(self) -> int:
+        """The id of the active controller that it plays."""
+        return self._node.config.node_id
+
+    @property
+    def broker_session_timeout_ms(self) -> int:
+        """After so long without a heartbeat a broker is fenced."""
+        value: int = self._node.config.values["broker_session_timeout_ms"]
+        return value
+
+    @property
+    def received(self) -> ReceivedRequests:
+        """The requests that arrived since the start or the last `clear`, in order of arrival. The list grows by
+        itself.
+
+        Real nodes ask several times a second what is new. That is left out, unless ``received.with_polling`` is set.
+        """
+        return self._received
+
+    @property
+    def registrations(self) -> Mapping[int, RegisterControllerRecord]:
+        """The controllers that are registered, by id in ascending order, each as its record.
+
+        Only what is committed counts.
+        """
+        state = self._node.controller.state
+        return self._in_its_run(
+            lambda: {key: controller_id.record() for key, controller_id in state.committed.registrations.items()}
+        )
+
+    @property
+    def records(self) -> list[Message]:
+        """Every committed record of the metadata log, in order. Control records are among them."""
+        controller = self._node.controller
+        return self._in_its_run(
+            lambda: [record.message for batch in controller.committed_batches() for record in batch.records]
+        )
+
+    def clear(self) -> None:
+        """Forget the requests received. The cluster's state stays. For a fresh state, start a new mock."""
+        self._received.forget(self._cluster.raft.high_watermark)
+
+    def hold_commits(self) -> None:
+        """From now on nothing is committed: writes wait, and their answers with them (U1)."""
+        self._in_its_run(self._committer.hold)
+
+    def release_commits(self) -> None:
+        """Commit what waits, and from now on commit everything at once."""
+        self._in_its_run(self._committer.release)
+
+    def fail_commits(self) -> None:
+        """Let the commit that waits fail, or the next one if none waits yet.
+
+        Everything that is not committed then is rolled back, and answered with NOT_CONTROLLER (41). What comes later is
+        committed at once.
+        """
+        self._in_its_run(self._committer.fail)
+
+    @property
+    def _committer(self) -> HeldCommitter:
+        return self._in_its_run(lambda: self._cluster.committer_of(self.node_id))
+
+    def snapshot(self) -> Path | None:
+        """Write a snapshot of what is committed into the ``data_dir`` now.
+
+        None if there is no such directory, or nothing new.
+        """
+        store = self._store
+        return None if store is None else self._in_its_run(store.snapshot)
+
+
+class MockController(MockNode, Blocking):
+    """A mock controller in a thread of its own."""
+
+
+class AsyncMockController(MockNode, InTrio):
+    """A mock controller in the trio run that uses it."""

@@ -1,0 +1,262 @@
+"""Runs mocks inside a program.
+
+`running` and `running_cluster` are for code without trio, `arunning` and `arunning_cluster` for trio code.
+
+    with running(release="4.2", metadata_version="3.7", register=["9990=4.0"]) as mock:
+        subprocess.run(["kafka-cluster.sh", "cluster-id", "--bootstrap-controller", mock.bootstrap])
+        assert [request.api_key for request in mock.received] == [18, 60]
+
+    with running_cluster(nodes="3000=4.2/patched,3001=4.2/vanilla", register=["9990=4.0"]) as cluster:
+        subprocess.run(["kafka-cluster.sh", "list-endpoints", "--bootstrap-controller", cluster.bootstrap])
+        cluster.elect(3001)
+        assert cluster.active.node_id == 3001
+
+When the block begins, clients can connect. When it ends, the ports are closed, and no task or thread is left. Every
+mock has a port and a state of its own. pytest is not needed.
+
+Options are those of the command, by the names that ``docs/options.md`` has. Without ``listen`` a mock takes any free
+port. These errors may be raised:
+
+* ``ConfigError``, a ValueError with one line of text, if no mock can be made from the options.
+* ``DirectoryError`` if a directory can't be used.
+* ``ClientError`` if the cluster of ``from_controller`` can't be read.
+* OSError if the address can't be listened on.
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
+from typing import TYPE_CHECKING, Any, Unpack
+
+import trio
+
+from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
+from mockcontroller.embedded.portal import in_a_thread, without_its_group
+from mockcontroller.node.plan import STORED, Plan
+from mockcontroller.options.scenario import with_scenario
+from mockcontroller.options.table import OPTIONS, ConfigError, Scope
+
+if TYPE_CHECKING:
+    from mockcontroller.embedded.node import AsyncMockController, MockController
+    from mockcontroller.options.typed import ClusterOptions, MockOptions
+
+_ANY_PORT = "127.0.0.1:0"
+
+
+@contextmanager
+def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
+    """Run a mock controller in a thread of its own for the time of the block.
+
+    Options, of which ``docs/options.md`` says more (this list is written by ``make generate``):
+
+    * ``listen`` HOST:PORT: address of the controller listener
+    * ``advertise`` HOST:PORT: address that clients are told
+    * ``broker_listen`` HOST:PORT: address of a broker's listener over the same state
+    * ``broker_advertise`` HOST:PORT: as --advertise
+    * ``config`` FILE: a node's server.properties
+    * ``override`` NAME=VALUE: a setting that goes before --config's
+    * ``tls`` auto: auto
+    * ``tls_dir`` DIR: keep the files of --tls auto there
+    * ``sasl_user`` NAME=PASSWORD: have clients log in
+    * ``node_id`` ID: id of the node that it plays
+    * ``cluster_id`` TEXT: id of the cluster
+    * ``release`` RELEASE: release of Kafka that it plays
+    * ``metadata_version`` VERSION: finalized metadata.version
+    * ``register`` ID=RELEASE[@HOST:PORT]: start with a registration that a controller of that release (3.7 to 4.4) left
+      behind
+    * ``scenario`` NAME|FILE
+    * ``quorum`` dynamic|static
+    * ``voters`` ID,...: voter set at the start
+    * ``absent_voters`` up|down
+    * ``killed`` ID,...: of --nodes
+    * ``static_voters`` ID,...: this node's own controller.quorum.voters
+    * ``controller_quorum_fetch_timeout_ms`` N: so long the other voters go on naming a leader that was killed
+    * ``data_dir`` DIR: keep the log there
+    * ``from_`` DIR: start with a copy of a real cluster's metadata
+    * ``from_controller`` HOST:PORT,...: as --from
+    * ``metadata_log_segment_bytes`` N: a new segment is begun before one grows beyond
+    * ``metadata_log_max_record_bytes_between_snapshots`` N: a snapshot is written after so much of the log
+    * ``metadata_log_max_snapshot_interval_ms`` N: a snapshot is written after so long
+    * ``metadata_max_retention_bytes`` N: most that snapshots and log may have
+    * ``broker_session_timeout_ms`` N: a broker that is not heard of for so long is fenced
+    * ``auto_leader_rebalance_enable``: give leadership back to the first replica of a partition once that is in sync
+      again
+    * ``leader_imbalance_check_interval_seconds`` N: how often it is given back
+    * ``unclean_leader_election_interval_ms`` N: how often a leader that is not in sync is elected for partitions
+      without one
+    * ``num_partitions`` N: partitions of a new topic that names no number
+    * ``default_replication_factor`` N: replicas of a new topic that names no number
+    * ``behaviour`` patched|vanilla
+    * ``encoding`` A+G|A
+    * ``guards`` static,live|none
+    * ``escalate``: from metadata.version 33 on delete the registration instead of marking it
+    * ``authorizer`` none|standard
+    * ``super_users`` PRINCIPAL;...: who may do everything
+    * ``allow_everyone_if_no_acl_found``: as allow.everyone.if.no.acl.found
+    * ``static_configs``: take BrokerRegistration up to version 6
+    * ``overlay`` FOLDER|JAR
+    * ``config_validation`` on|off
+    * ``config_constraints`` FILE: what values configs may have from which metadata.version on
+    * ``topic`` NAME[:PARTITIONS]: start with that topic
+    * ``fault`` 'API WORD=VALUE ...': have requests meet a fault
+    * ``max_frame_bytes`` N: largest request
+    * ``max_connections`` N: connections open at once
+    * ``idle_timeout_ms`` N: as connections.max.idle.ms
+    * ``seed`` N: makes what is random the same at each start
+    """
+    plan = _plan(options)
+    with _in_a_thread(plan) as cluster:
+        yield cluster.nodes[plan.nodes[0].node_id]
+        cluster.check_faults()
+
+
+@asynccontextmanager
+async def arunning(**options: Unpack[MockOptions]) -> AsyncIterator[AsyncMockController]:
+    """Run a mock controller in this trio run for the time of the block.
+
+    At the end of the block it does not wait for requests that are being answered.
+    """
+    with without_its_group():
+        async with trio.open_nursery() as nursery:
+            mock = await start(nursery, **options)
+            try:
+                yield mock
+                mock.check_faults()
+            finally:
+                nursery.cancel_scope.cancel()
+
+
+async def start(nursery: trio.Nursery, **options: Unpack[MockOptions]) -> AsyncMockController:
+    """Start a mock controller in a nursery, where it runs until the nursery is cancelled."""
+    plan = await _without_blocking(_plan, options)
+    return (await _start(nursery, plan)).node(plan.nodes[0].node_id)
+
+
+@contextmanager
+def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
+    """Run a mock of several nodes in a thread of its own for the time of the block.
+
+    Options, of which ``docs/options.md`` says more (this list is written by ``make generate``):
+
+    * ``listen`` HOST:PORT: address of the controller listener
+    * ``advertise`` HOST:PORT: address that clients are told
+    * ``broker_listen`` HOST:PORT: address of a broker's listener over the same state
+    * ``broker_advertise`` HOST:PORT: as --advertise
+    * ``config`` FILE: a node's server.properties
+    * ``override`` NAME=VALUE: a setting that goes before --config's
+    * ``tls`` auto: auto
+    * ``tls_dir`` DIR: keep the files of --tls auto there
+    * ``sasl_user`` NAME=PASSWORD: have clients log in
+    * ``cluster_id`` TEXT: id of the cluster
+    * ``nodes`` ID=RELEASE[/BEHAVIOUR],...: play several nodes of one quorum
+    * ``metadata_version`` VERSION: finalized metadata.version
+    * ``register`` ID=RELEASE[@HOST:PORT]: start with a registration that a controller of that release (3.7 to 4.4) left
+      behind
+    * ``scenario`` NAME|FILE
+    * ``quorum`` dynamic|static
+    * ``voters`` ID,...: voter set at the start
+    * ``absent_voters`` up|down
+    * ``killed`` ID,...: of --nodes
+    * ``static_voters`` ID,...: this node's own controller.quorum.voters
+    * ``controller_quorum_fetch_timeout_ms`` N: so long the other voters go on naming a leader that was killed
+    * ``from_`` DIR: start with a copy of a real cluster's metadata
+    * ``broker_session_timeout_ms`` N: a broker that is not heard of for so long is fenced
+    * ``auto_leader_rebalance_enable``: give leadership back to the first replica of a partition once that is in sync
+      again
+    * ``leader_imbalance_check_interval_seconds`` N: how often it is given back
+    * ``unclean_leader_election_interval_ms`` N: how often a leader that is not in sync is elected for partitions
+      without one
+    * ``num_partitions`` N: partitions of a new topic that names no number
+    * ``default_replication_factor`` N: replicas of a new topic that names no number
+    * ``encoding`` A+G|A
+    * ``guards`` static,live|none
+    * ``escalate``: from metadata.version 33 on delete the registration instead of marking it
+    * ``authorizer`` none|standard
+    * ``super_users`` PRINCIPAL;...: who may do everything
+    * ``allow_everyone_if_no_acl_found``: as allow.everyone.if.no.acl.found
+    * ``static_configs``: take BrokerRegistration up to version 6
+    * ``overlay`` FOLDER|JAR
+    * ``config_validation`` on|off
+    * ``config_constraints`` FILE: what values configs may have from which metadata.version on
+    * ``topic`` NAME[:PARTITIONS]: start with that topic
+    * ``fault`` 'API WORD=VALUE ...': have requests meet a fault
+    * ``max_frame_bytes`` N: largest request
+    * ``max_connections`` N: connections open at once
+    * ``idle_timeout_ms`` N: as connections.max.idle.ms
+    * ``seed`` N: makes what is random the same at each start
+    """
+    with _in_a_thread(_plan_of_several(options)) as cluster:
+        yield cluster
+        cluster.check_faults()
+
+
+@asynccontextmanager
+async def arunning_cluster(**options: Unpack[ClusterOptions]) -> AsyncIterator[AsyncMockCluster]:
+    """Run a mock of several nodes in this trio run for the time of the block, like `arunning`."""
+    with without_its_group():
+        async with trio.open_nursery() as nursery:
+            cluster = await start_cluster(nursery, **options)
+            try:
+                yield cluster
+                cluster.check_faults()
+            finally:
+                nursery.cancel_scope.cancel()
+
+
+async def plan_of_any(options: Mapping[str, Any]) -> Plan:
+    """The plan of a mock of one node or of several, without blocking this trio run. Raises as ``Plan.of`` does."""
+    return await _without_blocking(_plan_in_a_program, options)
+
+
+async def start_cluster(nursery: trio.Nursery, **options: Unpack[ClusterOptions]) -> AsyncMockCluster:
+    """Start a mock of several nodes in a nursery, where it runs until the nursery is cancelled."""
+    return await _start(nursery, await _without_blocking(_plan_of_several, options))
+
+
+async def _start(nursery: trio.Nursery, plan: Plan) -> AsyncMockCluster:
+    cluster = AsyncMockCluster(plan)
+    await cluster.start_in(nursery)
+    return cluster
+
+
+@contextmanager
+def _in_a_thread(plan: Plan) -> Iterator[MockCluster]:
+    async def start_in(nursery: trio.Nursery, token: trio.lowlevel.TrioToken) -> MockCluster:
+        cluster = MockCluster(plan, token, nursery)
+        await cluster.start_in(nursery)
+        return cluster
+
+    with in_a_thread(start_in) as cluster:
+        yield cluster
+
+
+async def _without_blocking(make: Callable[[Mapping[str, Any]], Plan], options: Mapping[str, Any]) -> Plan:
+    """Make the plan while this run goes on: the cluster that is read for it may be a mock in this run, and what a disk
+    has may take long.
+    """
+    if not STORED & options.keys():
+        return make(options)
+    return await trio.to_thread.run_sync(make, options)
+
+
+def _plan(options: Mapping[str, Any]) -> Plan:
+    options = with_scenario(options)
+    if options.get("nodes") is not None:
+        raise ConfigError("--nodes: running takes one node, running_cluster several")
+    return _plan_in_a_program(options)
+
+
+def _plan_of_several(options: Mapping[str, Any]) -> Plan:
+    options = with_scenario(options)
+    if options.get("nodes") is None:
+        raise ConfigError('--nodes: say which, as in nodes="3000=4.2/patched,3001=4.2/vanilla"')
+    return _plan_in_a_program(options)
+
+
+def _plan_in_a_program(options: Mapping[str, Any]) -> Plan:
+    said = {name: value for name, value in options.items() if value is not None}
+    for name in said:
+        if name in OPTIONS and OPTIONS[name].scope is Scope.PROCESS:
+            raise ConfigError(f"{OPTIONS[name].flag}: for the command alone")
+    return Plan.of({"listen": _ANY_PORT, **said})

@@ -1,0 +1,178 @@
+"""What is tried: a command, or a function of a program. Either gets a cluster, and ends well or not."""
+
+from __future__ import annotations
+
+import inspect
+import os
+import re
+import signal
+import subprocess
+import tempfile
+import traceback
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import IO, TYPE_CHECKING, Any, NamedTuple, Protocol
+
+import trio
+
+from kafkaproto.uuids import uuid_to_text
+from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
+from mockcontroller.options.table import ConfigError
+
+if TYPE_CHECKING:
+    from mockcontroller.node.plan import Plan
+
+AnyCluster = AsyncMockCluster | MockCluster
+
+ADDRESSES = ("bootstrap_controller", "bootstrap_server")
+_IN_BRACES = re.compile(r"\{(bootstrap_controller|bootstrap_server|client_properties|directory:(\d+))\}")
+
+_OUTPUT_BYTES = 20_000
+"""So much of the end of a command's output is kept."""
+_CONNECTIONS_END_WITHIN_S = 1.0
+
+
+class Ended(NamedTuple):
+    """How it ended. ``exit`` is 0 for success, and ``None`` if it didn't end in time."""
+
+    exit: int | None
+    output: str = ""
+
+
+class Subject(Protocol):
+    """What is tried. ``usual_jobs`` may be at work at once; besides them ``most_waiting`` may wait for their timeouts,
+    and need memory meanwhile.
+    """
+
+    @property
+    def usual_jobs(self) -> int: ...
+    @property
+    def most_waiting(self) -> int: ...
+
+    def cluster(self, plan: Plan, nursery: trio.Nursery) -> AnyCluster:
+        """A cluster in the form that it needs, not started yet."""
+        ...
+
+    async def run(self, cluster: Any, seconds: float) -> Ended:
+        """Run it once against that cluster, for at most so many seconds."""
+        ...
+
+
+class Command:
+    """A command. Before each run, the words in braces are replaced by the addresses of the cluster."""
+
+    usual_jobs = os.cpu_count() or 1
+    most_waiting = 6 * usual_jobs
+
+    def __init__(self, words: Sequence[str]) -> None:
+        """Raises `ConfigError` if the command names no address of the cluster: it would run on some other one."""
+        self.words = words
+        named = {found[1] for word in words for found in _IN_BRACES.finditer(word)}
+        if not named & {*ADDRESSES}:
+            raise ConfigError(
+                "the command must name the cluster by {bootstrap_controller} or {bootstrap_server}; without that it "
+                "would run on another one, again and again"
+            )
+        self.wants_broker = "bootstrap_server" in named
+
+    def cluster(self, plan: Plan, _: trio.Nursery) -> AsyncMockCluster:
+        """See `Subject`."""
+        return AsyncMockCluster(plan)
+
+    async def run(self, cluster: AsyncMockCluster, seconds: float) -> Ended:
+        """Run it in a process group of its own, which ends with it. `ConfigError` if there is no such program."""
+        words = [_IN_BRACES.sub(lambda found: _value(cluster, found), word) for word in self.words]
+        with tempfile.TemporaryFile() as output:
+            try:
+                process = await trio.lowlevel.open_process(
+                    words, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
+                )
+            except OSError as error:
+                raise ConfigError(f"{words[0]}: {error.strerror}") from None
+            try:
+                with trio.move_on_after(seconds) as limit:
+                    await process.wait()
+            finally:
+                with suppress(ProcessLookupError):
+                    os.killpg(process.pid, signal.SIGKILL)
+                with trio.CancelScope(shield=True):
+                    await process.wait()
+            await _until_disconnected(cluster)
+            return Ended(None if limit.cancelled_caught else process.returncode, _end_of(output))
+
+
+class Function:
+    """A function that gets a mock of several nodes. It fails by raising an error.
+
+    One that is async runs in the trio run of the mock, any other in a thread.
+    """
+
+    # Nearly all that a client does in Python is to wait.
+    usual_jobs = 20
+    most_waiting = 100
+
+    def __init__(self, function: Callable[[Any], object]) -> None:
+        self._function = function
+        self._is_async = inspect.iscoroutinefunction(function)
+
+    def cluster(self, plan: Plan, nursery: trio.Nursery) -> AnyCluster:
+        """See `Subject`."""
+        if self._is_async:
+            return AsyncMockCluster(plan)
+        return MockCluster(plan, trio.lowlevel.current_trio_token(), nursery)
+
+    async def run(self, cluster: AnyCluster, seconds: float) -> Ended:
+        """Call it. One that takes too long goes on in its thread, without anybody who waits for it."""
+        with trio.move_on_after(seconds):
+            if not self._is_async:
+                return await trio.to_thread.run_sync(
+                    self._call, cluster, abandon_on_cancel=True, limiter=trio.CapacityLimiter(1)
+                )
+            try:
+                await self._function(cluster)  # type: ignore[misc]
+            except Exception as error:
+                return _failed(error)
+            return Ended(0)
+        return Ended(None)
+
+    def _call(self, cluster: AnyCluster) -> Ended:
+        try:
+            found = self._function(cluster)
+        except BaseException as error:
+            # Those of pytest are no Exceptions.
+            return _failed(error)
+        if inspect.iscoroutine(found):
+            found.close()
+            return Ended(1, "give the async function itself, and not one that only calls it")
+        return Ended(0)
+
+
+def _failed(error: BaseException) -> Ended:
+    return Ended(1, "".join(traceback.format_exception(error))[-_OUTPUT_BYTES:])
+
+
+def _value(cluster: AsyncMockCluster, found: re.Match[str]) -> str:
+    if found[2] is None:
+        facts = cluster.cluster.ready_facts
+        if found[1] not in facts:
+            raise ConfigError(f"{found[0]}: the clusters have no such file; give --tls auto too")
+        return str(facts[found[1]])
+    # The voters at the start, since the command may run again after it removed one.
+    beginning = cluster.cluster.plan.beginning
+    image = None if beginning is None else beginning.image
+    voters = {} if image is None else {voter.voter_id: voter for voter in image.quorum.recorded_voters}
+    if int(found[2]) not in voters:
+        raise ConfigError(f"{found[0]}: the voters are {', '.join(map(str, voters)) or 'in no record'}")
+    return uuid_to_text(voters[int(found[2])].directory_id)
+
+
+async def _until_disconnected(cluster: AsyncMockCluster) -> None:
+    """Return once the last request of a client that is gone was handled."""
+    with trio.move_on_after(_CONNECTIONS_END_WITHIN_S):
+        for node in cluster.cluster.nodes.values():
+            await node.server.until_deserted()
+
+
+def _end_of(output: IO[bytes]) -> str:
+    output.seek(max(0, output.seek(0, os.SEEK_END) - _OUTPUT_BYTES))
+    return output.read().decode("utf-8", "replace")

@@ -1,0 +1,298 @@
+"""Runs a client without faults, and then once for each fault at each of its requests, every time in a fresh cluster."""
+
+from __future__ import annotations
+
+import logging
+from collections import Counter
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import trio
+
+from kafkaproto.messages import RequestHeader
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.error_fields import errors_of
+from kafkaproto.protocol.frames import Request
+from mockcontroller.embedded.json_views import request_shape
+from mockcontroller.embedded.portal import without_its_group
+from mockcontroller.embedded.start import plan_of_any
+from mockcontroller.exchange.requests import Client, Reply, RequestContext
+from mockcontroller.failure_points.cluster_state import Comparison, State, settle, state_of
+from mockcontroller.failure_points.points import (
+    DEFAULT_FAULTS,
+    Case,
+    Point,
+    Seen,
+    cases,
+    check_faults,
+    pairs,
+)
+from mockcontroller.failure_points.report import Outcome, Report, Result
+from mockcontroller.faults.fault import Fault
+from mockcontroller.options.table import ConfigError
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.client_under_test import AnyCluster, Ended, Subject
+    from mockcontroller.node.cluster import Cluster
+    from mockcontroller.node.plan import Plan
+
+_TRIES = 3
+"""A wrong case is tried so often: some clients ask their first question at random, and are wrong now and then."""
+_QUIET_S = 0.1
+"""A client that has asked before, and now asks nothing for so long, waits for something."""
+_REFUSALS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
+
+
+class UndisturbedError(Exception):
+    """The client fails without any fault, or does something else each time. So nothing can be said about faults."""
+
+
+class Settings(NamedTuple):
+    """How it is tried. ``docs/every-fault.md`` says more."""
+
+    faults: str = DEFAULT_FAULTS
+    timeout: float = 90.0
+    jobs: int = 0
+    repeat: int = 1
+    pairs: int = 0
+
+    def check(self) -> None:
+        """Raise `ConfigError` if something can't be."""
+        check_faults(self.faults)
+        for name, lowest in (("timeout", 0.001), ("jobs", 0), ("repeat", 1), ("pairs", 0)):
+            if getattr(self, name) < lowest:
+                raise ConfigError(f"--{name}: must not be below {lowest:g}")
+
+
+class Progress(NamedTuple):
+    """How far it is."""
+
+    done: int
+    total: int
+    wrong: int
+
+
+class _Run(NamedTuple):
+    ended: Ended
+    requests: Sequence[ReceivedRequest]
+    before: State
+    after: State
+
+
+async def try_every_fault(
+    subject: Subject,
+    options: Mapping[str, Any],
+    settings: Settings,
+    report: Callable[[Progress], None] = lambda _: None,
+) -> Report:
+    """Try what the settings say, on clusters with these options of the mock.
+
+    Raises `ConfigError` if an option is wrong, and `UndisturbedError` if the client fails without faults.
+    """
+    settings.check()
+    # A program that asks for no log isn't told what happens to the clusters, since that is meant to happen.
+    logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
+    with without_its_group():
+        plan = await _plan(options)
+        return await _Trial(subject, plan, settings, report).run()
+
+
+async def _plan(options: Mapping[str, Any]) -> Plan:
+    """The plan of all clusters, which then begin in one state."""
+    async with trio.open_nursery() as nursery:
+        from mockcontroller.embedded.cluster import AsyncMockCluster
+
+        cluster = AsyncMockCluster(await plan_of_any(options))
+        await cluster.start_in(nursery)
+        await settle(cluster.cluster)
+        plan = cluster.cluster.fork()
+        nursery.cancel_scope.cancel()
+    return plan
+
+
+class _Trial:
+    def __init__(self, subject: Subject, plan: Plan, settings: Settings, report: Callable[[Progress], None]) -> None:
+        self._subject = subject
+        self._plan = plan
+        self._settings = settings
+        self._places = _Places(settings.jobs or subject.usual_jobs, subject.most_waiting)
+        self._report = report
+        self._before = self._wanted = State()
+        self._comparison = Comparison(self._before, self._wanted)
+
+    async def run(self) -> Report:
+        began = trio.current_time()
+        points = await self._undisturbed()
+        todo = cases(self._settings.faults, points)
+        if self._settings.pairs:
+            todo += pairs(todo, self._settings.pairs, self._plan.seed)
+        results: dict[int, Result] = {}
+
+        async def one(number: int, case: Case) -> None:
+            results[number] = await self._case(case)
+            self._report(Progress(len(results), len(todo), sum(not result.right for result in results.values())))
+
+        self._report(Progress(0, len(todo), 0))
+        async with trio.open_nursery() as nursery:
+            for number, case in enumerate(todo):
+                nursery.start_soon(one, number, case)
+        seconds = trio.current_time() - began
+        return Report([point for point, _ in points], [results[number] for number in range(len(todo))], seconds)
+
+    async def _undisturbed(self) -> list[Seen]:
+        """Run the client twice without faults. Returns its requests."""
+        runs: list[_Run] = []
+        seen: list[Seen] = []
+        for _ in range(2):
+            async with self._cluster() as cluster:
+                run = await self._run(cluster)
+                if run.ended.exit != 0:
+                    how = "it does not end" if run.ended.exit is None else f"it ends with {run.ended.exit}"
+                    raise UndisturbedError(f"without any fault {how}:\n{run.ended.output}".rstrip(":\n"))
+                seen = [
+                    Seen(point, await _refusal(cluster.cluster, request))
+                    for point, request in zip(_points(run.requests), run.requests, strict=True)
+                ]
+            runs.append(run)
+        first, second = runs
+        self._comparison = Comparison(first.after, second.after)
+        self._before, self._wanted = first.before, first.after
+        if not self._comparison.same(first.after, second.after):
+            lines = "\n".join(self._comparison.difference(second.after, first.after))
+            raise UndisturbedError(f"without any fault, a second run left another state than the first:\n{lines}")
+        if not seen:
+            raise UndisturbedError("it asked nothing of the cluster")
+        return seen
+
+    async def _case(self, case: Case) -> Result:
+        found: list[Result] = []
+        while len(found) < self._settings.repeat or (
+            len(found) < _TRIES and any(not result.right or result.outcome is Outcome.NOT_MET for result in found)
+        ):
+            found.append(await self._once(case))
+        met = [result for result in found if result.outcome is not Outcome.NOT_MET]
+        wrong = [outcome for outcome in met if not outcome.right]
+        return next(iter((*wrong, *met, *found)))._replace(wrong=len(wrong), tries=len(met) or len(found))
+
+    async def _once(self, case: Case) -> Result:
+        killed = any(injection.kills for injection in case)
+        async with self._cluster() as cluster:
+            faults = [Fault(injection.words) for injection in case]
+            for fault in faults:
+                cluster.cluster.faults.add(fault)
+            run = await self._run(cluster)
+            asked = [request_shape(number, request) for number, request in enumerate(run.requests)]
+            difference = self._comparison.difference(run.after, self._wanted, killed=killed)
+            exit_code, output = run.ended
+            if not all(fault.hits for fault in faults):
+                return Result(case, Outcome.NOT_MET, 0, 1, exit_code, output, asked, difference)
+            outcome = self._outcome(run, killed=killed)
+            right = outcome is Outcome.SAME or (
+                outcome is Outcome.CLEAN_FAILURE and any(injection.lasts for injection in case)
+            )
+            rerun, rerun_exit = None, None
+            if not right:
+                for fault in faults:
+                    fault.remove()
+                again = await self._run(cluster)
+                rerun, rerun_exit = self._comparison.same(again.after, self._wanted, killed=killed), again.ended.exit
+            return Result(case, outcome, int(not right), 1, exit_code, output, asked, difference, rerun, rerun_exit)
+
+    def _outcome(self, run: _Run, *, killed: bool) -> Outcome:
+        def now_like(state: State) -> bool:
+            return self._comparison.same(run.after, state, killed=killed)
+
+        if run.ended.exit is None:
+            return Outcome.HUNG
+        if run.ended.exit == 0:
+            return Outcome.SAME if now_like(self._wanted) else Outcome.FALSE_SUCCESS
+        if now_like(self._before):
+            return Outcome.CLEAN_FAILURE
+        return Outcome.FALSE_FAILURE if now_like(self._wanted) else Outcome.HALF_DONE
+
+    async def _run(self, cluster: AnyCluster) -> _Run:
+        """Let the client run, and everything come to rest."""
+        cluster.received.clear()
+        before = state_of(cluster.cluster)
+        ended = await self._subject.run(cluster, self._settings.timeout)
+        requests = list(cluster.received)
+        await settle(cluster.cluster)
+        return _Run(ended, requests, before, state_of(cluster.cluster))
+
+    @asynccontextmanager
+    async def _cluster(self) -> AsyncIterator[AnyCluster]:
+        with without_its_group():
+            async with self._places.one() as place, trio.open_nursery() as nursery:
+                cluster = self._subject.cluster(self._plan, nursery)
+                await cluster.start_in(nursery)
+                await settle(cluster.cluster)
+                nursery.start_soon(place.give_back_when_idle, cluster.received)
+                yield cluster
+                nursery.cancel_scope.cancel()
+
+
+class _Place:
+    """The right to keep a processor busy."""
+
+    def __init__(self, free: trio.Semaphore, *, shared: bool) -> None:
+        self._free = free
+        self._shared = shared
+        self._held = True
+
+    async def give_back_when_idle(self, received: Sequence[object]) -> None:
+        """Give it back as soon as the client only waits, unless the others must wait for its end."""
+        known = 0
+        while self._shared and self._held:
+            await trio.sleep(_QUIET_S)
+            if len(received) == known > 0:
+                self.give_back()
+            known = len(received)
+
+    def give_back(self) -> None:
+        if self._held:
+            self._held = False
+            self._free.release()
+
+
+class _Places:
+    """So many clients may be at work at once. With one place, no two clients run at once."""
+
+    def __init__(self, jobs: int, most_waiting: int) -> None:
+        self._shared = jobs > 1
+        self._at_work = trio.Semaphore(jobs)
+        self._here = trio.Semaphore(jobs + most_waiting if self._shared else 1)
+
+    @asynccontextmanager
+    async def one(self) -> AsyncIterator[_Place]:
+        async with self._here:
+            await self._at_work.acquire()
+            place = _Place(self._at_work, shared=self._shared)
+            try:
+                yield place
+            finally:
+                place.give_back()
+
+
+def _points(requests: Sequence[ReceivedRequest]) -> list[Point]:
+    counts: Counter[str] = Counter()
+    found = []
+    for request in requests:
+        counts[request.api] += 1
+        found.append(Point(request.api, counts[request.api]))
+    return found
+
+
+async def _refusal(cluster: Cluster, received: ReceivedRequest) -> str | None:
+    """The error by which a follower refuses this request. ``None`` if it doesn't, as brokers never do."""
+    follower = next((node for node_id, node in cluster.nodes.items() if node_id != cluster.active_id), None)
+    if follower is None or received.listener == "broker":
+        return None
+    header = RequestHeader(
+        request_api_key=received.api_key, request_api_version=received.api_version, client_id=received.client_id
+    )
+    client = Client(received.peer, received.peer.rpartition(":")[0], principal=received.principal)
+    answer = follower.controller.answer(RequestContext(Request(header, 1, received.body), client))
+    reply = answer if isinstance(answer, Reply) else await answer
+    return next((ErrorCode(code).name for code in errors_of(reply.body) if code in _REFUSALS), None)

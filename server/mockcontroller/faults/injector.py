@@ -1,0 +1,127 @@
+"""What faults do to the requests that they meet.
+
+A request has arrived before. So it is in a test's ``received``, whatever becomes of it, and the log says which fault it
+met.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Awaitable
+from typing import TYPE_CHECKING, Protocol
+
+import trio
+
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.exchange.errors import error_response
+from mockcontroller.exchange.received import ReceivedRequest
+from mockcontroller.exchange.requests import Reply, RequestContext
+from mockcontroller.faults.response_faults import spoilt
+
+if TYPE_CHECKING:
+    from kafkaproto.sets import SchemaSet
+    from mockcontroller.faults.fault import Fault
+    from mockcontroller.faults.registry import Faults
+    from mockcontroller.state.committer import HeldCommitter
+
+logger = logging.getLogger("mockcontroller.faults")
+
+
+class Quorum(Protocol):
+    """What a fault needs of the nodes to change who leads."""
+
+    @property
+    def active_id(self) -> int: ...
+    async def elect(self, node_id: int) -> None: ...
+    async def resign(self) -> int: ...
+    async def kill(self, node_id: int) -> int: ...
+    def committer_of(self, node_id: int) -> HeldCommitter: ...
+
+
+class Answerer(Protocol):
+    """What a fault needs of the controller of a node."""
+
+    @property
+    def node_id(self) -> int: ...
+    @property
+    def schema_set(self) -> SchemaSet: ...
+    def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]: ...
+
+
+class MeetingPoint:
+    """Stands in front of the controller of one node."""
+
+    def __init__(self, controller: Answerer, faults: Faults, quorum: Quorum) -> None:
+        self._controller = controller
+        self._faults = faults
+        self._quorum = quorum
+
+    def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
+        """Answer as the controller does, unless the request meets a fault."""
+        request = ReceivedRequest.of(context.request, context.client, self._controller.node_id)
+        fault = self._faults.whose_turn(request)
+        if fault is None:
+            return self._controller.answer(context)
+        fault.hit()
+        logger.info("%s: %s v%d meets a fault: %s", request.peer, request.api, request.api_version, fault)
+        return self._meet(fault, context)
+
+    async def _meet(self, fault: Fault, context: RequestContext) -> Reply:
+        if fault["delay"]:
+            await trio.sleep(fault["delay"])
+        if fault["hold"]:
+            await fault.until_released()
+        await self._change_leader(fault)
+        if fault["error"] is not None:
+            reply = self._refuse(context, ErrorCode[fault["error"]])
+        elif fault["drop"] == "before":
+            # This is the error by which clients know that they were cut off. It is only for the log.
+            reply = self._refuse(context, ErrorCode.NETWORK_EXCEPTION)
+        elif fault["commit"] is not None:
+            reply = await self._interfere_with_commit(fault, context)
+        else:
+            reply = await self._answer(context)
+        return spoilt(reply, fault)
+
+    async def _answer(self, context: RequestContext) -> Reply:
+        answer = self._controller.answer(context)
+        return answer if isinstance(answer, Reply) else await answer
+
+    async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
+        """Hold the next commit, or let it fail, if there is one before the answer."""
+        committer = self._quorum.committer_of(self._controller.node_id)
+        holding = committer.holding
+
+        async def interfere() -> None:
+            await committer.held()
+            if fault["commit"] == "fail":
+                committer.fail(keep_holding=holding)
+            else:
+                await fault.until_released()
+                committer.release(keep_holding=holding)
+
+        committer.hold()
+        try:
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(interfere)
+                reply = await self._answer(context)
+                nursery.cancel_scope.cancel()
+        finally:
+            committer.release(keep_holding=holding)
+        return reply
+
+    async def _change_leader(self, fault: Fault) -> None:
+        quorum, elected, killed = self._quorum, fault["elect"], fault["kill"]
+        try:
+            if elected is True:
+                await quorum.resign()
+            elif elected is not None:
+                await quorum.elect(elected)
+            if killed is not None:
+                await quorum.kill(quorum.active_id if killed is True else killed)
+        except ValueError as error:
+            logger.warning("the fault %s changed nothing: %s", fault, error)
+
+    def _refuse(self, context: RequestContext, code: ErrorCode) -> Reply:
+        body = error_response(self._controller.schema_set, context.request, code, "the mock was told to refuse this")
+        return Reply(body, context.request.api_version)

@@ -1,0 +1,1 @@
+"""Process logging: formatters, and standard streams that never block."""

@@ -1,0 +1,137 @@
+"""The connection to the active controller. When that is not active any more, another one is looked for.
+
+Any controller's answer to DescribeCluster names the active one (KIP-919). There is no such answer below
+metadata.version 3.7-IV0, and for a client that has no right to ask. Then the addresses given are tried in turn.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+
+import trio
+
+from kafkaproto.client import (
+    Address,
+    AdminError,
+    ClientConfig,
+    Connection,
+    UnsupportedByServerError,
+)
+from kafkaproto.client.cluster import ClusterAdmin
+from kafkaproto.client.connect import Connector, open_connection, open_stream
+from kafkaproto.messages.base import Message
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL
+from kafkaproto.protocol.releases import METADATA_VERSION
+from kafkaproto.sets import SchemaSet
+
+logger = logging.getLogger("mockcontroller.broker")
+
+_NO_DESCRIPTION = {int(ErrorCode.UNSUPPORTED_VERSION), int(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)}
+
+
+class BrokerConnection(Connection):
+    """A connection that uses no higher version of an api than ``max_versions`` allows, which has them by api key."""
+
+    def __init__(
+        self,
+        stream: trio.abc.Stream,
+        address: Address,
+        config: ClientConfig,
+        schema_set: SchemaSet,
+        max_versions: Mapping[int, int],
+    ) -> None:
+        super().__init__(stream, address, config, schema_set)
+        self._max_versions = max_versions
+
+    def version_of(self, request: type[Message]) -> int:
+        version = super().version_of(request)
+        api_key = request.schema().api_key or 0
+        highest = self._max_versions.get(api_key, version)
+        lowest = self.versions.apis[api_key].min
+        if lowest > highest:
+            name = request.schema().name.removesuffix("Request")
+            raise UnsupportedByServerError(
+                self.address, name, f"it begins with version {lowest}, the highest allowed here is {highest}"
+            )
+        return min(version, highest)
+
+    async def metadata_version(self) -> int:
+        """The finalized level, as the controller tells it, or 0 if it does not."""
+        level = self.versions.finalized_features.get(METADATA_VERSION, 0)
+        if 0 < level < CORDONED_LOG_DIRS_LEVEL:
+            # It may have risen since. Once it is at that level, the exact one doesn't matter here.
+            level = (await self.handshake()).finalized_features.get(METADATA_VERSION, 0)
+        return level
+
+
+class ActiveController:
+    """Has one connection at a time. The client id in ``config`` is the broker's id, as in Kafka."""
+
+    def __init__(
+        self,
+        controllers: tuple[Address, ...],
+        config: ClientConfig,
+        *,
+        cluster_id: str | None = None,
+        max_versions: Mapping[int, int],
+        connect: Connector = open_stream,
+    ) -> None:
+        self.cluster_id = cluster_id
+        self._set = SchemaSet.bundled("static-configs")
+        self._controllers = list(controllers)
+        self._config = config
+        self._max_versions = max_versions
+        self._connect = connect
+        self._connection: BrokerConnection | None = None
+        self.trouble = ""
+        """Why there is no answer, while there is none."""
+
+    def note(self, trouble: str) -> None:
+        """Log why there is no answer, unless that was noted last."""
+        if trouble != self.trouble:
+            logger.warning("%s; looking for the active controller", trouble)
+            self.trouble = trouble
+
+    async def connection(self) -> BrokerConnection:
+        """The open connection to the active controller, whose versions are known.
+
+        From then on ``cluster_id`` is known too. Raises any ``ClientError``. After a ``ConnectionLostError`` and the
+        like it is worth trying again.
+        """
+        if self._connection is None or self._connection.closed:
+            self._connection = await self._open(await self._find())
+        return self._connection
+
+    async def leave(self) -> None:
+        """Close the connection, if there is one. The next one goes to whichever controller is active then."""
+        if self._connection is not None:
+            await self._connection.aclose()
+            self._connection = None
+            # If no controller says which one is active, the next address is tried.
+            self._controllers.append(self._controllers.pop(0))
+
+    async def _find(self) -> Address:
+        async with ClusterAdmin(
+            bootstrap_controllers=[str(controller) for controller in self._controllers],
+            config=self._config,
+            connect=self._connect,
+            on_retry=lambda error: self.note(str(error)),
+        ) as admin:
+            try:
+                cluster = await admin.describe_cluster()
+            except AdminError as error:
+                if error.code not in _NO_DESCRIPTION or self.cluster_id is None:
+                    raise
+                return self._controllers[0]
+        self.cluster_id = self.cluster_id or cluster.cluster_id
+        active = cluster.node(cluster.controller_id)
+        assert active is not None, "the client waits until there is one"
+        return active.address
+
+    async def _open(self, address: Address) -> BrokerConnection:
+        def make(stream: trio.abc.Stream) -> BrokerConnection:
+            return BrokerConnection(stream, address, self._config, self._set, self._max_versions)
+
+        return await open_connection(self._connect, address, self._config, make)

@@ -1,0 +1,264 @@
+"""What a mock broker is, from the options of the command, and from a ``server.properties`` if there is one.
+
+The value of a property may be a secret, so no error here has one, except for those of listeners (C8).
+"""
+
+from __future__ import annotations
+
+import re
+import uuid
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaproto.client import ClientConfig
+from kafkaproto.config.node_listeners import (
+    ADVERTISED,
+    LISTENERS,
+    addresses,
+    controller_listeners,
+    protocols,
+    split_list,
+)
+from kafkaproto.constants import SecurityProtocol
+from kafkaproto.protocol.addresses import Address, parse_addresses
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
+from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.options.node_settings import read
+from mockcontroller.options.table import ConfigError
+
+if TYPE_CHECKING:
+    from kafkaproto.config.definitions import ConfigDef
+
+CORDONED_LOG_DIRS_VERSION = 5
+STATIC_CONFIGS_VERSION = NEWEST_REGISTRATION = 6
+"""Versions of BrokerRegistration (C1)."""
+CORDONED_LOG_DIRS = "cordoned.log.dirs"
+
+DEFAULT_LISTENER = "PLAINTEXT://127.0.0.1:9092"
+HEARTBEAT_INTERVAL_MS = 2_000
+SESSION_TIMEOUT_MS = 9_000
+REGISTRATION_TIMEOUT_MS = 60_000
+"""Kafka's defaults."""
+
+_META_PROPERTIES = "meta.properties"
+_INT32_MAX = 2**31 - 1
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BrokerSettings:
+    """What the fields mean:
+
+    * ``controllers`` are the addresses to begin with.
+    * ``cluster_id`` is ``None`` if the controllers have to tell it.
+    * ``features`` are the lowest and highest level by name.
+    * ``max_version`` is the highest version of BrokerRegistration to be used, and ``max_heartbeat_version`` that of
+      BrokerHeartbeat, which depends on the release.
+    * ``cordoned_log_dirs`` are some of ``log_dirs``.
+    * ``static_configs`` are names and values. The value of a secret is ``None`` (C7). There are none if ``max_version``
+      has none.
+    * ``stay_fenced`` means that the broker never asks to be unfenced.
+    * ``client`` says how it gets in at secured controllers.
+    """
+
+    broker_id: int
+    controllers: tuple[Address, ...]
+    listeners: tuple[Endpoint, ...]
+    features: Mapping[str, tuple[int, int]]
+    log_dirs: tuple[uuid.UUID, ...]
+    incarnation_id: uuid.UUID
+    cluster_id: str | None = None
+    rack: str | None = None
+    cordoned_log_dirs: tuple[uuid.UUID, ...] = ()
+    static_configs: tuple[tuple[str, str | None], ...] = ()
+    max_version: int = NEWEST_REGISTRATION
+    max_heartbeat_version: int
+    stay_fenced: bool = False
+    client: ClientConfig = field(default_factory=ClientConfig)
+    heartbeat_interval_ms: int = HEARTBEAT_INTERVAL_MS
+    session_timeout_ms: int = SESSION_TIMEOUT_MS
+    registration_timeout_ms: int = REGISTRATION_TIMEOUT_MS
+
+    @classmethod
+    def of(
+        cls,
+        *,
+        bootstrap_controller: str | None = None,
+        broker_id: int | None = None,
+        config: str | Path | None = None,
+        override: Iterable[str] = (),
+        listener: Iterable[str] = (),
+        cluster_id: str | None = None,
+        release: str = RELEASES[-1],
+        max_version: int = NEWEST_REGISTRATION,
+        stay_fenced: bool = False,
+        client: ClientConfig | None = None,
+        config_constraints: str | Path | None = None,
+    ) -> BrokerSettings:
+        """From the options of ``mock-broker``, which have the same names. ``client`` is what ``--command-config`` says.
+
+        Raises ValueError, with one line of text that names the option or property.
+
+        An option wins over an entry of ``override`` (``NAME=VALUE``), and that wins over the file. The static configs
+        are those that Kafka defines, and those that the file of ``config_constraints`` defines.
+        """
+        properties = read(config, override)
+        if broker_id is not None:
+            properties["node.id"] = str(broker_id)
+        told = list(listener)
+        if told:
+            properties[ADVERTISED] = ",".join(map(_with_name, told))
+            # Read here only so that an error names the option.
+            addresses({"--listener": properties[ADVERTISED]}, "--listener")
+        if release_of(release) not in RELEASES:
+            raise ConfigError(f"--release: {release!r} is not one of {', '.join(RELEASES)}")
+        if not 0 <= max_version <= NEWEST_REGISTRATION:
+            raise ConfigError(f"--max-version: from 0 to {NEWEST_REGISTRATION}, not {max_version}")
+        facts = release_facts(release)
+        identity = _broker_id(properties)
+        directories = tuple(_directories(properties, identity))
+        return cls(
+            broker_id=identity,
+            controllers=_controllers(bootstrap_controller),
+            listeners=tuple(_listeners(properties)),
+            features=facts.feature_ranges(),
+            log_dirs=tuple(directory.directory_id for directory in directories),
+            cordoned_log_dirs=tuple(_cordoned(properties, directories)),
+            incarnation_id=uuid.uuid4(),
+            cluster_id=cluster_id
+            or next((directory.cluster_id for directory in directories if directory.cluster_id), None),
+            rack=properties.get("broker.rack"),
+            static_configs=_static_configs(properties, config_constraints)
+            if max_version >= STATIC_CONFIGS_VERSION
+            else (),
+            max_version=max_version,
+            max_heartbeat_version=facts.apis[ApiKey.BROKER_HEARTBEAT].max,
+            stay_fenced=stay_fenced,
+            client=client or ClientConfig(),
+            heartbeat_interval_ms=_number(properties, "broker.heartbeat.interval.ms", HEARTBEAT_INTERVAL_MS),
+            session_timeout_ms=_number(properties, "broker.session.timeout.ms", SESSION_TIMEOUT_MS),
+            registration_timeout_ms=_number(
+                properties, "initial.broker.registration.timeout.ms", REGISTRATION_TIMEOUT_MS
+            ),
+        )
+
+
+def _static_configs(
+    properties: Mapping[str, str], constraints: str | Path | None
+) -> tuple[tuple[str, str | None], ...]:
+    """The configs that the broker tells (C7).
+
+    Raises ValueError for a value of a wrong type, with which no broker starts, and for a file of definitions that can't
+    be used.
+    """
+    from kafkaproto.config.static import collect_static_configs
+
+    definitions = None if constraints is None else _definitions(constraints)
+    return tuple(collect_static_configs(properties, definitions))
+
+
+def _definitions(constraints: str | Path) -> ConfigDef:
+    from kafkaproto.config.builtin import broker_configs
+    from kafkaproto.config.constraints import load_constraints
+
+    try:
+        return load_constraints(constraints).broker(broker_configs())
+    except OSError as error:
+        raise ConfigError(f"--config-constraints: {constraints}: {error.strerror or error}") from None
+    except ValueError as error:
+        raise ConfigError(f"--config-constraints: {constraints}: {error}") from None
+
+
+def _number(properties: Mapping[str, str], name: str, default: int, lowest: int = 1) -> int:
+    text = properties.get(name)
+    if text is None:
+        return default
+    if not re.fullmatch(r"[0-9]{1,10}", text.strip()) or not lowest <= int(text) <= _INT32_MAX:
+        raise ConfigError(f"{name}: not a whole number from {lowest} to {_INT32_MAX}")
+    return int(text)
+
+
+def _broker_id(properties: Mapping[str, str]) -> int:
+    name = next((key for key in ("node.id", "broker.id") if key in properties), None)
+    if name is None:
+        raise ConfigError("which broker it is: give --id, or node.id in --config")
+    return _number(properties, name, 0, lowest=0)
+
+
+def _controllers(given: str | None) -> tuple[Address, ...]:
+    # Never taken from the properties. They may name a real cluster, which a mock joins only if it is told to.
+    if not given:
+        raise ConfigError("where the controllers are: give --bootstrap-controller; those in --config are not used")
+    try:
+        return parse_addresses(given)
+    except ValueError as error:
+        raise ConfigError(f"--bootstrap-controller: {error}") from None
+
+
+def _with_name(text: str) -> str:
+    return text if "://" in text else f"PLAINTEXT://{text}"
+
+
+def _listeners(properties: Mapping[str, str]) -> Iterator[Endpoint]:
+    """The broker's listeners, as it tells them. Listeners of controllers may be in the same file, and are left out."""
+    controllers = controller_listeners(properties)
+    by_name = protocols(properties, controllers)
+    setting = next((key for key in (ADVERTISED, LISTENERS) if properties.get(key)), None)
+    told = {LISTENERS: DEFAULT_LISTENER} if setting is None else properties
+    for name, (host, port) in addresses(told, setting or LISTENERS).items():
+        if name not in controllers:
+            protocol = SecurityProtocol.__members__.get(by_name.get(name, name), SecurityProtocol.PLAINTEXT)
+            # As in Kafka, a listener on every address is told with a name of this machine.
+            yield Endpoint(name, host or "localhost", port, protocol)
+
+
+class _Directory(NamedTuple):
+    folder: str
+    cluster_id: str | None
+    directory_id: uuid.UUID
+
+
+def _directories(properties: Mapping[str, str], broker_id: int) -> Iterator[_Directory]:
+    """Each log directory, with the ids that it was formatted with, if it was.
+
+    Raises ValueError if a directory belongs to another node, or to another cluster than the first one. No broker
+    starts with such directories.
+    """
+    from kafkaproto.records.errors import FileError
+    from kafkaproto.records.state_files import read_meta_properties
+
+    cluster_id = None
+    for folder in split_list(properties.get("log.dirs") or properties.get("log.dir") or "") or [""]:
+        path = Path(folder) / _META_PROPERTIES
+        if not folder or not path.exists():
+            yield _Directory(folder, None, uuid.uuid4())
+            continue
+        try:
+            found = read_meta_properties(path)
+        except OSError as error:
+            raise ConfigError(f"{path}: {error.strerror or error}") from None
+        except FileError as error:
+            raise ConfigError(str(error)) from None
+        if found.node_id != broker_id:
+            raise ConfigError(f"{path}: node.id is {found.node_id}, and not {broker_id}")
+        cluster_id = cluster_id or found.cluster_id
+        if found.cluster_id != cluster_id:
+            raise ConfigError(f"{path}: cluster.id is {found.cluster_id}, and {cluster_id} in another of log.dirs")
+        yield _Directory(folder, found.cluster_id, found.directory_id or uuid.uuid4())
+
+
+def _cordoned(properties: Mapping[str, str], directories: Iterable[_Directory]) -> Iterator[uuid.UUID]:
+    """The directories that cordoned.log.dirs names. A ``*`` alone means all of them.
+
+    As in Kafka, each has to be written exactly as in log.dirs.
+    """
+    ids = {directory.folder: directory.directory_id for directory in directories}
+    named = dict.fromkeys(split_list(properties.get(CORDONED_LOG_DIRS, "")))
+    if list(named) == ["*"]:
+        named = dict.fromkeys(ids)
+    for folder in named:
+        if folder not in ids:
+            raise ConfigError(f"{CORDONED_LOG_DIRS}: an entry is not among log.dirs, as each must be, or * alone")
+        yield ids[folder]

@@ -1,0 +1,98 @@
+"""How clients get in at the listeners of a mock, from its options.
+
+This is imported only if an option is about that, since most mocks let everybody in.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from os import PathLike
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from kafkaproto.config.node_listeners import split_list
+from kafkaproto.security.jaas import SETTING as JAAS
+from kafkaproto.security.jaas import password_login
+from mockcontroller.node.plan import Security
+from mockcontroller.options.node_settings import CLIENT_AUTH, ENABLED_MECHANISMS, Settings
+from mockcontroller.options.table import ConfigError
+from mockcontroller.security.listener_security import Access
+
+if TYPE_CHECKING:
+    from mockcontroller.options.listeners import ListenerConfig
+    from mockcontroller.security.auto_tls import Authority, ClientFiles
+
+
+def secured(listeners: Sequence[ListenerConfig], said: Mapping[str, Any]) -> Security:
+    """How clients get in at these listeners. Raises ValueError with one line of text."""
+    users, files = dict(_users(said.get("sasl_user", ()))), None
+    if "tls" in said:
+        listeners, files = _with_keys(listeners, users, said.get("tls_dir"))
+    elif "tls_dir" in said:
+        raise ConfigError("--tls-dir: there are files to keep only with --tls auto")
+    found = {listener.name: Access(listener, users) for listener in listeners}
+    if users and not any(access.wants_login for access in found.values()):
+        raise ConfigError("--sasl-user: no listener has logins; listener.security.protocol.map says otherwise")
+    return Security(
+        {name: access for name, access in found.items() if access.tls is not None or access.wants_login},
+        files,
+        _as_a_node(listeners[0]) if files is None else files.settings,
+    )
+
+
+def _as_a_node(listener: ListenerConfig) -> Mapping[str, str]:
+    """The settings by which Kafka's controllers get in at one another's listener of that kind."""
+    mechanism = listener.settings.get("sasl.mechanism.controller.protocol", "GSSAPI")
+    return Settings(
+        {
+            **{name: value for name, value in listener.settings.items() if name.startswith("ssl.")},
+            "security.protocol": listener.protocol,
+            "sasl.mechanism": mechanism,
+            JAAS: listener.settings.get(f"{mechanism.lower()}.{JAAS}", ""),
+        }
+    )
+
+
+def _users(given: str | Iterable[str]) -> Iterable[tuple[str, str]]:
+    for entry in [given] if isinstance(given, str) else given:
+        name, _, password = entry.partition("=")
+        if not name or not password:
+            raise ConfigError("--sasl-user: expected NAME=PASSWORD")
+        yield name, password
+
+
+def _with_keys(
+    listeners: Sequence[ListenerConfig], users: Mapping[str, str], folder: str | PathLike[str] | None
+) -> tuple[Sequence[ListenerConfig], ClientFiles]:
+    """The listeners with a key that is made now, where they have TLS and no key of their own."""
+    from mockcontroller.security.auto_tls import Authority, ClientFiles
+
+    without_key = [
+        listener for listener in listeners if listener.protocol.endswith("SSL") and not _has(listener, "keystore")
+    ]
+    if not without_key:
+        raise ConfigError("--tls: no listener needs a key; each is in plain text, or has an ssl.keystore of its own")
+    path = None if folder is None else Path(folder)
+    authority = Authority(path)
+    key = authority.key_store("mock-controller", [listener.advertised.host for listener in listeners])
+
+    def with_key(listener: ListenerConfig) -> ListenerConfig:
+        trust = {} if _has(listener, "truststore") else authority.trust_store()
+        return listener._replace(settings=Settings({**listener.settings, **key, **trust}))
+
+    files = ClientFiles(authority.certificate, _client_settings(without_key[0], authority, users), path)
+    return [with_key(listener) if listener in without_key else listener for listener in listeners], files
+
+
+def _has(listener: ListenerConfig, store: str) -> bool:
+    return any(name.startswith(f"ssl.{store}.") for name in listener.settings)
+
+
+def _client_settings(listener: ListenerConfig, authority: Authority, users: Mapping[str, str]) -> Mapping[str, str]:
+    """How a client gets in at that listener, as the first of the users."""
+    found = {"security.protocol": listener.protocol, **authority.trust_store()}
+    if listener.settings.get(CLIENT_AUTH, "none") != "none" and not _has(listener, "truststore"):
+        found |= authority.key_store("client")
+    if users and listener.protocol.startswith("SASL_"):
+        found |= password_login(*next(iter(users.items())), split_list(listener.settings[ENABLED_MECHANISMS]))
+    return found

@@ -1,0 +1,55 @@
+"""How a node reaches other nodes of its quorum: one that is to become a voter, and voters that run elsewhere.
+
+It opens a connection for one request, as Kafka's raft channel does.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from typing import TypeVar
+
+import trio
+
+from kafkaproto.client import Address, AuthenticationError, ClientConfig, ClientError, ConfigError, Connection
+from kafkaproto.client.connect import open_connection, open_stream
+from kafkaproto.client.connection import SOFTWARE_NAME
+from kafkaproto.client.version import software_version
+from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
+from kafkaproto.messages.base import Message
+
+M = TypeVar("M", bound=Message)
+
+logger = logging.getLogger("mockcontroller.server")
+
+
+async def ask(
+    settings: Mapping[str, str], host: str, port: int, seconds: float, request: Message, answer: type[M]
+) -> M | None:
+    """Send a request to the node at that address, as a client with these settings of Kafka's.
+
+    Returns ``None`` if no answer comes in time.
+    """
+    address = Address(host, port)
+    with trio.move_on_after(seconds):
+        try:
+            config = ClientConfig.from_properties(settings)
+            connection = await open_connection(
+                open_stream, address, config, lambda stream: Connection(stream, address, config)
+            )
+            try:
+                return await connection.request(request, answer)
+            finally:
+                await connection.aclose()
+        except (AuthenticationError, ConfigError) as error:
+            logger.warning("a node of the quorum can't be asked: %s", error)
+        except (OSError, ClientError):
+            return None
+    return None
+
+
+async def dial(settings: Mapping[str, str], host: str, port: int, seconds: float) -> ApiVersionsResponse | None:
+    """Ask the node at that address for its api versions."""
+    # Every connection begins with ApiVersions. The leader asks once more, and uses that answer.
+    question = ApiVersionsRequest(client_software_name=SOFTWARE_NAME, client_software_version=software_version())
+    return await ask(settings, host, port, seconds, question, ApiVersionsResponse)

@@ -1,0 +1,1 @@
+"""Real Kafka for tests: its distribution, command-line tools and node processes."""

@@ -1,0 +1,246 @@
+"""Real brokers and controllers that join a quorum: that of a mock, or any other.
+
+    with JoiningNode("4.4.0", "broker", find_quorum("127.0.0.1:9093")) as broker:
+        broker.bootstrap
+
+Only the address of a controller has to be known.  It tells how nodes find the quorum: those of a static one need the
+list of its voters.  All calls block, so trio code makes them in a worker thread.
+"""
+
+from __future__ import annotations
+
+import re
+import socket
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeVar
+
+import kafkaproto
+from kafkaproto.constants import METADATA_PARTITION, METADATA_TOPIC
+from kafkaproto.messages import (
+    ApiVersionsRequest,
+    ApiVersionsResponse,
+    DescribeClusterRequest,
+    DescribeClusterResponse,
+    DescribeQuorumRequest,
+    DescribeQuorumResponse,
+)
+from kafkaproto.messages.base import Message
+from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
+from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import KRAFT_VERSION
+from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
+from kafkaproto.uuids import uuid_from_text
+from mockcontroller.embedded.node import MockNode
+from mockcontroller.real_kafka.process import NodeFailedError, RealNode, random_uuid
+
+if TYPE_CHECKING:
+    from mockcontroller.embedded.cluster import MockCluster
+
+Role = Literal["broker", "controller"]
+
+ANSWER_TIMEOUT_S = 5.0
+
+HEARTBEAT_INTERVAL_MS = 2_000
+"""The default of broker.heartbeat.interval.ms."""
+
+M = TypeVar("M", bound=Message)
+
+OF_ONE_BROKER: Mapping[str, str] = {
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+    "share.coordinator.state.topic.replication.factor": "1",
+    "share.coordinator.state.topic.min.isr": "1",
+    "group.initial.rebalance.delay.ms": "0",
+}
+"""So that one broker is enough, and nobody waits for more members of a group."""
+
+_REPLACED = re.compile(
+    r"process\.roles|node\.id|broker\.id|.*listeners?(\..*)?|security\.inter\.broker\.protocol|controller\.quorum\.(voters|"
+    r"bootstrap\.servers)|log\.dirs?|metadata\.log\.dir"
+)
+"""What is never taken from given properties: who the node is, where it listens and keeps its data, whom it joins."""
+
+
+class Quorum(NamedTuple):
+    """What a node has to know of the controllers that it joins.
+
+    ``active`` is the address of the one that leads now. ``found_by`` is the line of server.properties.
+    """
+
+    cluster_id: str
+    voter_ids: frozenset[int]
+    active: Address
+    listener: str
+    found_by: tuple[str, str]
+
+    @property
+    def is_static(self) -> bool:
+        return self.found_by[0] == "controller.quorum.voters"
+
+
+def find_quorum(bootstrap_controller: str) -> Quorum:
+    """Ask a controller at ``HOST:PORT``, or one of several with commas between.
+
+    Raises ``NodeFailedError`` if none answers, if nobody leads, or if it may not be asked.
+    """
+    addresses = [Address.parse(entry) for entry in bootstrap_controller.split(",")]
+    for at, address in enumerate(addresses):
+        try:
+            return _quorum_at(address, bootstrap_controller)
+        except (OSError, EOFError) as error:
+            if at == len(addresses) - 1:
+                raise NodeFailedError(f"{address} doesn't answer: {error}") from None
+    raise AssertionError("unreachable")
+
+
+def _quorum_at(address: Address, bootstrap: str) -> Quorum:
+    versions = ask(address, ApiVersionsRequest(), 0, ApiVersionsResponse)
+    newest = max((key.max_version for key in versions.api_keys if key.api_key == 18), default=0)
+    question = ApiVersionsRequest(client_software_name="real-kafka", client_software_version="1")
+    versions = ask(address, question, min(newest, 4), ApiVersionsResponse)
+    levels = {feature.name: feature.max_version_level for feature in versions.finalized_features}
+    cluster = ask(address, DescribeClusterRequest(endpoint_type=2), 1, DescribeClusterResponse)
+    if cluster.error_code:
+        raise NodeFailedError(f"{address} doesn't say which cluster it belongs to: {_name(cluster.error_code)}")
+    leader = next((broker for broker in cluster.brokers if broker.broker_id == cluster.controller_id), None)
+    if leader is None:
+        raise NodeFailedError(f"{address} knows no active controller")
+    topics = [TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData()])]
+    at_leader = Address(leader.host, leader.port)
+    quorum = ask(at_leader, DescribeQuorumRequest(topics=topics), 2, DescribeQuorumResponse)
+    if quorum.error_code or not quorum.nodes:
+        raise NodeFailedError(f"{at_leader} doesn't lead, and nobody else does")
+    voters = {node.node_id: node.listeners[0] for node in quorum.nodes if node.listeners}
+    listener = next(voter.name for voter in voters.values())
+    if levels.get(KRAFT_VERSION, 0) > 0:
+        found_by = ("controller.quorum.bootstrap.servers", bootstrap)
+    else:
+        listed = ",".join(f"{node_id}@{Address(voter_id.host, voter_id.port)}" for node_id, voter_id in voters.items())
+        found_by = ("controller.quorum.voters", listed)
+    return Quorum(cluster.cluster_id, frozenset(voters), at_leader, listener, found_by)
+
+
+def ask(address: Address, request: Message, version: int, answer: type[M]) -> M:
+    """Send one request on a connection of its own. Raises ``OSError`` or ``EOFError`` if no answer comes."""
+    key = request.schema().api_key
+    assert key is not None
+    with socket.create_connection((address.host, address.port), timeout=ANSWER_TIMEOUT_S) as connection:
+        connection.sendall(kafkaproto.encode_request(request, version, correlation_id=1, client_id="real-kafka"))
+        with connection.makefile("rb") as stream:
+            length = stream.read(4)
+            frame = length + stream.read(int.from_bytes(length, "big"))
+    if len(frame) < 8:
+        raise EOFError(f"{address} closed the connection")
+    found = kafkaproto.decode_response(frame, key, version).body
+    assert isinstance(found, answer)
+    return found
+
+
+def _name(error_code: int) -> str:
+    return ErrorCode(error_code).name
+
+
+def join_mock(
+    mock: MockNode | MockCluster, role: Role, version: str, node_id: int, server_properties: Mapping[str, object]
+) -> JoiningNode:
+    """A node that is not started yet. The names of properties have ``_`` for ``.``, and values are texts or numbers.
+
+    A broker sends heartbeats often enough for the mock's time-out of sessions.
+    """
+    properties = {name.replace("_", "."): _text(value) for name, value in server_properties.items()}
+    if role == "broker":
+        mock_node = mock if isinstance(mock, MockNode) else mock.active
+        interval_ms = max(1, min(HEARTBEAT_INTERVAL_MS, mock_node.broker_session_timeout_ms // 4))
+        properties.setdefault("broker.heartbeat.interval.ms", str(interval_ms))
+    return JoiningNode(version, role, find_quorum(mock.bootstrap), node_id, properties=properties)
+
+
+def _text(value: object) -> str:
+    return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+class JoiningNode(RealNode):
+    """A broker that is ready once it is unfenced, or a controller that is ready once it is registered.
+
+    ``properties`` are further lines of server.properties. Those that would say who the node is, where it listens and
+    whom it joins have no effect, and neither do folders that they name. With ``data_dirs`` the node goes on with what
+    is there, and leaves it at its end.
+
+    The metadata that the node fetches have a folder of their own.  Those in ``data_dirs`` may have come with a copy.  A
+    node that started on them would join the controllers that they name (§8), and take the real one's place there.  So a
+    broker fetches them anew whenever it is made, and a controller goes on with its own.
+    """
+
+    def __init__(
+        self,
+        version: str,
+        role: Role,
+        quorum: Quorum,
+        node_id: int = 1,
+        *,
+        properties: Mapping[str, str] | None = None,
+        data_dirs: Sequence[Path] = (),
+        port: int = 0,
+    ) -> None:
+        self.role = role
+        if role == "broker" and node_id in quorum.voter_ids:
+            raise ValueError(
+                f"--node-id {node_id}: a voter of the quorum has this id. Start mock-controller with a --node-id that "
+                "no node of the cluster has"
+            )
+        super().__init__(version, node_id, folder=None, cluster_id=quorum.cluster_id, port=port)
+        self.quorum = quorum
+        self._given = {name: value for name, value in (properties or {}).items() if not _REPLACED.fullmatch(name)}
+        self._data_folders = [directory.resolve() for directory in data_dirs] or [self.data_folder]
+        self._metadata_folder = (self.folder if role == "broker" else self._data_folders[0]) / "metadata"
+
+    def properties(self) -> dict[str, str]:
+        own = "PLAINTEXT" if self.role == "broker" else self.quorum.listener
+        protocols = dict.fromkeys((self.quorum.listener, own), "PLAINTEXT")
+        return {
+            **(OF_ONE_BROKER if self.role == "broker" else {}),
+            **self._given,
+            "process.roles": self.role,
+            "node.id": str(self.node_id),
+            "listeners": f"{own}://{self.bootstrap}",
+            "controller.listener.names": self.quorum.listener,
+            "listener.security.protocol.map": ",".join(f"{name}:{protocol}" for name, protocol in protocols.items()),
+            self.quorum.found_by[0]: self.quorum.found_by[1],
+            "log.dirs": ",".join(map(str, self._data_folders)),
+            "metadata.log.dir": str(self._metadata_folder),
+        }
+
+    def format_options(self) -> list[str]:
+        return ["--no-initial-controllers"] if self.role == "controller" and not self.quorum.is_static else []
+
+    def format(self) -> None:
+        self.configure()
+        for folder in self._data_folders:
+            if (folder / METADATA_PARTITION).exists():
+                raise NodeFailedError(
+                    f"{folder / METADATA_PARTITION} names the controllers of the cluster that it comes from, and the "
+                    f"{self.role} would join them. If this is a copy, remove that folder from it"
+                )
+        if self.role == "controller":
+            if not (self._metadata_folder / META_PROPERTIES_FILE).exists():
+                self.format_data()
+            return
+        for folder in (*self._data_folders, self._metadata_folder):
+            if not (folder / META_PROPERTIES_FILE).exists():
+                folder.mkdir(parents=True, exist_ok=True)
+                meta = MetaProperties(self.cluster_id, self.node_id, uuid_from_text(random_uuid()))
+                write_meta_properties(folder / META_PROPERTIES_FILE, meta)
+
+    def readiness(self) -> str:
+        own = Address(self.host, self.port)
+        if self.role == "controller":
+            # Until it has read the log, it would answer DescribeCluster with an error, and log that as its own.
+            ask(own, ApiVersionsRequest(), 0, ApiVersionsResponse)
+        at, endpoint_type = (own, 1) if self.role == "broker" else (self.quorum.active, 2)
+        answer = ask(at, DescribeClusterRequest(endpoint_type=endpoint_type), 1, DescribeClusterResponse)
+        if answer.error_code:
+            return f"DescribeCluster answers {_name(answer.error_code)}"
+        return "" if self.node_id in [broker.broker_id for broker in answer.brokers] else "it is not listed yet"

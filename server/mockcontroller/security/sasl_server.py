@@ -1,0 +1,165 @@
+"""The login of one connection, without any I/O (KIP-43, KIP-152, KIP-368).
+
+A client first says which mechanism it will use, in SaslHandshake, and then sends what that mechanism asks of it. In
+version 1 of SaslHandshake that is in SaslAuthenticate. In version 0 the frames have nothing but the mechanism's own
+bytes. Before all that it may ask once for ApiVersions. Whatever else it sends ends the connection.
+
+A client whose session is limited logs in again on the same connection, and has to be the same user then.
+
+This is how Kafka 4.4 answers (``docs/kafka-behaviour.md`` § 13).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaproto.messages import (
+    SaslAuthenticateRequest,
+    SaslAuthenticateResponse,
+    SaslHandshakeRequest,
+    SaslHandshakeResponse,
+)
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.exchange.errors import error_response
+from mockcontroller.exchange.requests import api_text
+from mockcontroller.security.sasl_mechanisms import Exchange, NotProvedError
+
+if TYPE_CHECKING:
+    from kafkaproto.messages.base import Message
+    from kafkaproto.protocol.frames import Request
+    from kafkaproto.sets import SchemaSet
+
+
+class Mechanism(NamedTuple):
+    """A mechanism by which clients can log in, and how long a login holds at most, in ms. 0 is for ever."""
+
+    start: Callable[[], Exchange]
+    session_ms: int = 0
+
+
+class Session(NamedTuple):
+    """Who has logged in, how, and for how many seconds, if not for ever."""
+
+    principal: str
+    mechanism: str
+    seconds: float | None = None
+
+
+class LoginFailedError(Exception):
+    """The connection has to be closed, after ``answer`` if there is one. The text is for the log."""
+
+    def __init__(self, reason: str, answer: Message | None = None) -> None:
+        super().__init__(reason)
+        self.answer = answer
+
+
+class NotLoggedInError(Exception):
+    """The client sent a request that nobody gets answered without a login."""
+
+
+class Login:
+    """`session` is there as soon as the client is logged in. Nothing more may be asked of this object then."""
+
+    def __init__(
+        self,
+        mechanisms: Mapping[str, Mechanism],
+        schema_set: SchemaSet,
+        clock: Callable[[], float],
+        *,
+        before: Session | None = None,
+    ) -> None:
+        """``clock`` gives seconds since 1970. ``before`` is the session that goes on, if the client logs in again."""
+        self.session: Session | None = None
+        self._mechanisms = mechanisms
+        self._schema_set = schema_set
+        self._clock = clock
+        self._before = before
+        self._name = ""
+        self._exchange: Exchange | None = None
+        self._in_requests = True
+        """Whether the mechanism's bytes come in requests."""
+        self._knows_versions = False
+
+    @property
+    def has_begun(self) -> bool:
+        """Whether the client has said by which mechanism it logs in. From then on every request is for `answer`."""
+        return self._exchange is not None
+
+    @property
+    def takes_token(self) -> bool:
+        """Whether the next frame has nothing but the mechanism's own bytes, and is for `answer_token`."""
+        return self._exchange is not None and not self._in_requests
+
+    def check(self, api_key: int) -> None:
+        """Raise `NotLoggedInError` if any request of that api ends the connection. Then it needn't be read."""
+        if self._exchange is not None or api_key == ApiKey.SASL_HANDSHAKE:
+            return
+        if api_key != ApiKey.API_VERSIONS:
+            raise NotLoggedInError(f"it sent {api_text(api_key)} without logging in")
+        if self._knows_versions:
+            raise NotLoggedInError("it asked for ApiVersions twice without logging in")
+
+    def versions_told(self) -> None:
+        """Say that ApiVersions was answered without an error."""
+        self._knows_versions = True
+
+    def answer(self, request: Request) -> Message:
+        """The answer to any request but the ApiVersions that `check` allows. Raises `LoginFailedError`."""
+        body = request.body
+        if self._exchange is None:
+            assert isinstance(body, SaslHandshakeRequest)
+            return self._begin(body.mechanism, request.api_version)
+        if not self._in_requests:
+            raise LoginFailedError("it began to log in again by another mechanism")
+        if not isinstance(body, SaslAuthenticateRequest):
+            text = f"{api_text(request.api_key)} came in the middle of a login"
+            refusal = error_response(self._schema_set, request, ErrorCode.ILLEGAL_SASL_STATE, text)
+            raise LoginFailedError(text, refusal)
+        try:
+            data = self._take(self._exchange, body.auth_bytes)
+        except NotProvedError as error:
+            code = int(ErrorCode.SASL_AUTHENTICATION_FAILED)
+            answer = SaslAuthenticateResponse(error_code=code, error_message=error.told)
+            raise LoginFailedError(self._failure(error), answer) from None
+        seconds = None if self.session is None else self.session.seconds
+        return SaslAuthenticateResponse(auth_bytes=data, session_lifetime_ms=int((seconds or 0) * 1000))
+
+    def answer_token(self, token: bytes) -> bytes:
+        """As `answer`, for clients that send the mechanism's bytes alone. They get no answer if they fail."""
+        assert self._exchange is not None
+        try:
+            return self._take(self._exchange, token)
+        except NotProvedError as error:
+            raise LoginFailedError(self._failure(error)) from None
+
+    def _begin(self, name: str, version: int) -> Message:
+        answer = SaslHandshakeResponse(mechanisms=list(self._mechanisms))
+        mechanism = self._mechanisms.get(name)
+        if mechanism is None:
+            answer.error_code = int(ErrorCode.UNSUPPORTED_SASL_MECHANISM)
+            reason = f"it wants to log in by {name!r}, and there are {', '.join(self._mechanisms)}"
+            raise LoginFailedError(reason, None if self._before else answer)
+        self._name, self._exchange = name, mechanism.start()
+        # A client can't change its mechanism. It hears of that only afterwards.
+        self._in_requests = version > 0 and (self._before is None or self._before.mechanism == name)
+        return answer
+
+    def _take(self, exchange: Exchange, data: bytes) -> bytes:
+        answer = exchange.take(data)
+        if exchange.proved is None:
+            return answer
+        principal = f"User:{exchange.proved.user}"
+        if self._before is not None and self._before.principal != principal:
+            text = "a client can't become another user"
+            raise NotProvedError(f"{text}: it was {self._before.principal}, and gave the password of {principal}", text)
+        session_ms, expires = self._mechanisms[self._name].session_ms, exchange.proved.expires
+        limits = [session_ms / 1000] if session_ms > 0 else []
+        if expires is not None:
+            limits.append(max(0.0, expires - self._clock()))
+        self.session = Session(principal, self._name, min(limits, default=None))
+        return answer
+
+    def _failure(self, error: NotProvedError) -> str:
+        return f"its login by {self._name} failed: {error}"

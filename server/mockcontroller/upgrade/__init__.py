@@ -1,0 +1,1 @@
+"""Upgrade reports: what blocks an upgrade, and the steps that complete it."""

@@ -1,0 +1,367 @@
+"""Reports everything that blocks an upgrade.
+
+For each node that stands against it, the report has the node's role, its range, and the command that helps (F2). It
+also has every config that would break a rule at the wanted level (C5).
+
+The answer to UpdateFeatures names only the first obstacle. This report names all, for the mock's log, for a dry run and
+for ``mock-controller explain-upgrade``. It is made from an image and what else is known, without asking any node. Its
+JSON names each feature that a node lacks, and its lines for people each thing to do.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from enum import StrEnum
+from itertools import islice
+from typing import TYPE_CHECKING, Any
+
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
+from mockcontroller.decisions.features.validation import Cause, Refusal, Situation, Update, refusals
+from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
+from mockcontroller.metadata.image import Image
+from mockcontroller.options.behaviour import Behaviour
+from mockcontroller.upgrade import remedies
+
+if TYPE_CHECKING:
+    from mockcontroller.decisions.configs.audit import Audit, Finding, Omission
+    from mockcontroller.decisions.configs.rules import ConfigRules
+    from mockcontroller.options.configs import ConfigSettings
+    from mockcontroller.state.node import NodeState
+
+
+class Role(StrEnum):
+    """What a node is to the cluster."""
+
+    ACTIVE = "active controller"
+    VOTER = "voter"
+    GONE_VOTER = "voter that is gone"
+    OBSERVER = "observer"
+    STALE = "stale registration"
+    NO_VOTER = "registration without a voter"
+    """An observer, or a stale registration. The log alone doesn't tell whether the process runs."""
+    STATIC = "static-list id"
+    BROKER = "broker"
+    FENCED_BROKER = "fenced broker"
+
+
+@dataclass(frozen=True, slots=True)
+class Surroundings:
+    """What the image does not say.
+
+    * ``voters`` are the live voters.
+    * ``behaviour`` says how api key 94 is answered.
+    * ``is_connected`` tells whether a controller's process is seen to run. It is ``None`` if nobody can tell.
+    * ``rules`` are those of configs. They are ``None`` if a change of metadata.version does not look at configs.
+    """
+
+    voters: frozenset[int]
+    behaviour: Behaviour = field(default_factory=Behaviour)
+    is_connected: Callable[[int], bool] | None = None
+    rules: ConfigRules | None = None
+
+    @classmethod
+    def of(cls, node: NodeState) -> Surroundings:
+        """What a running node knows of them."""
+        voters = frozenset(voter.voter_id for voter in node.live_voters())
+        return cls(voters, node.config.behaviour, node.is_connected, rules_if_checked(node.config.configs))
+
+
+def rules_if_checked(settings: ConfigSettings) -> ConfigRules | None:
+    """The rules that configs are checked by when metadata.version changes. ``None`` without validation."""
+    if not settings.validation:
+        return None
+    # Imported only here, because most nodes have no validation, and need no definitions of configs.
+    from mockcontroller.decisions.configs.rules import rules_of
+
+    return rules_of(settings)
+
+
+OBSTACLES_MAX = 1_000
+"""Refusals that a report names: a request may have thousands of features, and a cluster thousands of nodes."""
+_WORDS = re.compile(r"\w+")
+
+CONFIG = "config"
+"""The cause of an obstacle that the audit of configs found."""
+
+
+@dataclass(frozen=True, slots=True)
+class Obstacle:
+    """One thing that blocks ``update``: a refusal of the feature checks, or a config that the audit found.
+
+    ``role`` is ``None`` if the obstacle is not a node of the cluster.
+    """
+
+    update: Update
+    found: Refusal | Finding
+    role: Role | None
+    remedy: str
+
+    @property
+    def is_config(self) -> bool:
+        """Whether the audit found it."""
+        return not isinstance(self.found, Refusal)
+
+    @property
+    def node_id(self) -> int | None:
+        """``None`` if the obstacle is a rule, or a config that belongs to no single node."""
+        if isinstance(self.found, Refusal):
+            return self.found.node_id if self.role is not None else None
+        return self.found.broker_id
+
+    @property
+    def text(self) -> str:
+        """One line for people."""
+        return _text([self])
+
+    @property
+    def in_the_way(self) -> object:
+        """A node, which is the same one whatever features it lacks, or else a single rule or config."""
+        if self.is_config or self.node_id is None:
+            return self.update, self.found.reason
+        return self.role, self.node_id
+
+    @property
+    def solution(self) -> object:
+        """Equal for what the same remedy helps against, be it at one node or at several."""
+        if not self.remedy or self.node_id is None:
+            return self.in_the_way
+        own = str(self.node_id)
+        return self.update, self.role, tuple(word for word in _WORDS.findall(self.remedy) if word != own)
+
+    def as_json(self) -> dict[str, object]:
+        found = self.found
+        supported = found.supported if isinstance(found, Refusal) else None
+        shown: dict[str, object] = {
+            "feature": self.update.feature, "level": self.update.level,
+            "cause": str(found.cause) if isinstance(found, Refusal) else CONFIG, "nodeId": self.node_id,
+            "role": None if self.role is None else str(self.role),
+            "supported": None if supported is None else {"min": supported[0], "max": supported[1]},
+            "config": None if isinstance(found, Refusal) else found.as_json(),
+            "reason": found.reason, "remedy": self.remedy or None,
+        }  # fmt: skip
+        return shown
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    """``obstacles`` are in the order of a controller's checks.
+
+    ``skipped`` are the decommissioned controllers, which were not asked. ``omissions`` are the configs that could not
+    be looked at.
+    """
+
+    updates: tuple[Update, ...]
+    obstacles: tuple[Obstacle, ...]
+    skipped: tuple[int, ...]
+    omissions: tuple[Omission, ...] = ()
+
+    @property
+    def blocked(self) -> bool:
+        return bool(self.obstacles)
+
+    def texts(self) -> list[str]:
+        """What blocks, for people: one text for each of the groups."""
+        return [_text(alike) for alike in self.groups()]
+
+    def groups(self) -> list[list[Obstacle]]:
+        """What blocks: each node once, for the first feature that it lacks. Those that the same remedy helps are
+        together.
+        """
+        once: dict[object, Obstacle] = {}
+        for obstacle in self.obstacles:
+            once.setdefault(obstacle.in_the_way, obstacle)
+        together: dict[object, list[Obstacle]] = {}
+        for obstacle in once.values():
+            together.setdefault(obstacle.solution, []).append(obstacle)
+        return list(together.values())
+
+    @property
+    def or_more(self) -> str:
+        """What follows a number of obstacles, for people: nothing, unless there may be more than the report names."""
+        return "" if len(self.obstacles) < OBSTACLES_MAX else " or more"
+
+    def lines(self) -> Iterator[str]:
+        """A heading, then a line for each of the texts and of the notes."""
+        texts = self.texts()
+        yield self._heading(len(texts))
+        for number, text in enumerate(texts, 1):
+            yield f"obstacle {number} of {len(texts)}: {text}"
+        yield from self._notes()
+
+    def markdown(self) -> Iterator[str]:
+        """The same as Markdown, with the obstacles as a numbered list."""
+        texts = self.texts()
+        yield f"**{escaped(self._heading(len(texts)))}**"
+        for lines in (
+            [f"{number}. {escaped(text)}" for number, text in enumerate(texts, 1)],
+            [f"- {escaped(note)}" for note in self._notes()],
+        ):
+            if lines:
+                yield ""
+                yield from lines
+
+    def _heading(self, count: int) -> str:
+        wanted = ", ".join(f"{update.feature}={update.level}" for update in self.updates)
+        plural = "" if count == 1 and not self.or_more else "s"
+        verdict = f"blocked by {count}{self.or_more} obstacle{plural}" if count else "not blocked"
+        return f"update of {wanted}: {verdict}"
+
+    def _notes(self) -> Iterator[str]:
+        """Each controller that was skipped, and each broker that was not audited."""
+        for controller_id in self.skipped:
+            yield f"controller {controller_id} is decommissioned and was not asked"
+        for omission in self.omissions:
+            yield omission.text
+
+    def as_json(self) -> dict[str, Any]:
+        return {
+            "blocked": self.blocked,
+            "updates": [{"feature": update.feature, "level": update.level} for update in self.updates],
+            "obstacles": [obstacle.as_json() for obstacle in self.obstacles],
+            "skipped": [{"nodeId": omission, "reason": "decommissioned"} for omission in self.skipped],
+            "notAudited": [omission.as_json() for omission in self.omissions],
+        }
+
+
+def escaped(text: str) -> str:
+    """The text for Markdown, without anything that would be read as a sign of it."""
+    return re.sub(r"([\\`*_<>|])", r"\\\1", text)
+
+
+def _text(alike: Sequence[Obstacle]) -> str:
+    """One line for obstacles with the same remedy."""
+    first = alike[0]
+    text = first.update.refused("; ".join(obstacle.found.reason for obstacle in alike))
+    others = [
+        str(obstacle) for obstacle in dict.fromkeys(obstacle.node_id for obstacle in alike) if obstacle != first.node_id
+    ]
+    if first.role is not None:
+        text += f" [{'each: ' * bool(others)}{first.role}]"
+    if first.remedy:
+        text += f"; {first.remedy}"
+    return f"{text}; the same for {', '.join(others)}" if others else text
+
+
+def why_blocked(situation: Situation, updates: Sequence[Update], around: Surroundings) -> Report:
+    """Make the whole report. It has no obstacles if the updates can be made."""
+    obstacles = []
+    for refusal in islice(refusals(situation, updates), OBSTACLES_MAX):
+        role = _role(situation, refusal, around)
+        obstacles.append(Obstacle(refusal.update, refusal, role, _remedy(situation, refusal, role, around)))
+    change, found = _audited(situation, updates, around.rules)
+    if change is None or found is None:
+        return Report(tuple(updates), tuple(obstacles), situation.skipped())
+    image = situation.image
+    for finding in found.findings:
+        role = _broker_role(image, finding.broker_id)
+        obstacles.append(Obstacle(change, finding, role, _config_remedy(image, finding)))
+    return Report(tuple(updates), tuple(obstacles), situation.skipped(), found.omissions)
+
+
+def _audited(
+    situation: Situation, updates: Sequence[Update], rules: ConfigRules | None
+) -> tuple[Update | None, Audit | None]:
+    """The change of metadata.version, if one is wanted, and the audit of configs for it."""
+    if rules is None:
+        return None, None
+    from mockcontroller.decisions.configs.audit import audit, change_of_level
+
+    change = change_of_level(situation, updates)
+    return change, None if change is None else audit(situation.image, rules, change.level)
+
+
+def _role(situation: Situation, refusal: Refusal, around: Surroundings) -> Role | None:
+    node_id = refusal.node_id
+    if node_id is None or refusal.cause is Cause.UNKNOWN_FEATURE:
+        return None
+    if refusal.cause is Cause.LOCAL:
+        return Role.ACTIVE
+    if refusal.cause is Cause.BROKER:
+        return _broker_role(situation.image, node_id)
+    if refusal.cause is Cause.NOT_REGISTERED:
+        return Role.STATIC
+    is_voter = node_id in around.voters
+    if around.is_connected is None:
+        return Role.VOTER if is_voter else Role.NO_VOTER
+    if around.is_connected(node_id):
+        return Role.VOTER if is_voter else Role.OBSERVER
+    return Role.GONE_VOTER if is_voter else Role.STALE
+
+
+def _broker_role(image: Image, broker_id: int | None) -> Role | None:
+    broker = None if broker_id is None else image.brokers.get(broker_id)
+    if broker is None:
+        return None
+    return Role.FENCED_BROKER if broker.fenced else Role.BROKER
+
+
+def _remedy(situation: Situation, refusal: Refusal, role: Role | None, around: Surroundings) -> str:
+    if role is None:
+        return _rule_remedy(refusal)
+    upgrade = "start it with a release that supports the level"
+    if role is Role.ACTIVE:
+        return "run a release that supports the level on the controllers"
+    if role in (Role.BROKER, Role.FENCED_BROKER):
+        return f"{upgrade}, or if it is gone: {remedies.unregister_broker(refusal.node_id)}"
+    if role is Role.STATIC:
+        return _static_remedy(situation, refusal)
+    retire = _retire(situation, refusal, around)
+    if role is Role.OBSERVER:
+        return f"{upgrade}, or stop it and then: {retire}"
+    if role in (Role.VOTER, Role.GONE_VOTER):
+        retire = f"{_remove_voter(situation, refusal)}, then: {retire}"
+        return retire if role is Role.GONE_VOTER else f"{upgrade}, or if it is gone: {retire}"
+    return retire if role is Role.STALE else f"if it is gone: {retire}; if it runs, {upgrade}"
+
+
+def _config_remedy(image: Image, finding: Finding) -> str:
+    """What to do about a config: change the file of a broker, or run a command."""
+    (kind, name), config, broker_id = finding.resource, finding.violation.config, finding.broker_id
+    if finding.static:
+        return (
+            f"change it in server.properties of broker {broker_id} and restart the broker, or if it is gone: "
+            f"{remedies.unregister_broker(broker_id)}"
+        )
+    entity = f"--entity-type {'topics' if kind == ConfigResourceType.TOPIC else 'brokers'}"
+    command = f"kafka-configs --alter {entity} {f'--entity-name {name}' if name else '--entity-default'}"
+    if not name and config == MIN_INSYNC_REPLICAS and image.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0:
+        # The controllers must know this config then, so it can't be taken away.
+        return f"{command} --add-config {config}=VALUE"
+    delete = f"{command} --delete-config {config}"
+    if broker_id is not None and broker_id not in image.brokers and broker_id not in image.registrations:
+        # Configs stay when a registration goes, but can be altered only while the node is registered.
+        return f"start a broker with the id {broker_id}, as no such node is registered, then: {delete}"
+    return f"give it another value, or: {delete}"
+
+
+def _rule_remedy(refusal: Refusal) -> str:
+    if refusal.needs is not None:
+        return f"first, or with it: {remedies.upgrade_feature(*refusal.needs)}"
+    return ""
+
+
+def _static_remedy(situation: Situation, refusal: Refusal) -> str:
+    marked = "; it is decommissioned" if refusal.node_id in situation.image.registrations else ""
+    return (
+        "start it, so that it registers, or remove its id from controller.quorum.voters on every node and restart "
+        f"them{marked}"
+    )
+
+
+def _remove_voter(situation: Situation, refusal: Refusal) -> str:
+    if situation.image.quorum.kraft_version > 0:
+        return remedies.remove_voter(situation.image.quorum, refusal.node_id)
+    return "remove its id from controller.quorum.voters on every node and restart them"
+
+
+def _retire(situation: Situation, refusal: Refusal, around: Surroundings) -> str:
+    """The command that takes a registration out of decisions, at this level and with these controllers."""
+    level = situation.image.features.metadata_version or 0
+    return remedies.retire(around.behaviour, level, refusal.node_id) or (
+        f"no command can take it out below metadata.version {CONTROLLER_UNREGISTRATION_LEVEL}; "
+        "a controller with its id that supports the level must start and register"
+    )

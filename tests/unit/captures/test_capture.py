@@ -1,0 +1,284 @@
+"""K4: captures of any kind are read, and what is missing in them is told."""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import random
+import struct
+from collections.abc import Callable, Iterable
+
+import pytest
+
+import kafkaproto
+from kafkaproto import Message, SchemaSet
+from kafkaproto.captures.capture import Capture, read_capture, read_input
+from kafkaproto.captures.packets import ETHERNET, IPV4, LINUX, LINUX_2, LOOP, NULL, RAW
+from kafkaproto.captures.pcap_reader import CaptureError, Packet, is_capture, read_packets
+from kafkaproto.captures.pcap_writer import CaptureWriter
+from kafkaproto.messages import (
+    ApiVersionsRequest,
+    ApiVersionsResponse,
+    MetadataRequest,
+    MetadataResponse,
+    ProduceRequest,
+    SaslHandshakeRequest,
+    SaslHandshakeResponse,
+    UnregisterControllerRequest,
+    UnregisterControllerResponse,
+)
+from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.frames import with_length
+from tests.golden.captures import capture
+from tests.seeding import SEED
+from tests.unit.captures.test_dumps import ANSWER, REQUEST
+
+BUNDLED = SchemaSet.bundled()
+CLIENT, SERVER = Address("127.0.0.1", 40000), Address("127.0.0.1", 9093)
+
+
+def request(message: Message, version: int, correlation_id: int) -> bytes:
+    return kafkaproto.encode_request(message, version, correlation_id=correlation_id, client_id="me")
+
+
+def answer(message: Message, version: int, correlation_id: int) -> bytes:
+    return kafkaproto.encode_response(message, version, correlation_id=correlation_id)
+
+
+def written(frames: Iterable[bytes], most: int = 65_000) -> bytes:
+    """A capture in which client and server sent the frames in turn, ``most`` bytes in a packet."""
+    file = io.BytesIO()
+    connection = CaptureWriter(file).connection(CLIENT, SERVER, 0)
+    for number, frame in enumerate(frames):
+        for start in range(0, len(frame), most):
+            connection.add(frame[start : start + most], number / 10, by_client=number % 2 == 0)
+    connection.end(9, by_client=True)
+    return file.getvalue()
+
+
+def packets(frames: Iterable[bytes], *, most: int = 65_000) -> list[Packet]:
+    """The packets of such a capture."""
+    return list(read_packets(written(frames, most)))
+
+
+def talk(number: int) -> list[bytes]:
+    """So many requests and their answers."""
+    return [
+        frame
+        for id_ in range(number)
+        for frame in (
+            request(UnregisterControllerRequest(controller_id=id_), 0, id_),
+            answer(UnregisterControllerResponse(error_message="x" * id_), 0, id_),
+        )
+    ]
+
+
+def pairs(found: Capture) -> list[tuple[bytes | None, bytes | None]]:
+    return [(one.request and one.request.data, one.answer and one.answer.data) for _, one in found.exchanges]
+
+
+# -- Files and links
+
+
+@pytest.mark.parametrize("name", ["ethernet.pcap", "ethernet.pcapng", "ipv6.pcap", "cooked-1.pcap", "cooked-2.pcap"])
+def test_captures_of_tcpdump(name: str) -> None:
+    found = read_input(BUNDLED, [capture(name)])
+    assert pairs(found) == [(REQUEST, ANSWER)]
+    assert found.notes == []
+
+
+def ethernet(data: bytes, tags: bytes = b"") -> bytes:
+    return bytes(12) + tags + b"\x08\x00" + data
+
+
+@pytest.mark.parametrize(
+    ("link", "wrapped"),
+    [
+        (RAW, lambda data: data),
+        (IPV4, lambda data: data),
+        (NULL, lambda data: b"\x02\0\0\0" + data),
+        (LOOP, lambda data: b"\0\0\0\x02" + data),
+        (ETHERNET, ethernet),
+        (ETHERNET, lambda data: ethernet(data, b"\x81\0\0\x07")),
+        (ETHERNET, lambda data: ethernet(data, b"\x88\xa8\0\x07\x81\0\0\x08")),
+        (ETHERNET, lambda data: ethernet(data) + bytes(6)),
+        (LINUX, lambda data: bytes(14) + b"\x08\0" + data),
+        (LINUX_2, lambda data: b"\x08\0" + bytes(18) + data),
+    ],
+)
+def test_links(link: int, wrapped: Callable[[bytes], bytes]) -> None:
+    sent = [one._replace(link=link, data=wrapped(one.data)) for one in packets([REQUEST, ANSWER])]
+    assert pairs(read_capture(BUNDLED, sent)) == [(REQUEST, ANSWER)]
+
+
+@pytest.mark.parametrize("order", "<>")
+@pytest.mark.parametrize(("magic", "unit"), [(0xA1B2C3D4, 1_000_000), (0xA1B23C4D, 1_000_000_000)])
+def test_byte_orders_and_units_of_time(order: str, magic: int, unit: int) -> None:
+    data = struct.pack(f"{order}IHHiIII", magic, 2, 4, 0, 0, 65535, RAW)
+    data += struct.pack(f"{order}IIII", 7, unit // 2, 3, 9) + b"abc"
+    assert is_capture(data)
+    assert list(read_packets(data)) == [Packet(1, 7.5, RAW, b"abc", 9)]
+
+
+def block(kind: int, body: bytes, order: str) -> bytes:
+    size = len(body) + 12
+    return struct.pack(f"{order}II", kind, size) + body + struct.pack(f"{order}I", size)
+
+
+@pytest.mark.parametrize("order", "<>")
+def test_blocks_of_pcapng(order: str) -> None:
+    """Times in an interface's unit, the older and the simple kind of packet, and a section in another byte order."""
+    section = block(0x0A0D0D0A, struct.pack(f"{order}IHHq", 0x1A2B3C4D, 1, 0, -1), order)
+    unit = struct.pack(f"{order}HHBxxxHHqHH", 9, 1, 3, 14, 8, 100, 0, 0)
+    data = section + block(1, struct.pack(f"{order}HHI", RAW, 0, 0) + unit, order)
+    data += block(6, struct.pack(f"{order}IIIII", 0, 0, 1500, 4, 4) + b"abcd", order)
+    data += block(2, struct.pack(f"{order}HHIIII", 0, 0, 0, 2500, 4, 4) + b"abcd", order)
+    data += block(3, struct.pack(f"{order}I", 4) + b"abcd", order) + block(5, bytes(12), order)
+    assert is_capture(data)
+    assert [(one.number, one.time) for one in read_packets(data + data)] == [
+        (1, 101.5), (2, 102.5), (3, 0), (4, 101.5), (5, 102.5), (6, 0),
+    ]  # fmt: skip
+
+
+@pytest.mark.parametrize("name", ["ethernet.pcap", "ethernet.pcapng"])
+def test_a_file_that_was_cut_short_keeps_what_it_has(name: str) -> None:
+    whole = capture(name)
+    all_packets = list(read_packets(whole))
+    for size in range(4, len(whole)):
+        found: list[Packet] = []
+        with contextlib.suppress(CaptureError):
+            found += read_packets(whole[:size])
+        assert found == all_packets[: len(found)]
+    assert "the file ends in" in read_input(BUNDLED, [whole[:-1]]).notes[0]
+
+
+# -- Connections
+
+
+def test_packets_in_any_order_sent_again_and_cut_into_pieces() -> None:
+    source = random.Random(SEED)
+    frames = talk(20)
+    sent = packets(frames, most=7)
+    sent += source.sample(sent, 30)
+    start, rest = sent[:3], sent[3:]
+    source.shuffle(rest)
+    found = read_capture(BUNDLED, start + rest)
+    assert sorted(pairs(found)) == sorted(zip(frames[::2], frames[1::2], strict=True)), SEED
+    assert found.notes == ["connection 1: some packets were sent again"], SEED
+
+
+def test_sequence_numbers_begin_again_after_4_gib() -> None:
+    frames = talk(3)
+    sent = [
+        one._replace(data=one.data[:24] + ((number + 2**32 - 30) % 2**32).to_bytes(4, "big") + one.data[28:])
+        for one in packets(frames)
+        for number in [int.from_bytes(one.data[24:28], "big")]
+    ]
+    assert pairs(read_capture(BUNDLED, sent)) == list(zip(frames[::2], frames[1::2], strict=True))
+
+
+def test_a_capture_that_begins_in_the_middle() -> None:
+    """The first packet has the end of a request; the answer of another request is the first thing that came back."""
+    frames = talk(6)
+    middle = packets(frames, most=20)[6:]
+    found = read_capture(BUNDLED, middle)
+    assert pairs(found)[-4:] == list(zip(frames[4::2], frames[5::2], strict=True))
+    assert "connection 1: begins before the capture" in found.notes
+
+
+def test_missing_packets_cost_only_what_they_had() -> None:
+    """Whichever packet is missing, all others are read, and the notes say how much isn't there."""
+    frames = talk(8)
+    expected = set(zip(frames[::2], frames[1::2], strict=True))
+    sent = packets(frames)
+    for missing in range(3, len(sent) - 2):
+        found = read_capture(BUNDLED, sent[:missing] + sent[missing + 1 :])
+        assert len(expected - set(pairs(found))) == 1, missing
+        assert f"connection 1: {len(frames[missing - 3])} bytes weren't captured" in found.notes, missing
+
+
+def test_packets_that_were_cut_short() -> None:
+    """As tcpdump -s 60 leaves them: how long the frames are is known, so that all are found."""
+    frames = talk(8)
+    sent = [one._replace(data=one.data[:60]) for one in packets(frames)]
+    found = [one for _, one in read_capture(BUNDLED, sent).exchanges]
+    assert [one.api_key for one in found] == [94] * 8
+    assert [one.request and one.request.size for one in found] == [len(frame) for frame in frames[::2]]
+    assert [one.answer and one.answer.size for one in found] == [len(frame) for frame in frames[1::2]]
+
+
+def test_any_packets_are_read_without_an_error() -> None:
+    """K5, for captures: what is damaged or left out raises nothing."""
+    whole = list(read_packets(capture("programs.pcap")))
+    for number in range(150):
+        source = random.Random(f"{SEED} {number}")
+        at = source.randrange(len(whole) - 50)
+        chosen = [one for one in whole[at : at + 50] if source.random() < 0.9]
+        for index in range(0, len(chosen), 5):
+            data = bytearray(chosen[index].data)
+            data[source.randrange(len(data))] = source.randrange(256)
+            chosen[index] = chosen[index]._replace(data=bytes(data[: source.randrange(20, len(data) + 1)]))
+        read_capture(BUNDLED, chosen)
+
+
+def test_every_request_of_real_programs_is_found() -> None:
+    found = read_input(BUNDLED, [capture("programs.pcap")])
+    assert found.notes == []
+    frames = [frame for pair in pairs(found) for frame in pair if frame is not None]
+    assert len(frames) == 2907
+    assert all(one.api_key is not None for _, one in found.exchanges)
+
+
+def test_tls_is_told() -> None:
+    hello = bytes.fromhex("16030100050100000100")
+    found = read_capture(BUNDLED, packets([hello]))
+    assert found.exchanges == []
+    assert found.notes == [f"encrypted by TLS, so that it can't be read: {CLIENT} and {SERVER}"]
+
+
+def test_another_protocol_is_told() -> None:
+    found = read_capture(BUNDLED, packets([b"GET / HTTP/1.1\r\n\r\n", b"HTTP/1.1 200 OK\r\n\r\n"]))
+    assert found.exchanges == []
+    assert found.notes == [f"no requests between {CLIENT} and {SERVER}"]
+
+
+# -- Which answer belongs to which request
+
+
+def test_answers_are_found_by_their_correlation_ids() -> None:
+    """Produce with acks 0 has no answer, and an unknown version of ApiVersions is answered in version 0."""
+    silent = request(ProduceRequest(acks=0), 9, 1)
+    asked, came = request(MetadataRequest(), 12, 2), answer(MetadataResponse(), 12, 2)
+    newer = request(ApiVersionsRequest(), 4, 3)
+    refused = answer(ApiVersionsResponse(error_code=35), 0, 3)
+    found = read_capture(BUNDLED, packets([silent + asked + newer, refused + came]))
+    assert pairs(found) == [(silent, None), (asked, came), (newer, refused)]
+    assert [one.answered_version for _, one in found.exchanges] == [None, 12, 0]
+
+
+def test_tokens_of_sasl_have_no_header() -> None:
+    hand = request(SaslHandshakeRequest(mechanism="PLAIN"), 0, 1)
+    shake = answer(SaslHandshakeResponse(mechanisms=["PLAIN"]), 0, 1)
+    token, done = with_length(b"\0alice\0secret"), with_length(b"")
+    asked, came = request(MetadataRequest(), 12, 2), answer(MetadataResponse(), 12, 2)
+    found = read_capture(BUNDLED, packets([hand, shake, token, done, asked, came]))
+    assert pairs(found) == [(hand, shake), (token, done), (asked, came)]
+    assert [one.api_key for _, one in found.exchanges] == [17, None, 3]
+
+
+# -- Bytes without packets
+
+
+def test_frames_alone() -> None:
+    second = request(MetadataRequest(), 12, 8)
+    assert pairs(read_input(BUNDLED, [REQUEST])) == [(REQUEST, None)]
+    assert pairs(read_input(BUNDLED, [REQUEST + second])) == [(REQUEST, None), (second, None)]
+    assert pairs(read_input(BUNDLED, [ANSWER])) == [(None, ANSWER)]
+    assert pairs(read_input(BUNDLED, [ANSWER, REQUEST])) == [(REQUEST, ANSWER)]
+
+
+@pytest.mark.parametrize(("frame", "pair"), [(REQUEST, (REQUEST, None)), (ANSWER, (None, ANSWER))])
+def test_a_length_that_is_not_there_is_worked_out(frame: bytes, pair: tuple[bytes | None, bytes | None]) -> None:
+    found = read_input(BUNDLED, [frame[4:]])
+    assert pairs(found) == [pair]
+    assert found.notes == ["there is no length in front, so it was worked out"]

@@ -1,0 +1,98 @@
+"""L2: principals of certificates. What is right was asked of Java and of Kafka 4.4.0's own classes."""
+
+from __future__ import annotations
+
+import pytest
+from cryptography import x509
+from cryptography.x509 import NameAttribute, ObjectIdentifier, RelativeDistinguishedName
+from cryptography.x509.oid import NameOID
+
+from kafkaproto.config import ConfigError
+from mockcontroller.security.principal_mapping import NoRuleError, PrincipalRules, name_text
+
+CN, O, OU = NameOID.COMMON_NAME, NameOID.ORGANIZATION_NAME, NameOID.ORGANIZATIONAL_UNIT_NAME  # noqa: E741
+SIX_PARTS = "^CN=(.*?),OU=(.*?),O=(.*?),L=(.*?),ST=(.*?),C=(.*?)$"
+
+
+@pytest.mark.parametrize(
+    ("parts", "text"),
+    [
+        ([(CN, "alice")], "CN=alice"),
+        (
+            [
+                (NameOID.COUNTRY_NAME, "DE"),
+                (NameOID.STATE_OR_PROVINCE_NAME, "Bayern"),
+                (NameOID.LOCALITY_NAME, "München"),
+                (O, "Example, Inc."),
+                (OU, "R+D"),
+                (CN, "kafka-admin"),
+            ],
+            r"CN=kafka-admin,OU=R\+D,O=Example\, Inc.,L=München,ST=Bayern,C=DE",
+        ),
+        ([(CN, " lead"), (O, "trail ")], r"O=trail\ ,CN=\ lead"),
+        ([(CN, "#hash"), (O, 'a"b\\c<d>e;f=g')], r"O=a\"b\\c\<d\>e\;f\=g,CN=\#hash"),
+        ([(CN, "a#b?c/d*e:f\0g")], r"CN=a\#b?c/d*e:f\00g"),
+        ([(NameOID.EMAIL_ADDRESS, "a@b.c"), (CN, "mail")], "CN=mail,1.2.840.113549.1.9.1=#16056140622e63"),
+        ([(NameOID.SERIAL_NUMBER, "42")], "2.5.4.5=#13023432"),
+        ([(ObjectIdentifier("1.2.3.4"), "custom")], "1.2.3.4=#0c06637573746f6d"),
+        ([(ObjectIdentifier("1.2.3.4"), "x" * 200)], "1.2.3.4=#0c81c8" + "78" * 200),
+        ([(NameOID.DOMAIN_COMPONENT, "com"), (NameOID.USER_ID, "u1")], "UID=u1,DC=com"),
+        ([], ""),
+    ],
+)  # fmt: skip
+def test_a_name_is_written_as_java_does(parts: list[tuple[ObjectIdentifier, str]], text: str) -> None:
+    assert name_text(x509.Name([NameAttribute(*one) for one in parts])) == text
+
+
+def test_parts_with_several_attributes() -> None:
+    both = RelativeDistinguishedName([NameAttribute(CN, "multi"), NameAttribute(NameOID.USER_ID, "u")])
+    assert name_text(x509.Name([both, RelativeDistinguishedName([NameAttribute(O, "O")])])) == "O=O,CN=multi+UID=u"
+
+
+@pytest.mark.parametrize(
+    ("rules", "subject", "name"),
+    [
+        ("DEFAULT", "CN=alice,OU=x", "CN=alice,OU=x"),
+        (" DEFAULT ,", "CN=a", "CN=a"),
+        (",DEFAULT", "CN=a", "CN=a"),
+        ("RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/", "CN=alice,OU=ServiceUsers,O=Org", "alice"),
+        ("RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/, DEFAULT", "CN=alice,OU=x", "CN=alice,OU=x"),
+        (f"RULE:{SIX_PARTS}/$1@$2/L, DEFAULT", "CN=Alice,OU=Admin,O=O,L=L,ST=S,C=C", "alice@admin"),
+        (f"RULE:{SIX_PARTS}/$1@$2/L, RULE:^.*[Cc][Nn]=([a-zA-Z0-9.]*).*$/$1/L", "cn=Bob,OU=x", "bob"),
+        ("RULE:^CN=(.*)$/$1/U", "CN=alice", "ALICE"),
+        ("RULE:^CN=(.*)$/$2x/", "CN=alice", "$2x"),
+        (r"RULE:^CN=(.*)$/a\/b$1/", "CN=alice", "a/balice"),
+        (r"RULE:^CN=(.*)\/x$/$1/", "CN=a/x", "a"),
+        (r"RULE:^CN=(.*)$/\$1/", "CN=a", "$1"),
+        (r"RULE:CN=(.*)/$1\\/", "CN=A", "A\\"),
+        ("RULE:^CN=(.*)$/a b,c/", "CN=a", "a b,c"),
+        ("RULE:a,b/x/", "a,b", "x"),
+        ("RULE:^CN=(.*)$//", "CN=a", ""),
+        ("RULE:^CN=(.*)$/$0/", "CN=a", "CN=a"),
+        ("RULE:a*/x/", "aaa", "xx"),
+        ("RULE:(.*)/$12/", "ab", "ab22"),
+        ("RULE:(.)(.)(.)(.)(.)(.)(.)(.)(.)(.)/$10$1/", "abcdefghij", "ja"),
+        ("RULE:CN=(.*)/$1/L,,DEFAULT", "CN=A", "a"),
+    ],
+)
+def test_rules(rules: str, subject: str, name: str) -> None:
+    assert PrincipalRules(rules).apply(subject) == name
+
+
+@pytest.mark.parametrize("rules", ["", "RULE:^CN=([^,]*)/$1/", "RULE://"])
+def test_whoever_no_rule_is_for_is_nobody(rules: str) -> None:
+    with pytest.raises(NoRuleError, match=r"^no rule of ssl.principal.mapping.rules applies to CN=alice,OU=x$"):
+        PrincipalRules(rules).apply("CN=alice,OU=x")
+
+
+@pytest.mark.parametrize(
+    "rules",
+    [
+        "garbage", "default", "rule:^CN=(.*)$/$1/", "RULE:^CN=(.*)$/$1", "RULE:^CN=(.*)$/$1/LU", "RULE:^CN=(.*)$/$1/l",
+        "RULE:CN=(.*)/$1/ L", "RULE:CN=(.*)/$1/L DEFAULT", "RULE:x/y/RULE:x/y/", "DEFAULT RULE:x/y/",
+        "RULE:^CN=(.*)$/$1$/", "RULE:(.*)/x$y/", "RULE:^CN=([a/$1/",
+    ],
+)  # fmt: skip
+def test_rules_that_kafka_refuses(rules: str) -> None:
+    with pytest.raises(ConfigError, match=r"^ssl\.principal\.mapping\.rules: "):
+        PrincipalRules(rules)
