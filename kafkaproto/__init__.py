@@ -13,13 +13,15 @@ work with every function that takes a class or an object.
     >>> kafkaproto.decode(UnregisterControllerRequest, 0, bytes.fromhex("0000270600"))
     UnregisterControllerRequest(controller_id=9990)
 
-Importing this module loads nothing else. Each part is imported when it is first used.
+Importing this module loads only its alias table. Each part is imported when it is first used.
 """
 
 from __future__ import annotations
 
 import importlib as _importlib
 from typing import TYPE_CHECKING as _TYPE_CHECKING
+
+from kafkaproto import _aliases, _compat
 
 if _TYPE_CHECKING:
     from kafkaproto.bundled import (
@@ -119,3 +121,6 @@ def __getattr__(name: str) -> object:
 
 def __dir__() -> list[str]:
     return sorted({*globals(), *_HOME})
+
+
+_compat.install(__name__, _aliases.MODULES, _aliases.NAMES)

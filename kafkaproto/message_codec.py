@@ -1,4 +1,4 @@
-"""``MessageSet``: finds messages in a set of definitions, and turns them into bytes, into JSON and back.
+"""``MessageCodec``: finds messages in a set of definitions, and turns them into bytes, into JSON and back.
 
 The argument ``which`` of many methods is a message's class or its name.
 """
@@ -37,7 +37,7 @@ def _json_form(schema: MessageSchema, version: int) -> JsonForm:
     return JsonForm(resolve(schema, version), class_of(schema))
 
 
-class MessageSet:
+class MessageCodec:
     """The messages of some definitions, by their names and api keys. ``SchemaSet`` adds whole frames."""
 
     def __init__(self, definitions: Definitions) -> None:

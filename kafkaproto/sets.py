@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.codec import REFUSALS, any_request_reader, frame_reader, frame_writer
 from kafkaproto.errors import DecodeError, EncodeError, UnknownMessageError
-from kafkaproto.message_codec import M, MessageSet, codec_of
+from kafkaproto.message_codec import M, MessageCodec, codec_of
 from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.classes import class_of
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from kafkaproto.explanation.rows import Explanation
 
 
-class SchemaSet(MessageSet):
+class SchemaSet(MessageCodec):
     """Finds messages by their names and api keys, and converts them and their frames to and from bytes and JSON.
 
     A set never changes, so make one and share it.

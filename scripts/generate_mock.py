@@ -18,10 +18,10 @@ from typing import Any
 
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts
-from mockcontroller.broker_role.forwarding import FORWARDED, ask_leader
+from mockcontroller.broker_role.forwarding import FORWARDED, forward_to_leader
 from mockcontroller.handlers import data_plane
 from mockcontroller.handlers.registry import Handler, handler_of
-from mockcontroller.options.faults import WORDS
+from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.listeners import ListenerKind
 from mockcontroller.options.table import NUMBER, OF_ONE_NODE, OPTIONS, Option, Scope
 from scripts.drift import write_or_check
@@ -132,9 +132,9 @@ def typed() -> str:
 
 def typed_faults() -> str:
     """The module of the typed dict of a fault's words. The api is an argument without a name."""
-    words = [parameter for parameter in WORDS.values() if parameter.name != "api"]
+    words = [parameter for parameter in PARAMETERS.values() if parameter.name != "api"]
     lines = [f"    {word.name}: {word.annotation}" for word in words]
-    head = ["class FaultWords(TypedDict, total=False):", '    """``docs/faults.md`` says what each does."""', ""]
+    head = ["class FaultOptions(TypedDict, total=False):", '    """``docs/faults.md`` says what each does."""', ""]
     return _formatted(_TYPED_FAULTS_HEAD + "\n".join([*head, *lines, ""]), TYPED_FAULTS)
 
 
@@ -217,7 +217,7 @@ def _api(key: ApiKey) -> str:
 
 
 def _who_answers(key: ApiKey, handler: Handler[Any]) -> str:
-    if handler.function is ask_leader:
+    if handler.function is forward_to_leader:
         return "the active controller"
     return "the active controller, after the broker's own checks" if key in FORWARDED else "the broker"
 
@@ -226,7 +226,7 @@ def faults_page() -> str:
     """The page of faults, with the table of their words."""
     page = FAULTS_PAGE.read_text("utf-8")
     start = page.index(_WORDS_BEGIN) + len(_WORDS_BEGIN)
-    rows = (_cells(f"`{parameter.form}`", parameter.otherwise, parameter.help) for parameter in WORDS.values())
+    rows = (_cells(f"`{parameter.form}`", parameter.otherwise, parameter.help) for parameter in PARAMETERS.values())
     return page[:start] + "".join(f"{row}\n" for row in rows) + page[page.index("\n\n", start - 1) + 1 :]
 
 

@@ -18,7 +18,7 @@ from typing import Any, Union, get_args, get_origin, get_type_hints, is_typeddic
 
 from mockcontroller.control.app import DESCRIPTION
 from mockcontroller.control.routes import OPERATIONS, FaultBody, Operation
-from mockcontroller.options.faults import WORDS
+from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.scenario import SCHEMA
 from mockcontroller.options.table import OPTIONS
 from mockcontroller.options.typed import AnyOptions
@@ -28,7 +28,7 @@ _PLAIN: Mapping[object, str] = {str: "string", int: "integer", float: "number", 
 
 _WORDS: Mapping[object, Mapping[str, str]] = {
     AnyOptions: {name: f"{option.help}; default: {option.default_text}" for name, option in OPTIONS.items()},
-    FaultBody: {name: parameter.help for name, parameter in WORDS.items()},
+    FaultBody: {name: parameter.help for name, parameter in PARAMETERS.items()},
 }
 """What people are told of the words of a body."""
 

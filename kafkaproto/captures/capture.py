@@ -10,8 +10,8 @@ from kafkaproto.captures.conversations import Conversation, Exchange, is_request
 from kafkaproto.captures.frames import Frame
 from kafkaproto.captures.packets import PacketError, Segment, guess_link, segment_of
 from kafkaproto.captures.pcap_reader import CaptureError, Packet, is_capture, read_packets
-from kafkaproto.captures.response_detection import answers_that_fit
-from kafkaproto.captures.tcp_reassembly import Connection, Piece, connections
+from kafkaproto.captures.response_detection import detect_responses
+from kafkaproto.captures.tcp_reassembly import Connection, Piece, reassemble
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.sets import SchemaSet
@@ -21,7 +21,7 @@ TLS = b"\x16\x03"
 
 
 @dataclass(frozen=True, slots=True)
-class Dialogue:
+class CapturedConnection:
     """A connection with requests or answers. ``number`` counts from 1.
 
     The addresses are ``None`` where only the bytes are known that were sent.
@@ -36,13 +36,13 @@ class Dialogue:
 class Capture:
     """What is in a capture. The exchanges are in the order of their time, and ``notes`` say what couldn't be read."""
 
-    dialogues: list[Dialogue] = field(default_factory=list)
-    exchanges: list[tuple[Dialogue, Exchange]] = field(default_factory=list)
+    dialogues: list[CapturedConnection] = field(default_factory=list)
+    exchanges: list[tuple[CapturedConnection, Exchange]] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
 
     def add(self, exchanges: Iterable[Exchange], client: Address | None = None, server: Address | None = None) -> int:
         """Add what was exchanged on one connection. Returns its number."""
-        dialogue = Dialogue(len(self.dialogues) + 1, client, server)
+        dialogue = CapturedConnection(len(self.dialogues) + 1, client, server)
         self.dialogues.append(dialogue)
         self.exchanges += [(dialogue, exchange) for exchange in exchanges]
         return dialogue.number
@@ -94,7 +94,7 @@ def _framed(schemas: SchemaSet, data: bytes) -> tuple[bytes, bool]:
             return form, True
     for form in forms:
         first = form[: LENGTH_BYTES + int.from_bytes(form[:LENGTH_BYTES], "big")]
-        if any(answers_that_fit(schemas, first)):
+        if any(detect_responses(schemas, first)):
             return form, False
     return data, may_be_request(schemas, data)
 
@@ -108,7 +108,7 @@ def read_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: boo
     Unless the capture ``is_whole``, somebody chose the packets, so that nothing is said of a connection's begin.
     """
     found = Capture()
-    for connection in connections(_segments(found, packets)):
+    for connection in reassemble(_segments(found, packets)):
         _read_connection(schemas, connection, found, is_whole)
     found.exchanges.sort(key=lambda entry: entry[1].begin)
     return found

@@ -15,7 +15,7 @@ from kafkaproto.captures.tcp_reassembly import Piece
 from kafkaproto.errors import KafkaProtoError, UnknownMessageError
 from kafkaproto.layout.text import text_in
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.frames import LENGTH_BYTES, answered_version, peek
+from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, peek
 from kafkaproto.sets import SchemaSet
 
 _HEAD = struct.Struct(">ihhih")
@@ -53,7 +53,7 @@ class Exchange:
         """The version of the answer, which differs from the request's if the server doesn't know that one."""
         if self.answer is None or self.api_key is None or self.version is None:
             return None
-        return answered_version(self.answer.data, self.api_key, self.version)
+        return detect_response_version(self.answer.data, self.api_key, self.version)
 
 
 class Conversation:

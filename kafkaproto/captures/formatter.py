@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from kafkaproto.captures.conversations import Exchange
 from kafkaproto.captures.frames import Frame
-from kafkaproto.captures.summary import Digester
+from kafkaproto.captures.summary import Summarizer
 from kafkaproto.config.secrets import hide_in_form
-from kafkaproto.contents import opened
+from kafkaproto.contents import expand_nested
 from kafkaproto.errors import KafkaProtoError, UnknownMessageError
 from kafkaproto.explanation.rows import Explanation, Kind, Row
 from kafkaproto.jsonform import JsonValue
@@ -24,7 +24,7 @@ def api_name(schemas: SchemaSet, api_key: int) -> str:
         return f"api {api_key}"
 
 
-class Teller:
+class ExchangeFormatter:
     """Tells of exchanges in their order, since it learns the names of topics from the earlier ones.
 
     ``hidden`` is how many secrets were left out of the JSON so far.
@@ -33,7 +33,7 @@ class Teller:
     def __init__(self, schemas: SchemaSet, *, show_secrets: bool = False) -> None:
         self._schemas = schemas
         self._show_secrets = show_secrets
-        self._digester = Digester(schemas)
+        self._digester = Summarizer(schemas)
         self.hidden = 0
 
     def api(self, exchange: Exchange) -> str:
@@ -64,14 +64,14 @@ class Teller:
         if exchange.request is not None:
             data = exchange.request.data
             asked = _token(exchange.request) if exchange.api_key is None else self._schemas.explain_request(data)
-            asked = opened(self._schemas, asked, topics=topics)
+            asked = expand_nested(self._schemas, asked, topics=topics)
         if exchange.answer is not None:
             key, version = exchange.api_key, exchange.answered_version
             if key is None or version is None:
                 answered = _token(exchange.answer)
             else:
                 answered = self._schemas.explain_response(exchange.answer.data, key, version)
-            answered = opened(self._schemas, answered, topics=topics, request=asked)
+            answered = expand_nested(self._schemas, answered, topics=topics, request=asked)
         return asked, answered
 
     def to_json(self, exchange: Exchange) -> dict[str, JsonValue]:

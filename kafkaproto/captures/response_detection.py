@@ -11,7 +11,7 @@ from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 
 
-class Fit(NamedTuple):
+class ResponseCandidate(NamedTuple):
     """An api whose answers can be these bytes, and in which versions. ``answer`` is read in the highest of them."""
 
     api_key: int
@@ -19,7 +19,7 @@ class Fit(NamedTuple):
     answer: Message
 
 
-def answers_that_fit(schemas: SchemaSet, frame: bytes) -> Iterator[Fit]:
+def detect_responses(schemas: SchemaSet, frame: bytes) -> Iterator[ResponseCandidate]:
     """All apis whose answers can be this frame, by their api keys."""
     responses = [schema for schema in schemas.definitions.values() if schema.kind is MessageKind.RESPONSE]
     for schema in sorted(responses, key=lambda candidate: candidate.api_key or 0):
@@ -27,7 +27,7 @@ def answers_that_fit(schemas: SchemaSet, frame: bytes) -> Iterator[Fit]:
         found = {version: _read(schemas, frame, key, version) for version in schema.valid_versions}
         read = {version: answer for version, answer in found.items() if answer is not None}
         if read:
-            yield Fit(key, tuple(read), read[max(read)])
+            yield ResponseCandidate(key, tuple(read), read[max(read)])
 
 
 def _read(schemas: SchemaSet, frame: bytes, key: int, version: int) -> Message | None:

@@ -39,7 +39,7 @@ _NAMING = re.compile(r"(^|_)(name|id|index|key|topic|partition)$")
 _UNIMPORTANT = re.compile(r"_(ms|bytes|version)$|^(cluster_id|endpoint_type)$")
 
 
-class Digester:
+class Summarizer:
     """Tells messages, and learns from them the names of the topics that others only have the ids of."""
 
     def __init__(self, schemas: SchemaSet) -> None:

@@ -92,7 +92,7 @@ class Connection:
     time: float = 0.0
 
 
-def connections(segments: Iterable[Segment]) -> list[Connection]:
+def reassemble(segments: Iterable[Segment]) -> list[Connection]:
     """All connections, in the order of their first packets."""
     found: list[Connection] = []
     by_addresses: dict[frozenset[Address], Connection] = {}

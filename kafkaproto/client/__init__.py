@@ -27,12 +27,17 @@ from kafkaproto.client.errors import (
     ProtocolError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.sasl_mechanisms import Login, PasswordLogin, TokenLogin
+from kafkaproto.client.sasl_mechanisms import PasswordCredentials, SaslCredentials, TokenCredentials
 from kafkaproto.client.views import ApiRange, ClusterDescription, Node, NodeApiVersions
 from kafkaproto.protocol.addresses import Address, parse_addresses
 
 if TYPE_CHECKING:
     from kafkaproto.client.admin import Admin, AdminClient
+
+# Released names of the same classes.
+Login = SaslCredentials
+PasswordLogin = PasswordCredentials
+TokenLogin = TokenCredentials
 
 __all__ = [
     "Address",
@@ -54,8 +59,11 @@ __all__ = [
     "NodeApiVersions",
     "NodeUnreachableError",
     "NotReadyError",
+    "PasswordCredentials",
     "PasswordLogin",
     "ProtocolError",
+    "SaslCredentials",
+    "TokenCredentials",
     "TokenLogin",
     "UnsupportedByServerError",
     "parse_addresses",

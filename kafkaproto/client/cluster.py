@@ -20,7 +20,7 @@ from typing import Self, TypeVar
 import trio
 
 from kafkaproto.client.config import ClientConfig
-from kafkaproto.client.connect import Connector, open_connection, open_stream, raise_if_login_wanted
+from kafkaproto.client.connect import Connector, open_connection, open_stream, raise_if_sasl_required
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import (
     AdminError,
@@ -236,7 +236,7 @@ class ClusterAdmin:
         if isinstance(error, ConnectionLostError):
             connection = self._connections.get(error.address)
             if connection is not None and not connection.has_answered:
-                await raise_if_login_wanted(self._connect, error.address, self._config)
+                await raise_if_sasl_required(self._connect, error.address, self._config)
 
     # -- routing
 
@@ -358,7 +358,7 @@ def _check_broker(connection: Connection) -> None:
         )
 
 
-def telling(say: Callable[[str], object], config: ClientConfig) -> Callable[[ClientError], None]:
+def report_retries(say: Callable[[str], object], config: ClientConfig) -> Callable[[ClientError], None]:
     """For ``on_retry``: says why there is another try.
 
     Each cause is told only once, since there are some sixty tries in a minute.

@@ -12,7 +12,7 @@ from kafkaproto.client.errors import ConfigError
 if TYPE_CHECKING:
     import ssl
 
-    from kafkaproto.client.sasl_mechanisms import Login
+    from kafkaproto.client.sasl_mechanisms import SaslCredentials
 
 _INT32_MAX: Final = 2**31 - 1
 
@@ -60,7 +60,7 @@ class ClientConfig:
     """The longest answer that is accepted, without the four bytes that tell its length."""
     tls: ssl.SSLContext | None = None
     """Connections use TLS with this context. Without one they are plaintext."""
-    login: Login | None = None
+    login: SaslCredentials | None = None
     """Each connection begins with this login, such as a ``PasswordLogin``."""
     unknown_settings: tuple[str, ...] = ()
     """Names in the properties that Kafka's admin client does not have. They have no effect."""
@@ -140,7 +140,7 @@ def _number(name: str, text: str, file: str) -> int:
     return value
 
 
-def _security(properties: Mapping[str, str]) -> tuple[ssl.SSLContext | None, Login | None]:
+def _security(properties: Mapping[str, str]) -> tuple[ssl.SSLContext | None, SaslCredentials | None]:
     if "security.protocol" not in properties:
         return None, None
     from kafkaproto.client.security import read_security

@@ -139,11 +139,15 @@ class ConfigsAdmin(ClusterAdmin):
                     check(name, found.error_code, found.error_message, connection)
                     entries = (
                         ConfigEntry(
-                            config.name, config.value, ConfigSource(config.config_source), config.is_sensitive, config.read_only,
+                            config.name,
+                            config.value,
+                            ConfigSource(config.config_source),
+                            config.is_sensitive,
+                            config.read_only,
                             tuple(Synonym(it.name, it.value, ConfigSource(it.source)) for it in config.synonyms),
                         )
                         for config in found.configs
-                    )  # fmt: skip
+                    )
                     return sorted(entries, key=lambda entry: entry.name)
             raise ProtocolError(connection.address, f"{name} says nothing of what was asked")
 

@@ -98,7 +98,7 @@ async def _speaks_plaintext(connect: Connector, address: Address, config: Client
     return False
 
 
-async def raise_if_login_wanted(connect: Connector, address: Address, config: ClientConfig) -> None:
+async def raise_if_sasl_required(connect: Connector, address: Address, config: ClientConfig) -> None:
     """Raise ``AuthenticationError`` if the node takes no request without a login, and there is none in the config."""
     if config.login is not None:
         return

@@ -166,10 +166,10 @@ class Connection:
         """Log in, unless the last login still lasts."""
         if self._config.login is None or trio.current_time() < self._login_until:
             return
-        from kafkaproto.client.sasl_handshake import log_in
+        from kafkaproto.client.sasl_handshake import authenticate
 
         try:
-            lifetime = await log_in(self._config.login, self.address, partial(self._ask, deadline=deadline))
+            lifetime = await authenticate(self._config.login, self.address, partial(self._ask, deadline=deadline))
         except BaseException:
             await self.aclose()
             raise

@@ -18,10 +18,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import SplitResult, quote_plus, unquote, urlencode, urlsplit
 
-from kafkaproto.client.sasl_mechanisms import LoginError, TokenLogin
+from kafkaproto.client.sasl_mechanisms import SaslError, TokenCredentials
 from kafkaproto.config.values import ConfigError
 from kafkaproto.security.jaas import SETTING as JAAS
-from kafkaproto.security.store_files import given
+from kafkaproto.security.store_files import get_setting
 
 if TYPE_CHECKING:
     import ssl
@@ -37,18 +37,18 @@ _EXTENSION = re.compile(r"[A-Za-z]+"), re.compile(r"[\x21-\x7E \t\r\n]+")
 _TIMEOUT_S = 10.0
 
 
-def token_login(settings: Mapping[str, str], options: Mapping[str, str]) -> TokenLogin:
+def build_token_credentials(settings: Mapping[str, str], options: Mapping[str, str]) -> TokenCredentials:
     """The login that the settings and the options of the JAAS line describe. Raises ``ConfigError``."""
     for name, known in (
         (_HANDLER, ("OAuthBearerLoginCallbackHandler", "OAuthBearerUnsecuredLoginCallbackHandler")),
         (_RETRIEVER, ("DefaultJwtRetriever", "FileJwtRetriever", "ClientCredentialsJwtRetriever")),
     ):
-        value = given(settings, name)
+        value = get_setting(settings, name)
         if value and not (value.startswith(_PACKAGE) and value.rpartition(".")[2] in known):
             raise ConfigError(name, f"must be one of {', '.join(known)} of Kafka; other classes can't be used here")
-    if not given(settings, ENDPOINT):
-        return TokenLogin(_unsecured(options), _extensions(options, "unsecuredLoginExtension_"))
-    return TokenLogin(_retriever(settings, options), _extensions(options, "extension_"))
+    if not get_setting(settings, ENDPOINT):
+        return TokenCredentials(_unsecured(options), _extensions(options, "unsecuredLoginExtension_"))
+    return TokenCredentials(_retriever(settings, options), _extensions(options, "extension_"))
 
 
 def _extensions(options: Mapping[str, str], prefix: str) -> Mapping[str, str]:
@@ -62,7 +62,7 @@ def _extensions(options: Mapping[str, str], prefix: str) -> Mapping[str, str]:
 
 def _retriever(settings: Mapping[str, str], options: Mapping[str, str]) -> Callable[[], str]:
     try:
-        url = urlsplit(given(settings, ENDPOINT))
+        url = urlsplit(get_setting(settings, ENDPOINT))
     except ValueError:
         raise ConfigError(ENDPOINT, "is not a URL") from None
     if url.scheme == "file":
@@ -71,13 +71,13 @@ def _retriever(settings: Mapping[str, str], options: Mapping[str, str]) -> Calla
         raise ConfigError(ENDPOINT, "must be a URL that begins with https:, http: or file:")
 
     def either(name: str, option: str) -> str:
-        return given(settings, name) or options.get(option, "")
+        return get_setting(settings, name) or options.get(option, "")
 
     client_id = either("sasl.oauthbearer.client.credentials.client.id", "clientId")
     secret = either("sasl.oauthbearer.client.credentials.client.secret", "clientSecret")
     if not client_id or not secret:
         raise ConfigError(JAAS, "must have clientId and clientSecret, which the server of tokens asks for")
-    if given(settings, "sasl.oauthbearer.header.urlencode").lower() == "true":
+    if get_setting(settings, "sasl.oauthbearer.header.urlencode").lower() == "true":
         client_id, secret = quote_plus(client_id), quote_plus(secret)
     tls = None
     if url.scheme == "https":
@@ -103,9 +103,9 @@ class _File:
         try:
             return _checked(self.path.read_text("utf-8").strip(), f"the file {self.path}")
         except OSError as error:
-            raise LoginError(f"there is no token: {self.path}: {error.strerror}") from None
+            raise SaslError(f"there is no token: {self.path}: {error.strerror}") from None
         except UnicodeDecodeError:
-            raise LoginError(f"there is no token: {self.path} is no text") from None
+            raise SaslError(f"there is no token: {self.path} is no text") from None
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,12 +147,12 @@ class _Endpoint:
                 token = found.get("access_token") or found.get("id_token") if isinstance(found, dict) else None
                 return _checked(token, f"the answer of {host}")
             reason = f"{host} answers {answer.status} {answer.reason}"
-        raise LoginError(f"there is no token: {reason}")
+        raise SaslError(f"there is no token: {reason}")
 
 
 def _checked(token: object, where: str) -> str:
     if not isinstance(token, str) or not _TOKEN.fullmatch(token):
-        raise LoginError(f"there is no token in {where}")
+        raise SaslError(f"there is no token in {where}")
     return token
 
 

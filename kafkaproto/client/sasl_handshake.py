@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Protocol, TypeVar
 
 from kafkaproto.client.errors import AuthenticationError, error_name
-from kafkaproto.client.sasl_mechanisms import Login, LoginError
+from kafkaproto.client.sasl_mechanisms import SaslCredentials, SaslError
 from kafkaproto.messages import (
     SaslAuthenticateRequest,
     SaslAuthenticateResponse,
@@ -25,7 +25,7 @@ class Send(Protocol):
     async def __call__(self, message: Message, answer: type[R], /) -> R: ...
 
 
-async def log_in(login: Login, address: Address, send: Send) -> float:
+async def authenticate(login: SaslCredentials, address: Address, send: Send) -> float:
     """Log in, and return how many seconds that lasts. Raises ``AuthenticationError``."""
     handshake = await send(SaslHandshakeRequest(mechanism=login.mechanism), SaslHandshakeResponse)
     if handshake.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
@@ -48,6 +48,6 @@ async def log_in(login: Login, address: Address, send: Send) -> float:
 
     try:
         await login.run(ask)
-    except LoginError as error:
+    except SaslError as error:
         raise AuthenticationError(address, f"can't be logged in to: {error}") from None
     return lifetime_ms / 1000 if lifetime_ms > 0 else float("inf")

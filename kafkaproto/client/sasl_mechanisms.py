@@ -1,6 +1,6 @@
 """Logins by SASL: what a client says to show who it is.
 
-``PasswordLogin`` has the mechanisms PLAIN and SCRAM, ``TokenLogin`` has OAUTHBEARER. No repr has a secret (C8).
+``PasswordCredentials`` has the mechanisms PLAIN and SCRAM, ``TokenCredentials`` has OAUTHBEARER. No repr has a secret (C8).
 """
 
 from __future__ import annotations
@@ -16,11 +16,11 @@ PASSWORD_MECHANISMS: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 TOKEN_MECHANISM: Final = "OAUTHBEARER"
 
 
-class LoginError(Exception):
+class SaslError(Exception):
     """The server's part of the login is wrong, or there is no token. The text has no secret."""
 
 
-class Login(Protocol):
+class SaslCredentials(Protocol):
     """A way to log in. One object serves all connections."""
 
     @property
@@ -29,12 +29,12 @@ class Login(Protocol):
         ...
 
     async def run(self, ask: Ask) -> None:
-        """Log in on a connection. Raises ``LoginError``, and whatever ``ask`` raises."""
+        """Log in on a connection. Raises ``SaslError``, and whatever ``ask`` raises."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
-class PasswordLogin:
+class PasswordCredentials:
     """A user's name and password.
 
     With SCRAM, the password never leaves this side, and the server has to show that it knows it too.
@@ -60,14 +60,14 @@ class PasswordLogin:
             reason = str(error) if isinstance(error, ScramException) else "it is no text"
         else:
             return
-        raise LoginError(f"its part of {self.mechanism} is wrong: {reason}")
+        raise SaslError(f"its part of {self.mechanism} is wrong: {reason}")
 
 
 @dataclass(frozen=True, slots=True)
-class TokenLogin:
+class TokenCredentials:
     """A bearer token. ``retrieve`` returns one, and is called for each login, in a thread, since it may take a while.
 
-    It may raise ``LoginError``. The server is also told the ``extensions``.
+    It may raise ``SaslError``. The server is also told the ``extensions``.
     """
 
     retrieve: Callable[[], str] = field(repr=False)
@@ -86,4 +86,4 @@ class TokenLogin:
         if refusal:
             # The server waits for this byte before it says more.
             await ask(b"\1")
-            raise LoginError("it refuses the token")
+            raise SaslError("it refuses the token")

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from kafkaproto.client.sasl_mechanisms import PASSWORD_MECHANISMS, TOKEN_MECHANISM, Login, PasswordLogin
+from kafkaproto.client.sasl_mechanisms import PASSWORD_MECHANISMS, TOKEN_MECHANISM, PasswordCredentials, SaslCredentials
 from kafkaproto.config.values import ConfigError
 from kafkaproto.constants import SecurityProtocol
-from kafkaproto.security.store_files import given
+from kafkaproto.security.store_files import get_setting
 
 if TYPE_CHECKING:
     import ssl
@@ -22,12 +22,12 @@ class Security(NamedTuple):
     """``tls`` is there with SSL and SASL_SSL, and ``login`` with SASL_PLAINTEXT and SASL_SSL."""
 
     tls: ssl.SSLContext | None = None
-    login: Login | None = None
+    login: SaslCredentials | None = None
 
 
 def read_security(settings: Mapping[str, str]) -> Security:
     """What the settings say. As in Kafka, those that the protocol doesn't need are ignored. Raises ``ConfigError``."""
-    text = given(settings, SETTING).upper() or SecurityProtocol.PLAINTEXT.name
+    text = get_setting(settings, SETTING).upper() or SecurityProtocol.PLAINTEXT.name
     if text not in SecurityProtocol.__members__:
         raise ConfigError(SETTING, f"must be one of {', '.join(SecurityProtocol.__members__)}")
     protocol = SecurityProtocol[text]
@@ -39,28 +39,28 @@ def read_security(settings: Mapping[str, str]) -> Security:
     return Security(ssl_context(settings, server_side=False), login)
 
 
-def _login(settings: Mapping[str, str]) -> Login:
+def _login(settings: Mapping[str, str]) -> SaslCredentials:
     from kafkaproto.security.jaas import SETTING as JAAS
     from kafkaproto.security.jaas import parse_jaas
 
-    mechanism = given(settings, "sasl.mechanism")
+    mechanism = get_setting(settings, "sasl.mechanism")
     known = (*PASSWORD_MECHANISMS, TOKEN_MECHANISM)
     if mechanism not in known:
         text = f"must be one of {', '.join(known)}"
         raise ConfigError("sasl.mechanism", text if mechanism else f"{text}; the default, GSSAPI, can't be used here")
     for name in _FOR_JAVA:
-        if given(settings, name):
+        if get_setting(settings, name):
             raise ConfigError(name, "is a class for Java, and can't be used here")
-    if not given(settings, JAAS):
+    if not get_setting(settings, JAAS):
         raise ConfigError(JAAS, "is missing; it has the user's name and password")
     options = parse_jaas(settings[JAAS]).options
     if mechanism == TOKEN_MECHANISM:
-        from kafkaproto.client.oauth_tokens import token_login
+        from kafkaproto.client.oauth_tokens import build_token_credentials
 
-        return token_login(settings, options)
+        return build_token_credentials(settings, options)
     if options.get("tokenauth", "").lower() == "true":
         raise ConfigError(JAAS, "has tokenauth, but logins by delegation tokens are not supported")
     for name in ("username", "password"):
         if not options.get(name):
             raise ConfigError(JAAS, f"must have {name}=")
-    return PasswordLogin(options["username"], options["password"], mechanism)
+    return PasswordCredentials(options["username"], options["password"], mechanism)

@@ -47,7 +47,7 @@ class _Run:
             token.run_sync_soon((scope or nursery.cancel_scope).cancel)
 
 
-class InThread:
+class ThreadBridge:
     """The thread begins with the first call, and ends when the client is closed. A later call begins a new one."""
 
     def __init__(
@@ -101,7 +101,7 @@ class InThread:
             run.thread.join()
 
 
-class Blocking(InThread):
+class Blocking(ThreadBridge):
     """What is the same for all calls of the client that blocks."""
 
     def __enter__(self) -> Self:
@@ -124,7 +124,7 @@ class Blocking(InThread):
             future.cancel()
 
 
-class Asyncio(InThread):
+class Asyncio(ThreadBridge):
     """What is the same for all calls of the client for asyncio."""
 
     async def __aenter__(self) -> Self:

@@ -13,7 +13,7 @@ from enum import Enum
 from types import MappingProxyType
 from typing import Final, TypeAlias
 
-from kafkaproto.config.validators import DistinctEntries, Validator, refuses
+from kafkaproto.config.validators import DistinctEntries, Validator, rejects
 from kafkaproto.config.values import ConfigError, ConfigType, ConfigValue, Password, parse_value, text_of
 from kafkaproto.schema.config_facts import listener_suffix
 from kafkaproto.secrets import HIDDEN
@@ -196,7 +196,7 @@ class ConfigDef:
             raise ConfigError(name, "is defined twice")
         if not isinstance(default_value, NoDefault):
             default_value = _default(name, type, default_value)
-        if validator is not None and default_value is not NO_DEFAULT and refuses(validator, _plain(default_value)):
+        if validator is not None and default_value is not NO_DEFAULT and rejects(validator, _plain(default_value)):
             raise ConfigError(name, f"the default value breaks the rule: {validator.rule}")
         self._keys[name] = ConfigKey(
             name=name,
@@ -276,7 +276,7 @@ class ConfigDef:
                 return [Violation(name, shown, (error.rule,))]
         plain = _plain(value)
         asked = (key.validator, key.mv_validator_at(metadata_version))
-        rules = tuple(check.rule for check in asked if check is not None and refuses(check, plain))
+        rules = tuple(check.rule for check in asked if check is not None and rejects(check, plain))
         return [Violation(name, shown, rules)] if rules else []
 
 

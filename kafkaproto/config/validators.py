@@ -170,7 +170,7 @@ def both(*parts: Validator) -> Validator:
     return Check(" and ".join(part.rule for part in parts), lambda value: all(part.accepts(value) for part in parts))
 
 
-def refuses(validator: Validator, value: ConfigValue) -> bool:
+def rejects(validator: Validator, value: ConfigValue) -> bool:
     """Whether the validator refuses the value, which it also does by raising an error.
 
     The error is dropped, since it may hold the value.

@@ -6,6 +6,8 @@ batches, and ``messages`` reads the messages.
 
 from __future__ import annotations
 
-from kafkaproto.contents.expand import opened
+from kafkaproto.contents.expand import expand_nested
 
-__all__ = ["opened"]
+opened = expand_nested  # its released name
+
+__all__ = ["expand_nested", "opened"]

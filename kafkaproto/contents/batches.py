@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
 
 from kafkaproto.errors import DecodeError
-from kafkaproto.explanation.rows import Kind, Row, Rows, shifted
+from kafkaproto.explanation.rows import Kind, Row, Rows, shift_rows
 from kafkaproto.layout.text import text_in
 from kafkaproto.records.batch import HEADER, RecordBatch, decode_batch
 from kafkaproto.records.compression import Compression
@@ -119,7 +119,7 @@ class BatchReader:
             yield value.holding((), str(error))
         else:
             for row, rows in zip((key, value), within, strict=True):
-                yield row.holding(shifted(rows, row.offset + row.head))
+                yield row.holding(shift_rows(rows, row.offset + row.head))
 
     def _headers(self, fields: FieldReader, path: str) -> Iterator[Row]:
         start = fields.pos

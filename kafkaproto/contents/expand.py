@@ -11,8 +11,8 @@ from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.contents import messages
 from kafkaproto.contents.batches import BatchReader
 from kafkaproto.errors import DecodeError, KafkaProtoError
-from kafkaproto.explanation.rows import Explanation, Kind, Row, Rows, Value, shifted
-from kafkaproto.protocol.frames import LENGTH_BYTES, answered_version, peek, with_length
+from kafkaproto.explanation.rows import Explanation, Kind, Row, Rows, Value, shift_rows
+from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, peek, with_length
 from kafkaproto.sets import SchemaSet
 
 _SUBSCRIPTION, _ASSIGNMENT = "ConsumerProtocolSubscription", "ConsumerProtocolAssignment"
@@ -31,7 +31,7 @@ _OF_CONSUMERS: Mapping[tuple[str, str], str] = {
 """What consumers tell each other through their group, by the struct and the field that has it."""
 
 
-def opened(
+def expand_nested(
     schemas: SchemaSet,
     explanation: Explanation,
     *,
@@ -75,7 +75,7 @@ class _Opener:
             rows, fault = self._records(row, row.value)
         else:
             rows, fault = self._message(row, row.value), ""
-        return row.holding(shifted(rows, row.offset + row.head), fault) if rows or fault else row
+        return row.holding(shift_rows(rows, row.offset + row.head), fault) if rows or fault else row
 
     def _records(self, row: Row, data: bytes) -> tuple[Rows, str]:
         topic = self._topic(row.path)
@@ -119,7 +119,7 @@ class _Opener:
         assert isinstance(asked, bytes)
         key, version = peek(with_length(asked))
         return _without_length(
-            self._context.schemas.explain_response(frame, key, answered_version(frame, key, version))
+            self._context.schemas.explain_response(frame, key, detect_response_version(frame, key, version))
         )
 
     def _nearest(self, path: str, name: str) -> Value:
@@ -136,4 +136,4 @@ def _without_length(frame: Explanation) -> Rows:
     """The rows of a frame that has no length in front."""
     if frame.fault is not None:
         raise DecodeError("no frame")
-    return shifted(frame.rows[1:], -LENGTH_BYTES)
+    return shift_rows(frame.rows[1:], -LENGTH_BYTES)

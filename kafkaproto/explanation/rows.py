@@ -125,13 +125,13 @@ class Row:
 Rows = tuple[Row, ...]
 
 
-def shifted(rows: Rows, by: int) -> Rows:
+def shift_rows(rows: Rows, by: int) -> Rows:
     """The rows with offsets that begin so much later."""
     return tuple(
         replace(
             row,
             offset=row.offset + by,
-            inside=row.inside if row.kind is Kind.COMPRESSED else shifted(row.inside, by),
+            inside=row.inside if row.kind is Kind.COMPRESSED else shift_rows(row.inside, by),
         )
         for row in rows
     )

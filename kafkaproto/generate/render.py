@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kafkaproto.messages.source import module_source
 from kafkaproto.protocol.releases import ReleaseFacts, load_facts
-from kafkaproto.schema.directories import BUNDLED_RELEASE, bundled_folder, data_folder
+from kafkaproto.schema.directories import BUNDLED_RELEASE, bundled_directory, data_directory
 from kafkaproto.schema.model import MessageSchema
 from kafkaproto.schema.names import snake_case
 from kafkaproto.schema.parse import parse_message
@@ -17,10 +17,10 @@ _NOTE = "made by `make generate` from the definitions; do not edit."
 
 def rendered_files() -> dict[str, str]:
     """The text of each generated file, by its path in the package ``kafkaproto``."""
-    sets = {"": list(_definitions(bundled_folder()))}
-    for folder in sorted((data_folder() / "overlays").iterdir()):
+    sets = {"": list(_definitions(bundled_directory()))}
+    for folder in sorted((data_directory() / "overlays").iterdir()):
         sets[folder.name] = list(_definitions(folder))
-    facts = load_facts(data_folder() / "releases" / f"kafka-{BUNDLED_RELEASE}.json")
+    facts = load_facts(data_directory() / "releases" / f"kafka-{BUNDLED_RELEASE}.json")
     files = {
         "schema/bundled_index.py": _index(sets),
         "protocol/api_keys.py": _api_keys(facts),

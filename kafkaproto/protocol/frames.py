@@ -82,7 +82,7 @@ def response_header_version(response: MessageSchema, version: int) -> int:
     return 1 if version in response.flexible_versions else 0
 
 
-def answered_version(frame: bytes, api_key: int, version: int) -> int:
+def detect_response_version(frame: bytes, api_key: int, version: int) -> int:
     """The version of a response, told by its frame, and by api key and version of the request.
 
     It is that of the request, but for a server that doesn't know this version of ApiVersions. Such an answer always has

@@ -14,7 +14,7 @@ from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from kafkaproto.errors import SchemaError
-from kafkaproto.schema.directories import data_folder
+from kafkaproto.schema.directories import data_directory
 
 METADATA_VERSION = "metadata.version"
 """The feature whose levels are the metadata versions."""
@@ -182,7 +182,7 @@ def _facts(raw: Mapping[str, Any]) -> ReleaseFacts:
 @cache
 def _files() -> Mapping[str, Path]:
     files = {}
-    for path in sorted((data_folder() / "releases").glob("kafka-*.json")):
+    for path in sorted((data_directory() / "releases").glob("kafka-*.json")):
         full = path.stem.removeprefix("kafka-")
         files[".".join(full.split(".")[:2])] = path
     return MappingProxyType(files)

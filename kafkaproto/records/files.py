@@ -20,7 +20,7 @@ UNFINISHED = ".part"
 """The end of the name of a file that isn't whole yet. Real controllers name unfinished snapshots in the same way."""
 
 
-def private(path: Path | str, flags: int) -> int:
+def open_private(path: Path | str, flags: int) -> int:
     """Open a file. If the flags create it, only its owner gets rights to it.
 
     ``open`` takes this function as its opener.
@@ -29,7 +29,7 @@ def private(path: Path | str, flags: int) -> int:
 
 
 @contextmanager
-def whole_file(path: Path) -> Iterator[BinaryIO]:
+def open_atomically(path: Path) -> Iterator[BinaryIO]:
     """Write a file that is on the disk after the block.
 
     Until then, or after an error, there is the old file or none.
@@ -38,7 +38,7 @@ def whole_file(path: Path) -> Iterator[BinaryIO]:
     # This always makes a new file. If somebody else put a link of that name there, it is not followed.
     part.unlink(missing_ok=True)
     try:
-        with open(part, "xb", opener=private) as file:
+        with open(part, "xb", opener=open_private) as file:
             yield file
             file.flush()
             os.fsync(file.fileno())
@@ -47,24 +47,24 @@ def whole_file(path: Path) -> Iterator[BinaryIO]:
         with suppress(OSError):
             part.unlink()
         raise
-    sync_folder(path.parent)
+    sync_directory(path.parent)
 
 
 def write_atomically(path: Path, data: bytes) -> None:
     """Replace a file. Whenever the machine stops, there is the old file or the new one."""
-    with whole_file(path) as file:
+    with open_atomically(path) as file:
         file.write(data)
 
 
-def make_folder(folder: Path) -> None:
+def make_directory(folder: Path) -> None:
     """Make a folder and those above it, if they are missing. A folder that exists keeps its rights."""
     if not folder.exists():
-        make_folder(folder.parent)
+        make_directory(folder.parent)
         folder.mkdir(mode=0o700, exist_ok=True)
-        sync_folder(folder.parent)
+        sync_directory(folder.parent)
 
 
-def sync_folder(folder: Path) -> None:
+def sync_directory(folder: Path) -> None:
     """Make sure that the names in a folder are on the disk."""
     if sys.platform == "win32":
         return

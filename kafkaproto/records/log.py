@@ -14,7 +14,7 @@ from typing import BinaryIO, Self
 from kafkaproto.records.batch import RecordBatch, decode_batch, restamp
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT
 from kafkaproto.records.errors import BatchError, LogError
-from kafkaproto.records.files import make_folder, private, sync_folder
+from kafkaproto.records.files import make_directory, open_private, sync_directory
 from kafkaproto.records.segment import (
     BatchFile,
     Recovery,
@@ -100,7 +100,7 @@ class LogWriter:
     """
 
     def __init__(self, folder: Path, *, start_offset: int = 0, segment_bytes: int = SEGMENT_BYTES) -> None:
-        make_folder(folder)
+        make_directory(folder)
         self.folder = folder
         self.segment_bytes = segment_bytes
         self.recovery: Recovery | None = None
@@ -121,8 +121,8 @@ class LogWriter:
         self.close()
 
     def _open(self, path: Path) -> BinaryIO:
-        file = open(path, "ab", opener=private)  # noqa: SIM115 - see close
-        sync_folder(self.folder)
+        file = open(path, "ab", opener=open_private)  # noqa: SIM115 - see close
+        sync_directory(self.folder)
         return file
 
     def append(self, batch: bytes, leader_epoch: int) -> int:

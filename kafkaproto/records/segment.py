@@ -19,7 +19,7 @@ from typing import BinaryIO, Self
 from kafkaproto.records.batch import HEADER, LENGTH_END, MAGIC, RecordBatch, batch_size, decode_batch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT
 from kafkaproto.records.errors import BatchCutShortError, BatchError, LogError
-from kafkaproto.records.files import private, sync_folder
+from kafkaproto.records.files import open_private, sync_directory
 
 PAGE = 4096
 """A system writes this many bytes to the disk as one: all of them or none."""
@@ -243,7 +243,7 @@ def recover_segment(path: Path, *, truncate: bool = True) -> Recovery:
 def truncate_segment(path: Path, size: int) -> None:
     """Cut a segment, on the disk too. Its indexes are removed, so that none points beyond its end."""
     _remove_indexes(path)
-    handle = private(path, os.O_WRONLY)
+    handle = open_private(path, os.O_WRONLY)
     try:
         os.ftruncate(handle, size)
         os.fsync(handle)
@@ -255,7 +255,7 @@ def remove_segment(path: Path) -> None:
     """Remove a segment, on the disk too, and its indexes."""
     _remove_indexes(path)
     path.unlink()
-    sync_folder(path.parent)
+    sync_directory(path.parent)
 
 
 def _remove_indexes(path: Path) -> None:

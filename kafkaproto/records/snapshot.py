@@ -30,7 +30,7 @@ from kafkaproto.records.batch_builder import encode_batch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT
 from kafkaproto.records.entries import Entry, control_batch, read_entries
 from kafkaproto.records.errors import BatchError, LogError
-from kafkaproto.records.files import whole_file
+from kafkaproto.records.files import open_atomically
 from kafkaproto.records.record import Record
 from kafkaproto.records.segment import BatchFile
 from kafkaproto.sets import SchemaSet
@@ -88,7 +88,7 @@ class SnapshotWriter:
     ) -> None:
         self.id = SnapshotId(end_offset, epoch)
         self.path = folder / self.id.file_name
-        self._whole_file = whole_file(self.path)
+        self._whole_file = open_atomically(self.path)
         self._codec = codec or SchemaSet.bundled()
         self._timestamp = timestamp
         contained = timestamp if last_contained_timestamp is None else last_contained_timestamp

@@ -20,7 +20,7 @@ from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.messages import KRaftVersionRecord, VotersRecord
 from kafkaproto.messages.voters_record import Endpoint, KRaftVersionFeature, Voter
 from kafkaproto.protocol.bootstrap_features import feature_level_records
-from kafkaproto.records.files import make_folder
+from kafkaproto.records.files import make_directory
 from kafkaproto.records.snapshot import SnapshotWriter
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
 
@@ -53,7 +53,7 @@ def write_first_snapshot(
     to begin the quorum. ``timestamp`` is in ms. Raises ``OSError``.
     """
     partition = folder / METADATA_PARTITION
-    make_folder(partition)
+    make_directory(partition)
     writer = SnapshotWriter(
         partition,
         end_offset=0,
@@ -68,7 +68,7 @@ def write_first_snapshot(
     return writer.path
 
 
-def format_folder(folder: Path, properties: MetaProperties) -> None:
+def format_directory(folder: Path, properties: MetaProperties) -> None:
     """Make the folder if it is missing, and write its ``meta.properties``. Raises ``OSError``."""
-    make_folder(folder)
+    make_directory(folder)
     write_meta_properties(folder / META_PROPERTIES_FILE, properties)

@@ -11,7 +11,7 @@ from functools import cache
 from typing import Any
 
 from kafkaproto.constants import ConfigResourceType
-from kafkaproto.schema.directories import data_folder
+from kafkaproto.schema.directories import data_directory
 
 RELEASE = "4.4.0"
 """The release whose configs these are."""
@@ -29,7 +29,7 @@ PARTS: Mapping[int, str] = {
 
 @cache
 def _facts() -> Any:
-    return json.loads(data_folder().joinpath(FILE).read_text("utf-8"))
+    return json.loads(data_directory().joinpath(FILE).read_text("utf-8"))
 
 
 @cache

@@ -15,7 +15,7 @@ from types import MappingProxyType
 
 from kafkaproto.errors import SchemaError, UnknownMessageError
 from kafkaproto.schema import bundled_index
-from kafkaproto.schema.directories import bundled_folder
+from kafkaproto.schema.directories import bundled_directory
 from kafkaproto.schema.model import MessageKind, MessageSchema
 from kafkaproto.schema.parse import parse_message
 from kafkaproto.schema.sources import Entry, path_entries
@@ -105,7 +105,7 @@ def bundled_definition(name: str, overlay: str = "") -> MessageSchema:
 @cache
 def _bundled_definition(name: str, overlay: str) -> MessageSchema:
     file = bundled_index.OVERLAYS[overlay][name].file if overlay else bundled_index.MESSAGES[name].file
-    folder = bundled_folder(overlay)
+    folder = bundled_directory(overlay)
     text = (folder / file).read_text(encoding="utf-8")
     return parse_message(text, f"{folder.name}/{file}")
 
@@ -135,7 +135,7 @@ def overlay_entries(overlay: str | Path) -> Iterator[Entry]:
 
 
 def _index_entries(index: Mapping[str, bundled_index.Row], overlay: str) -> Iterator[Entry]:
-    label = bundled_folder(overlay).name
+    label = bundled_directory(overlay).name
     for name, row in index.items():
         yield Entry(
             name,

@@ -12,7 +12,7 @@ BUNDLED_RELEASE = "4.4.0"
 
 
 @cache
-def data_folder() -> Path:
+def data_directory() -> Path:
     """The folder ``schemas``. It is inside an installed package, and beside the package in a checkout."""
     package = Path(__file__).resolve().parent.parent
     for folder in (package / "schemas", package.parent / "schemas"):
@@ -21,6 +21,6 @@ def data_folder() -> Path:
     raise SchemaError("the bundled definitions are missing from this installation", file=str(package / "schemas"))
 
 
-def bundled_folder(overlay: str = "") -> Path:
+def bundled_directory(overlay: str = "") -> Path:
     """The folder of the bundled definitions, or of one bundled overlay."""
-    return data_folder() / "overlays" / overlay if overlay else data_folder() / f"kafka-{BUNDLED_RELEASE}"
+    return data_directory() / "overlays" / overlay if overlay else data_directory() / f"kafka-{BUNDLED_RELEASE}"

@@ -40,7 +40,7 @@ _MODULES: Mapping[str, str] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Login:
+class LoginModule:
     """A login module, by its class name in Java, and its options. The repr has only the names of these (C8)."""
 
     module: str
@@ -50,7 +50,7 @@ class Login:
         return f"Login(module={self.module!r}, options={sorted(self.options)})"
 
 
-def parse_jaas(text: str) -> Login:
+def parse_jaas(text: str) -> LoginModule:
     """The login that the text describes.
 
     If an option is there more than once, the last one counts. Raises ``ConfigError``, which has no part of the text.
@@ -66,7 +66,7 @@ def parse_jaas(text: str) -> Login:
         if name.sign == ";":
             if next(tokens, _END) != _END:
                 raise _error("must have a single login module")
-            return Login(module.text, options)
+            return LoginModule(module.text, options)
         equals, value = next(tokens, _END), next(tokens, _END)
         if name.text is None or equals.sign != "=" or value.text is None:
             raise _error(
@@ -76,7 +76,7 @@ def parse_jaas(text: str) -> Login:
     raise _error("must end with a semicolon")
 
 
-def password_login(username: str, password: str, mechanisms: Collection[str]) -> dict[str, str]:
+def build_sasl_properties(username: str, password: str, mechanisms: Collection[str]) -> dict[str, str]:
     """The settings of a client that logs in with this password, by the best of these mechanisms.
 
     There are none if no mechanism takes a password.

@@ -26,7 +26,7 @@ _JAVA_STORES = {b"\xfe\xed\xfe\xed": "JKS", b"\xce\xce\xce\xce": "JCEKS"}
 """The first bytes of the forms that only Java reads."""
 
 
-def given(settings: Mapping[str, str], name: str) -> str:
+def get_setting(settings: Mapping[str, str], name: str) -> str:
     """The value of a setting, without the blanks around it. As in Kafka, an empty one counts as none."""
     return settings.get(name, "").strip(TRIMMED)
 
@@ -51,20 +51,22 @@ class Identity:
 
 
 @dataclass(frozen=True, slots=True)
-class Trusted:
+class TrustedCertificates:
     """The certificates of a trust store, in DER."""
 
     source: Source
     certificates: Sequence[bytes]
 
 
-def identity(settings: Mapping[str, str]) -> Identity | None:
+def load_identity(settings: Mapping[str, str]) -> Identity | None:
     """The key of this side, from ``ssl.keystore.*`` and ``ssl.key.password``. ``None`` if there is none."""
     key, chain = "ssl.keystore.key", "ssl.keystore.certificate.chain"
-    if given(settings, key):
-        if not given(settings, chain):
+    if get_setting(settings, key):
+        if not get_setting(settings, chain):
             raise ConfigError(chain, f"is missing, though {key} is there")
-        return _pem_identity(settings, Source(key), given(settings, key), Source(chain), given(settings, chain))
+        return _pem_identity(
+            settings, Source(key), get_setting(settings, key), Source(chain), get_setting(settings, chain)
+        )
     store = _Store.of(settings, "ssl.keystore")
     if store is None:
         return None
@@ -77,23 +79,23 @@ def identity(settings: Mapping[str, str]) -> Identity | None:
     return Identity(store.source, found.key, _in_order(found.cert.certificate, others))
 
 
-def trusted(settings: Mapping[str, str]) -> Trusted | None:
+def load_trusted(settings: Mapping[str, str]) -> TrustedCertificates | None:
     """What this side trusts, from ``ssl.truststore.*``. ``None`` if there is no trust store."""
     name = "ssl.truststore.certificates"
-    if given(settings, name):
-        return Trusted(Source(name), _pem_certificates(Source(name), given(settings, name)))
+    if get_setting(settings, name):
+        return TrustedCertificates(Source(name), _pem_certificates(Source(name), get_setting(settings, name)))
     store = _Store.of(settings, "ssl.truststore")
     if store is None:
         return None
     if store.text is not None:
-        return Trusted(store.source, _pem_certificates(store.source, store.text))
+        return TrustedCertificates(store.source, _pem_certificates(store.source, store.text))
     from cryptography.hazmat.primitives.serialization import Encoding
 
     found = _open_pkcs12(store)
     entries = [*([found.cert] if found.cert else []), *found.additional_certs]
     if not entries:
         raise store.source.error("has no certificate")
-    return Trusted(store.source, [entry.certificate.public_bytes(Encoding.DER) for entry in entries])
+    return TrustedCertificates(store.source, [entry.certificate.public_bytes(Encoding.DER) for entry in entries])
 
 
 @dataclass(frozen=True, slots=True, repr=False)
@@ -109,7 +111,7 @@ class _Store:
     @classmethod
     def of(cls, settings: Mapping[str, str], prefix: str) -> _Store | None:
         """The store that ``<prefix>.location`` names."""
-        source = Source(f"{prefix}.location", given(settings, f"{prefix}.location"))
+        source = Source(f"{prefix}.location", get_setting(settings, f"{prefix}.location"))
         if not source.file:
             return None
         try:
@@ -127,7 +129,7 @@ class _Store:
             )
         text = data.decode("latin-1") if b"-----BEGIN " in data else None
         password = f"{prefix}.password"
-        return cls(source, data, text, password, given(settings, password))
+        return cls(source, data, text, password, get_setting(settings, password))
 
 
 def _open_pkcs12(store: _Store) -> PKCS12KeyAndCertificates:
@@ -157,7 +159,7 @@ def _pem_identity(
     if not keys:
         raise key_source.error("has no private key in the form PKCS #8")
     name = "ssl.key.password"
-    password = given(settings, name)
+    password = get_setting(settings, name)
     encrypted = "-----BEGIN ENCRYPTED PRIVATE KEY-----" in key
     try:
         private = load_der_private_key(keys[0], password.encode() if encrypted and password else None)

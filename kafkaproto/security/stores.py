@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Final
 
 from kafkaproto.config.values import ConfigError
-from kafkaproto.security.store_files import Identity, Trusted, given, identity, trusted
+from kafkaproto.security.store_files import Identity, TrustedCertificates, get_setting, load_identity, load_trusted
 
 _VERSIONS: Mapping[str, ssl.TLSVersion] = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_3}
 _SWITCHED_OFF = frozenset({"SSLv2Hello", "SSLv3", "TLSv1", "TLSv1.1"})
@@ -37,7 +37,7 @@ def ssl_context(settings: Mapping[str, str], *, server_side: bool) -> ssl.SSLCon
     Without a trust store, the system's authorities are trusted. A client compares the server's name with its
     certificate, unless ``ssl.endpoint.identification.algorithm`` is empty. Raises ``ConfigError``.
     """
-    if given(settings, "ssl.engine.factory.class"):
+    if get_setting(settings, "ssl.engine.factory.class"):
         raise ConfigError("ssl.engine.factory.class", "is a class for Java, and can't be used here")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if server_side else ssl.PROTOCOL_TLS_CLIENT)
     if server_side:
@@ -46,19 +46,19 @@ def ssl_context(settings: Mapping[str, str], *, server_side: bool) -> ssl.SSLCon
         context.check_hostname = _checks_names(settings)
     _set_versions(context, settings)
     _set_ciphers(context, settings)
-    own = identity(settings)
+    own = load_identity(settings)
     if own is not None:
         _use_identity(context, own)
     elif server_side:
         raise ConfigError("ssl.keystore.location", "is missing; a server needs a key and its certificate")
     if context.verify_mode != ssl.CERT_NONE:
-        _use_trusted(context, trusted(settings), server_side=server_side)
+        _use_trusted(context, load_trusted(settings), server_side=server_side)
     return context
 
 
 def _client_auth(settings: Mapping[str, str]) -> ssl.VerifyMode:
     name = "ssl.client.auth"
-    found = _CLIENT_AUTH.get(given(settings, name).lower() or "none")
+    found = _CLIENT_AUTH.get(get_setting(settings, name).lower() or "none")
     if found is None:
         raise ConfigError(name, f"must be one of {', '.join(_CLIENT_AUTH)}")
     return found
@@ -68,14 +68,14 @@ def _checks_names(settings: Mapping[str, str]) -> bool:
     name = "ssl.endpoint.identification.algorithm"
     if name not in settings:
         return True
-    algorithm = given(settings, name).lower()
+    algorithm = get_setting(settings, name).lower()
     if algorithm not in ("", "https"):
         raise ConfigError(name, "must be https, or empty for no check of the server's name")
     return bool(algorithm)
 
 
 def _names(settings: Mapping[str, str], name: str) -> Sequence[str]:
-    return [entry.strip() for entry in given(settings, name).split(",") if entry.strip()]
+    return [entry.strip() for entry in get_setting(settings, name).split(",") if entry.strip()]
 
 
 def _set_versions(context: ssl.SSLContext, settings: Mapping[str, str]) -> None:
@@ -141,7 +141,7 @@ def _use_identity(context: ssl.SSLContext, own: Identity) -> None:
         Path(name).unlink()
 
 
-def _use_trusted(context: ssl.SSLContext, store: Trusted | None, *, server_side: bool) -> None:
+def _use_trusted(context: ssl.SSLContext, store: TrustedCertificates | None, *, server_side: bool) -> None:
     if store is None:
         context.load_default_certs(ssl.Purpose.CLIENT_AUTH if server_side else ssl.Purpose.SERVER_AUTH)
         return

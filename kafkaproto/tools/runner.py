@@ -82,13 +82,13 @@ def read_config(path: str, tool: str) -> ClientConfig:
 
 def client_arguments(arguments: argparse.Namespace, config: ClientConfig, tool: str) -> dict[str, Any]:
     """The arguments of the client that the bootstrap options ask for. If it has to wait, it says on stderr why."""
-    from kafkaproto.client.cluster import telling
+    from kafkaproto.client.cluster import report_retries
 
     return {
         "bootstrap_controllers": arguments.bootstrap_controller,
         "bootstrap_servers": arguments.bootstrap_server,
         "config": config,
-        "on_retry": telling(lambda text: print_error(tool, text), config),
+        "on_retry": report_retries(lambda text: print_error(tool, text), config),
     }
 
 

@@ -10,6 +10,9 @@ from __future__ import annotations
 
 import typing as _typing
 
+from kafkaproto import _compat
+from mockcontroller import _aliases
+
 if _typing.TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster as AsyncMockCluster
     from mockcontroller.embedded.cluster import MockCluster as MockCluster
@@ -50,3 +53,6 @@ def __getattr__(name: str) -> object:
 
         return getattr(import_module(f"{__name__}.{_HOMES[name]}"), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+
+_compat.install(__name__, _aliases.MODULES, _aliases.NAMES)

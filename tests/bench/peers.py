@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from kafkaproto.records import decode_batch
-from kafkaproto.schema.directories import bundled_folder
+from kafkaproto.schema.directories import bundled_directory
 from tests.bench.cases import BATCH, Case
 from tests.bench.timing import Call
 
@@ -146,7 +146,7 @@ def _kafka_python_class(case: Case) -> Any:
         package = Path(folder) / "kafka_python_definitions"
         package.mkdir()
         (package / "__init__.py").touch()
-        text = (bundled_folder() / "message" / f"{case.name}.json").read_text(encoding="utf-8")
+        text = (bundled_directory() / "message" / f"{case.name}.json").read_text(encoding="utf-8")
         (package / f"{case.name}.json").write_text(text, encoding="utf-8")
         sys.path.insert(0, folder)
         sys.modules.pop(package.name, None)

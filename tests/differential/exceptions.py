@@ -28,7 +28,7 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
-from mockcontroller.decisions.features.validation import Cause, Refusal
+from mockcontroller.decisions.features.validation import Cause, Rejection
 
 from .answers import Answer, named
 from .steps import FAR_AHEAD, NO_DIRECTORY, RANGES, Step, View, registered, some_uuid, unfenced
@@ -69,7 +69,7 @@ class Difference:
     message: Message
     real: Answer
     mock: Answer
-    obstacles: Sequence[Refusal] = ()
+    obstacles: Sequence[Rejection] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,8 +30,8 @@ from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.protocol.frames import peek, with_length
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller import MockController, running
-from mockcontroller.decisions.features.validation import Refusal, Update, refusals
-from mockcontroller.handlers.update_features import situation_of
+from mockcontroller.decisions.features.validation import Rejection, Update, find_rejections
+from mockcontroller.handlers.update_features import build_feature_context
 from tests.interop.kafka_frames import exchange, receive_exactly
 from tests.interop.real_kafka import CLUSTER_ID, RealController, wait_until
 
@@ -268,12 +268,12 @@ class Pair:
             raise DifferenceError(self._difference(answers))
         self.tally.compared[f"{message.NAME.removesuffix('Request')} v{step.version}"] += 1
 
-    def _obstacles(self, message: Message) -> Sequence[Refusal]:
+    def _obstacles(self, message: Message) -> Sequence[Rejection]:
         if not isinstance(message, UpdateFeaturesRequest):
             return ()
         updates = [Update(one.feature, one.max_version_level, one.upgrade_type) for one in message.feature_updates]
         state = self.mock_node._node.controller.state
-        return self.mock_node._in_its_run(lambda: list(refusals(situation_of(state), updates)))
+        return self.mock_node._in_its_run(lambda: list(find_rejections(build_feature_context(state), updates)))
 
     def _difference(self, answers: Sequence[Answer]) -> str:
         return "\n".join([

@@ -24,7 +24,7 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller.controller.controller import Controller
 from mockcontroller.listener.server import Server
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.listeners import ListenerConfig
 from mockcontroller.options.node import NodeConfig
@@ -69,7 +69,7 @@ class _Broker:
         raft = self.controller.state.raft
         del raft.brokers[broker_id]
         raft.dead.add(broker_id)
-        await self.controller.append(Draft.data(NoOpRecord()))
+        await self.controller.append(PendingBatch.data(NoOpRecord()))
         await trio.sleep(_SESSION_S)
 
     def learn(self, expected: Any, found: Any) -> None:

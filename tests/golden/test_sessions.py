@@ -29,7 +29,7 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.controller.controller import Controller
 from mockcontroller.listener.server import Server
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.listeners import ListenerConfig
 from mockcontroller.options.node import NodeConfig
@@ -164,7 +164,7 @@ async def _mock(state: State) -> AsyncIterator[_Peers]:
         if state.leader != _NOBODY:
             await controller.register_self(Endpoint("CONTROLLER", "127.0.0.1", 29093))
         for broker_id, release in state.brokers.items():
-            await controller.append(Draft.data(_broker(broker_id, release)))
+            await controller.append(PendingBatch.data(_broker(broker_id, release)))
         if state.leader is not None:
             controller.resign(state.leader)
         yield _Peers(controller, nursery)

@@ -12,7 +12,7 @@ from javaproperties import join_key_value
 
 from kafkaproto.config.static import read_properties
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.security.jaas import password_login
+from kafkaproto.security.jaas import build_sasl_properties
 from mockcontroller import MockController
 from mockcontroller.real_kafka.quorum_member import JoiningNode, Quorum
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
@@ -55,7 +55,7 @@ def test_who_gets_in_by_tls_and_why_others_do_not(
         return make_mock_controller(override=["listener.security.protocol.map=CONTROLLER:SSL", *named, *more]).bootstrap
 
     logins, plain = make_mock_controller(tls="auto", sasl_user=USER), make_mock_controller().bootstrap
-    wrong = {**read_properties(Path(logins.client_properties)), **password_login("alice", "wrong", ["PLAIN"])}
+    wrong = {**read_properties(Path(logins.client_properties)), **build_sasl_properties("alice", "wrong", ["PLAIN"])}
     # Java goes on trying where one side speaks no TLS.
     short = {"request.timeout.ms": "2000", "default.api.timeout.ms": "2000"}
     no_ca, no_tls = "it doesn't accept this listener's certificate", "it speaks no TLS, and this listener takes nothing"

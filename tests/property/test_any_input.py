@@ -18,7 +18,7 @@ from kafkaproto.layout.resolve import resolve
 from kafkaproto.messages.classes import class_of
 from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import with_length
-from kafkaproto.schema.directories import bundled_folder
+from kafkaproto.schema.directories import bundled_directory
 from kafkaproto.schema.parse import parse_message
 from tests.seeding import SEED
 
@@ -155,7 +155,7 @@ def test_any_json(source: random.Random, pair: tuple[str, int], foreign: object)
 def test_damaged_definitions() -> None:
     """K2: a definition is read, or the error names its file; what is read has classes and layouts."""
     print(f"KAFKAPROTO_SEED={SEED}")
-    files: list[Path] = sorted(bundled_folder().rglob("*.json"))
+    files: list[Path] = sorted(bundled_directory().rglob("*.json"))
     source = random.Random(f"{SEED} definitions")
     refused = read = 0
     for number in range(1000 * ROUNDS):

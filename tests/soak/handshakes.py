@@ -20,7 +20,7 @@ import trio
 
 from kafkaproto.client import AdminClient, ClientConfig, ClientError
 from kafkaproto.config.static import read_properties
-from kafkaproto.security.jaas import password_login
+from kafkaproto.security.jaas import build_sasl_properties
 from tests.unit.command.process import MockProcess
 
 BAD_AT_ONCE = 50
@@ -90,7 +90,7 @@ class Clients:
         self._source = source
         self._good = ClientConfig.from_properties({"retries": "0", **properties})
         self._liar = ClientConfig.from_properties(
-            {"retries": "0", **properties, **password_login("alice", "wrong", ["PLAIN"])}
+            {"retries": "0", **properties, **build_sasl_properties("alice", "wrong", ["PLAIN"])}
         )
         self.tally = Tally()
 

@@ -21,7 +21,7 @@ from typing import NamedTuple
 from kafkaproto.messages import DescribeQuorumRequest, DescribeQuorumResponse
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from mockcontroller.real_kafka.process import wait_until
-from mockcontroller.real_kafka.quorum_member import JoiningNode, ask, find_quorum
+from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum, send_request
 from tests.interop.broker_clients import BrokerClients, kinds_of_complaints, use_broker
 from tests.interop.kafka_frames import leads_quorum
 from tests.interop.real_kafka import RealController
@@ -139,7 +139,7 @@ def seconds(act: Callable[[], object]) -> float:
 def voters(node: JoiningNode) -> set[int]:
     """The ids of the voters, as the leader tells; none while something isn't committed, which may be a new voter."""
     request = DescribeQuorumRequest(topics=[TopicData(topic_name="__cluster_metadata", partitions=[PartitionData()])])
-    answer = ask(node.quorum.active, request, 2, DescribeQuorumResponse)
+    answer = send_request(node.quorum.active, request, 2, DescribeQuorumResponse)
     found = answer.topics[0].partitions[0]
     ends = {one.replica_id: one.log_end_offset for one in found.current_voters}
     return set(ends) if ends.get(found.leader_id) == found.high_watermark else set()

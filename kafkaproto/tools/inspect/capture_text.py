@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kafkaproto.captures.capture import Capture, Dialogue
+from kafkaproto.captures.capture import Capture, CapturedConnection
 from kafkaproto.captures.conversations import Exchange
-from kafkaproto.captures.formatter import Teller
+from kafkaproto.captures.formatter import ExchangeFormatter
 from kafkaproto.explanation.text import Line, Segment
 from kafkaproto.jsonform import JsonValue
 
@@ -17,7 +17,7 @@ _NARROW = 100
 """On a terminal with fewer columns, time and connection have no place."""
 
 
-def capture_lines(capture: Capture, teller: Teller, width: int | None = None) -> Iterator[Line]:
+def capture_lines(capture: Capture, teller: ExchangeFormatter, width: int | None = None) -> Iterator[Line]:
     """The connections, and then the requests in the order of their time."""
     for dialogue in capture.dialogues:
         if dialogue.client is not None:
@@ -31,7 +31,12 @@ def capture_lines(capture: Capture, teller: Teller, width: int | None = None) ->
 
 
 def exchange_line(
-    number: int, begin: float, dialogue: Dialogue, exchange: Exchange, teller: Teller, width: int | None = None
+    number: int,
+    begin: float,
+    dialogue: CapturedConnection,
+    exchange: Exchange,
+    teller: ExchangeFormatter,
+    width: int | None = None,
 ) -> Line:
     """Number, seconds since ``begin``, connection, api and version, what was asked, and what came of it.
 
@@ -59,7 +64,9 @@ def _cut(text: str, width: int) -> str:
     return text if len(text) <= width else f"{text[: width - 1]}…"
 
 
-def exchange_object(number: int, dialogue: Dialogue, exchange: Exchange, teller: Teller) -> dict[str, JsonValue]:
+def exchange_object(
+    number: int, dialogue: CapturedConnection, exchange: Exchange, teller: ExchangeFormatter
+) -> dict[str, JsonValue]:
     """The same for programs, with all that the messages have."""
     return {
         "number": number,

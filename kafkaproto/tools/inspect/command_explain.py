@@ -13,11 +13,11 @@ from itertools import chain, islice
 
 from kafkaproto.captures.capture import Capture, read_input
 from kafkaproto.captures.conversations import Exchange
-from kafkaproto.captures.formatter import Teller, api_name
-from kafkaproto.captures.response_detection import Fit, answers_that_fit
-from kafkaproto.captures.summary import Digester
+from kafkaproto.captures.formatter import ExchangeFormatter, api_name
+from kafkaproto.captures.response_detection import ResponseCandidate, detect_responses
+from kafkaproto.captures.summary import Summarizer
 from kafkaproto.config.secrets import hide_in_form
-from kafkaproto.contents import opened
+from kafkaproto.contents import expand_nested
 from kafkaproto.explanation.rows import Explanation
 from kafkaproto.explanation.text import lines
 from kafkaproto.jsonform import JsonValue
@@ -34,7 +34,7 @@ from kafkaproto.tools.inspect.command_subject import (
     read_response,
     read_subject,
 )
-from kafkaproto.tools.inspect.secret_values import add_show_secrets, tell_of_hidden
+from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.runner import json_text, print_error
 
 _EXAMPLES = """\
@@ -92,7 +92,7 @@ def _of_frames(arguments: argparse.Namespace, schemas: SchemaSet) -> Callable[[b
 
 
 def _show_message(arguments: argparse.Namespace, schemas: SchemaSet, explanation: Explanation) -> int:
-    explanation = opened(schemas, explanation)
+    explanation = expand_nested(schemas, explanation)
     if arguments.format == "json":
         print(json_text(explanation.to_json(show_secrets=arguments.show_secrets), indent=1))
     else:
@@ -108,13 +108,13 @@ def _print(arguments: argparse.Namespace, shown: Sequence[Explanation]) -> None:
 
 
 def _end(arguments: argparse.Namespace, shown: Sequence[Explanation]) -> int:
-    tell_of_hidden(TOOL, 0 if arguments.show_secrets else sum(explanation.hidden for explanation in shown))
+    report_hidden(TOOL, 0 if arguments.show_secrets else sum(explanation.hidden for explanation in shown))
     return int(any(explanation.fault is not None for explanation in shown))
 
 
 def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, capture: Capture) -> int:
     exchanges = [exchange for _, exchange in capture.exchanges]
-    teller = Teller(schemas, show_secrets=arguments.show_secrets)
+    teller = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
     if arguments.open is not None:
         if not 1 <= arguments.open <= len(exchanges):
             raise UsageError(f"--open {arguments.open}: the requests are numbered from 1 to {len(exchanges)}")
@@ -129,16 +129,18 @@ def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, capture: Ca
             print(json_text(exchange_object(number, dialogue, exchange, teller)))
     else:
         print_lines(capture_lines(capture, teller, None if arguments.full else terminal_width()))
-    tell_of_hidden(TOOL, teller.hidden)
+    report_hidden(TOOL, teller.hidden)
     return 0
 
 
-def _show_exchange(arguments: argparse.Namespace, schemas: SchemaSet, teller: Teller, exchange: Exchange) -> int:
+def _show_exchange(
+    arguments: argparse.Namespace, schemas: SchemaSet, teller: ExchangeFormatter, exchange: Exchange
+) -> int:
     if exchange.request is None and exchange.answer is not None:
         data = exchange.answer.data
         if arguments.response_frame:
             return _show_message(arguments, schemas, _of_frames(arguments, schemas)(data))
-        return _show_fits(arguments, schemas, list(answers_that_fit(schemas, data)), data)
+        return _show_fits(arguments, schemas, list(detect_responses(schemas, data)), data)
     request, answer = teller.explain(exchange)
     shown = [explanation for explanation in (request, answer) if explanation is not None]
     if arguments.format == "json":
@@ -156,10 +158,12 @@ def _show_exchange(arguments: argparse.Namespace, schemas: SchemaSet, teller: Te
 # -- Answers whose requests aren't known
 
 
-def _show_fits(arguments: argparse.Namespace, schemas: SchemaSet, fits: Sequence[Fit], data: bytes) -> int:
+def _show_fits(
+    arguments: argparse.Namespace, schemas: SchemaSet, fits: Sequence[ResponseCandidate], data: bytes
+) -> int:
     if not fits:
         raise InputError(f"{len(data)} bytes that are neither a request nor an answer of an api that is known")
-    digester = Digester(schemas)
+    digester = Summarizer(schemas)
     if arguments.format == "json":
         forms: JsonValue = [
             {"api": api_name(schemas, fit.api_key), "apiKey": fit.api_key, "versions": list(fit.versions)}

@@ -22,7 +22,7 @@ from kafkaproto.tools.inspect.command_subject import (
     read_response,
     read_subject,
 )
-from kafkaproto.tools.inspect.secret_values import add_show_secrets, tell_of_hidden
+from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.runner import json_text, print_error
 
 _DECODE_EXAMPLES = """\
@@ -104,7 +104,7 @@ def _decode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         held, shown = (message,), form(message, version)
     _tell_of_unknown_tags(held)
     print(json_text(shown, indent=None if arguments.compact else 2))
-    tell_of_hidden(TOOL, hidden)
+    report_hidden(TOOL, hidden)
     return 0
 
 

@@ -10,18 +10,18 @@ from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import BinaryIO
 
-from kafkaproto.captures.capture import Dialogue
+from kafkaproto.captures.capture import CapturedConnection
 from kafkaproto.captures.conversations import Exchange
-from kafkaproto.captures.formatter import Teller
+from kafkaproto.captures.formatter import ExchangeFormatter
 from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.records.files import private
+from kafkaproto.records.files import open_private
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import add_format
 from kafkaproto.tools.inspect.capture_text import exchange_line, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
 from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
-from kafkaproto.tools.inspect.secret_values import add_show_secrets, tell_of_hidden
+from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.runner import json_text, print_error
 
 _EXAMPLES = """\
@@ -59,7 +59,7 @@ def _saving(path: Path | None) -> AbstractContextManager[BinaryIO | None]:
     if path is None:
         return nullcontext()
     try:
-        return open(path, "wb", opener=private)
+        return open(path, "wb", opener=open_private)
     except OSError as error:
         raise InputError(f"{path}: {error.strerror}") from None
 
@@ -95,7 +95,7 @@ async def _run(output: _Output, schemas: SchemaSet, listen: Address, node: Addre
 class _Output:
     def __init__(self, arguments: argparse.Namespace, schemas: SchemaSet) -> None:
         self._is_json = arguments.format == "json"
-        self._teller = Teller(schemas, show_secrets=arguments.show_secrets)
+        self._teller = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
         self._begin = time.time()
 
     def ready(self, door: Address) -> None:
@@ -103,7 +103,7 @@ class _Output:
             json_text({"event": "ready", "listen": str(door)}) if self._is_json else f"listening on {door}", flush=True
         )
 
-    def exchanged(self, number: int, dialogue: Dialogue, exchange: Exchange) -> None:
+    def exchanged(self, number: int, dialogue: CapturedConnection, exchange: Exchange) -> None:
         if self._is_json:
             print(json_text(exchange_object(number, dialogue, exchange, self._teller)))
         else:
@@ -112,4 +112,4 @@ class _Output:
         sys.stdout.flush()
 
     def end(self) -> None:
-        tell_of_hidden(TOOL, self._teller.hidden)
+        report_hidden(TOOL, self._teller.hidden)

@@ -38,7 +38,7 @@ from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import DiscreetParser, add_format
 from kafkaproto.tools.inspect.dump_output import JsonOutput, Output, TextOutput
 from kafkaproto.tools.inspect.dump_records import Renderer, with_static_configs
-from kafkaproto.tools.inspect.secret_values import add_show_secrets, tell_of_hidden
+from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.runner import print_error, run_printing
 
 _NAME = "dump-log"
@@ -181,7 +181,7 @@ def _dump_batches(path: Path, options: argparse.Namespace, codec: SchemaSet, out
     sys.stdout.flush()
     if broken and options.max_bytes is None and segment_base_offset(path) is not None:
         _tell_of_recovery(path)
-    tell_of_hidden(_NAME, renderer.hidden)
+    report_hidden(_NAME, renderer.hidden)
     return bool(broken)
 
 

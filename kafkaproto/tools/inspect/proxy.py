@@ -15,7 +15,7 @@ from itertools import count
 
 import trio
 
-from kafkaproto.captures.capture import TLS, Dialogue
+from kafkaproto.captures.capture import TLS, CapturedConnection
 from kafkaproto.captures.conversations import Conversation, Exchange
 from kafkaproto.captures.nodes import named_nodes
 from kafkaproto.captures.pcap_writer import CaptureWriter
@@ -44,7 +44,7 @@ class Tap:
         self,
         schemas: SchemaSet,
         nursery: trio.Nursery,
-        exchanged: Callable[[int, Dialogue, Exchange], None],
+        exchanged: Callable[[int, CapturedConnection, Exchange], None],
         note: Callable[[str], None],
         save: CaptureWriter | None = None,
         asked: Callable[[Exchange], Awaitable[None]] | None = None,
@@ -94,7 +94,7 @@ class Tap:
                 # The node may be named by its address later.
                 real = _address(server.socket.getpeername())
                 self._doors.setdefault(real, self._doors[node])
-                dialogue = Dialogue(self._connections, _address(client.socket.getpeername()), real)
+                dialogue = CapturedConnection(self._connections, _address(client.socket.getpeername()), real)
                 await _Connection(self, dialogue, client, server).run()
 
 
@@ -112,7 +112,9 @@ async def _resolved(node: Address) -> list[Address]:
 
 
 class _Connection:
-    def __init__(self, tap: Tap, dialogue: Dialogue, client: trio.SocketStream, server: trio.SocketStream) -> None:
+    def __init__(
+        self, tap: Tap, dialogue: CapturedConnection, client: trio.SocketStream, server: trio.SocketStream
+    ) -> None:
         assert dialogue.client is not None
         assert dialogue.server is not None
         self._tap, self._dialogue, self._client, self._server = tap, dialogue, client, server

@@ -18,7 +18,7 @@ def add_show_secrets(parser: argparse.ArgumentParser) -> None:
     )  # fmt: skip
 
 
-def tell_of_hidden(tool: str, number: int) -> None:
+def report_hidden(tool: str, number: int) -> None:
     """Say on stderr how many values were hidden, if any were."""
     if number:
         print_error(tool, f"hidden: {number} {'value' if number == 1 else 'values'}; {_OPTION} shows them")

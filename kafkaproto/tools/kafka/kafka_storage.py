@@ -84,7 +84,7 @@ def _format(arguments: argparse.Namespace) -> int:
     import random
 
     from kafkaproto.tools.kafka.node_properties import NodeProperties
-    from kafkaproto.tools.kafka.property_conflicts import contradictions
+    from kafkaproto.tools.kafka.property_conflicts import find_conflicts
     from kafkaproto.tools.kafka.storage_configs import definitions, violations
     from kafkaproto.tools.kafka.storage_format import chosen_levels, plan, write
 
@@ -102,7 +102,7 @@ def _format(arguments: argparse.Namespace) -> int:
         )
     source = random.SystemRandom()
     planned = plan(arguments, properties, source)
-    contradiction = next(contradictions(properties), None)
+    contradiction = next(find_conflicts(properties), None)
     if contradiction is not None:
         raise ToolError(f"{arguments.config}: {contradiction}; nothing was formatted")
     if not planned.folders:

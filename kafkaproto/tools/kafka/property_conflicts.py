@@ -32,7 +32,7 @@ _RETENTION = ("log.retention.ms", "log.retention.minutes", "log.retention.hours"
 _DEFAULT_LISTENERS = "PLAINTEXT://:9092"
 
 
-def contradictions(properties: NodeProperties) -> Iterator[str]:
+def find_conflicts(properties: NodeProperties) -> Iterator[str]:
     """The contradictions, each as a line that names the properties. Raises ``ToolError`` for what can't be read."""
     yield from _ids_and_quorum(properties)
     yield from _listeners(properties)

@@ -22,7 +22,7 @@ from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, MetadataVersionFacts
 from kafkaproto.records.errors import FileError
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, read_meta_properties
-from kafkaproto.records.storage_format import first_voter, format_folder, write_first_snapshot
+from kafkaproto.records.storage_format import first_voter, format_directory, write_first_snapshot
 from kafkaproto.tools.kafka.feature_levels import FACTS, latest, metadata_version, parse_level
 from kafkaproto.tools.kafka.node_properties import NodeProperties
 from kafkaproto.tools.runner import ToolError
@@ -97,7 +97,7 @@ def write(planned: Format, source: random.Random) -> None:
                     folder, planned.levels, timestamp=time.time_ns() // 1_000_000,
                     kraft_version=planned.kraft_version, voters=planned.voters,
                 )  # fmt: skip
-            format_folder(folder, MetaProperties(planned.cluster_id, planned.properties.node_id, directory_id))
+            format_directory(folder, MetaProperties(planned.cluster_id, planned.properties.node_id, directory_id))
         except OSError as error:
             raise ToolError(f"{folder}: {error.strerror or error}") from None
 

@@ -19,10 +19,10 @@ from kafkaproto.config.values import whole_number
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.forwarding import for_leader
+from mockcontroller.broker_role.forwarding import build_forwarded_request
 from mockcontroller.decisions.configs.changes import KNOWN_TYPES, NewValues, Result
-from mockcontroller.decisions.results import Forwarded, Outcome
-from mockcontroller.exchange.api_error import Refusal, RefusedError
+from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
+from mockcontroller.exchange.api_error import ApiError, Refusal
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
@@ -35,7 +35,7 @@ def check_and_forward(
     context: RequestContext,
     check: Callable[[Resource, Any], Refusal | None],
     respond: Callable[[Iterable[Result]], Message],
-) -> Outcome | Forwarded:
+) -> ControllerResult | ForwardedRequest:
     """Forward the resources of the request for which ``check`` returns nothing. ``respond`` makes the whole answer."""
     asked: list[Any] = context.request.body.resources  # type: ignore[attr-defined]
     resources = [Resource(entry.resource_type, entry.resource_name) for entry in asked]
@@ -44,7 +44,7 @@ def check_and_forward(
     for place, (resource, entry) in enumerate(zip(resources, asked, strict=True)):
         try:
             found = _TWICE if counts[resource] > 1 else check(resource, entry)
-        except RefusedError as error:
+        except ApiError as error:
             found = error.refusal
         if found is not None:
             answered[place] = found
@@ -58,39 +58,39 @@ def check_and_forward(
         return answer({key: (row_result.error_code, row_result.error_message) for key, row_result in rows.items()})
 
     if len(answered) == len(resources):
-        return Outcome.refuses(answer({}))
+        return ControllerResult.refuses(answer({}))
     request: Any = copy(context.request.body)
     request.resources = [entry for place, entry in enumerate(asked) if place not in answered]
-    return Forwarded(for_leader(context, request), wrap, to_leader=True)
+    return ForwardedRequest(build_forwarded_request(context, request), wrap, to_leader=True)
 
 
 def check_names(
     resource: Resource, configs: Sequence[Any], *, deletes: Callable[[Any], bool] = lambda _: False
 ) -> None:
-    """Raise ``RefusedError`` for what no broker forwards, whatever the values are."""
+    """Raise ``ApiError`` for what no broker forwards, whatever the values are."""
     if resource.type not in KNOWN_TYPES:
-        raise RefusedError(ErrorCode.INVALID_REQUEST, f"there is no resource type {resource.type}")
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"there is no resource type {resource.type}")
     for name, count in Counter(config.name for config in configs).items():
         if count > 1:
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"{name} stands twice")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"{name} stands twice")
     for config in configs:
         if config.value is None and not deletes(config):
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")
 
 
 def check_broker(node: NodeState, resource: Resource, wanted: Callable[[], NewValues]) -> None:
-    """Raise ``RefusedError`` for another broker, and for new values of its configs that it wouldn't take."""
+    """Raise ``ApiError`` for another broker, and for new values of its configs that it wouldn't take."""
     if resource.type != ConfigResourceType.BROKER:
         return
     if resource.name and whole_number(resource.name, 32) != node.node_id:
         text = f"broker {node.node_id} alters its own configs and those of all brokers, not of broker {resource.name!r}"
-        raise RefusedError(ErrorCode.INVALID_REQUEST, text)
+        raise ApiError(ErrorCode.INVALID_REQUEST, text)
     # Imported only here, because the definitions take time to read.
     from mockcontroller.decisions.configs.rules import rules_of
-    from mockcontroller.decisions.configs.sources import fault_of
+    from mockcontroller.decisions.configs.sources import check_dynamic_value
 
     broker = rules_of(node.config.configs).broker
     for name, value in wanted().items():
-        fault = None if value is None else fault_of(broker, name, value, for_all=not resource.name)
+        fault = None if value is None else check_dynamic_value(broker, name, value, for_all=not resource.name)
         if fault is not None:
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"{name}: {fault}")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"{name}: {fault}")

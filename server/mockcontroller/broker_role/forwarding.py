@@ -6,7 +6,7 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.request_header import RequestHeader
 from kafkaproto.protocol.frames import Request
 from kafkaproto.protocol.releases import RELEASES, release_facts
-from mockcontroller.decisions.results import Forwarded
+from mockcontroller.decisions.results import ForwardedRequest
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.state.node import NodeState
 
@@ -16,12 +16,14 @@ FORWARDED = frozenset(
 """The api keys. Those of the newest release hold for all: a patched node of an older one has key 94 too."""
 
 
-def ask_leader(node: NodeState, context: RequestContext) -> Forwarded:
+def forward_to_leader(node: NodeState, context: RequestContext) -> ForwardedRequest:
     """The handler of these apis at a broker's listener: the active controller answers."""
-    return Forwarded(for_leader(context, context.request.body), lambda body, _: body, to_leader=True)
+    return ForwardedRequest(
+        build_forwarded_request(context, context.request.body), lambda body, _: body, to_leader=True
+    )
 
 
-def for_leader(context: RequestContext, body: Message, version: int | None = None) -> RequestContext:
+def build_forwarded_request(context: RequestContext, body: Message, version: int | None = None) -> RequestContext:
     """A request in the name of a broker's client. Without a version it is that of the client's own request."""
     header = context.request.header
     key = body.schema().api_key

@@ -50,7 +50,7 @@ class Leader(NamedTuple):
     error_code: int
 
 
-class BrokerView:
+class MetadataCache:
     """``brokers`` are those that are registered and have an address here, and ``alive`` those of them that serve."""
 
     def __init__(self, node: NodeState, context: RequestContext) -> None:

@@ -20,20 +20,20 @@ from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.broker_records import UNFENCED, data_batch, fencing_record
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 from mockcontroller.decisions.partitions.events import (
-    Found,
-    broker_leaves,
-    broker_returns,
-    directory_of,
-    partitions,
+    TopicPartitionState,
+    choose_directory,
+    handle_broker_fenced,
+    handle_broker_unfenced,
+    iter_partitions,
 )
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint, FeatureRange
 from mockcontroller.state.node import NodeState
 
 
-def changes(node: NodeState) -> Sequence[Draft]:
+def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
     """The next batch that is needed until the right nodes are brokers. There is none once they are."""
     brokers = node.pending.brokers
     own = {broker_id for broker_id, registered_id in brokers.items() if node.is_own(registered_id)}
@@ -46,7 +46,7 @@ def changes(node: NodeState) -> Sequence[Draft]:
             return [data_batch(node, *records)]
     # A node that was killed is fenced when its session is over, as any broker is.
     for broker_id in sorted(own - node.raft.brokers.keys() - node.raft.dead):
-        return [data_batch(node, *broker_leaves(node, broker_id), _unregistered(node, broker_id))]
+        return [data_batch(node, *handle_broker_fenced(node, broker_id), _unregistered(node, broker_id))]
     return []
 
 
@@ -64,13 +64,13 @@ def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -
     before = node.pending.brokers.get(broker_id)
     if before is None or _is_copied(before) or (node.is_own(before) and before.endpoints != endpoints):
         if before is not None:
-            yield from broker_leaves(node, broker_id)
+            yield from handle_broker_fenced(node, broker_id)
         yield _registration(node, broker_id, endpoints).record(node.pending.features.metadata_version or 0)
     elif before.fenced and node.is_own(before):
         yield fencing_record(before, UNFENCED)
-        yield from broker_returns(node, broker_id)
+        yield from handle_broker_unfenced(node, broker_id)
         # Topics that the log began with have no replicas, as there was no broker yet.
-        for found in partitions(node):
+        for found in iter_partitions(node):
             if not found.partition.replicas:
                 yield _moved(node, found, [broker_id], [broker_id])
 
@@ -93,14 +93,18 @@ def _unregistered(node: NodeState, broker_id: int) -> UnregisterBrokerRecord:
 
 def _handed_over(node: NodeState, own: set[int], real: Sequence[int]) -> Iterator[Message]:
     """Real brokers get what only nodes of the mock have."""
-    for number, found in enumerate(state for state in partitions(node) if not own.isdisjoint(state.partition.replicas)):
+    for number, found in enumerate(
+        state for state in iter_partitions(node) if not own.isdisjoint(state.partition.replicas)
+    ):
         replicas = [replica for replica in found.partition.replicas if replica not in own] or [real[number % len(real)]]
         yield _moved(node, found, replicas, real)
     for broker_id in sorted(own):
         yield _unregistered(node, broker_id)
 
 
-def _moved(node: NodeState, found: Found, replicas: Sequence[int], alive: Collection[int]) -> PartitionChangeRecord:
+def _moved(
+    node: NodeState, found: TopicPartitionState, replicas: Sequence[int], alive: Collection[int]
+) -> PartitionChangeRecord:
     """The partition with other replicas. There was no message in it, so one that is alive is in sync."""
     topic_id, old = found
     isr = [replica for replica in old.isr if replica in replicas] or [
@@ -119,5 +123,5 @@ def _moved(node: NodeState, found: Found, replicas: Sequence[int], alive: Collec
         change.eligible_leader_replicas = change.last_known_elr = []
     if node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL):
         known = dict(zip(old.replicas, old.directories, strict=False))
-        change.directories = [known.get(replica) or directory_of(node, replica) for replica in replicas]
+        change.directories = [known.get(replica) or choose_directory(node, replica) for replica in replicas]
     return change

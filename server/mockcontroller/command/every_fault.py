@@ -61,15 +61,15 @@ def main(argv: Sequence[str]) -> int:
     # What comes next is not needed for the help.
     from mockcontroller.failure_points.client_under_test import Command
     from mockcontroller.failure_points.every_fault import SETTINGS, mock_options
-    from mockcontroller.failure_points.runner import Settings, UndisturbedError, try_every_fault
+    from mockcontroller.failure_points.runner import BaselineFailedError, Settings, run_every_fault
 
     settings = Settings(**{name: said.pop(name) for name in SETTINGS})
     try:
         subject = Command(command)
         options = mock_options({**({"broker_listen": "127.0.0.1:0"} if subject.wants_broker else {}), **said})
         with _progress() as progress:
-            report = _run(lambda: try_every_fault(subject, options, settings, progress))
-    except UndisturbedError as error:
+            report = _run(lambda: run_every_fault(subject, options, settings, progress))
+    except BaselineFailedError as error:
         print_error(_NAME, str(error))
         return EXIT_USAGE
     except (ValueError, OSError) as error:
@@ -150,11 +150,11 @@ def _run(tries: Callable[[], Awaitable[Report]]) -> Report:
             found.append(await tries())
             nursery.cancel_scope.cancel()
 
-    from mockcontroller.embedded.portal import without_its_group
+    from mockcontroller.embedded.portal import unwrap_exception_group
 
     ended: list[int] = []
     found: list[Report] = []
-    with without_its_group():
+    with unwrap_exception_group():
         trio.run(run)
     if ended:
         raise SystemExit(128 + ended[0])

@@ -25,7 +25,7 @@ from mockcontroller.options.table import OPTIONS
 if TYPE_CHECKING:
     from mockcontroller.storage.directory import MetadataDirectory
     from mockcontroller.storage.progress import ProgressLine
-    from mockcontroller.storage.replay import Loaded
+    from mockcontroller.storage.replay import LoadResult
     from mockcontroller.upgrade.blockers import Report
     from mockcontroller.upgrade.plan import UpgradePlan
 
@@ -101,11 +101,11 @@ def _report(options: argparse.Namespace) -> Report | UpgradePlan:
     from kafkaproto.protocol.releases import RELEASES, release_facts
     from kafkaproto.tools.kafka.feature_levels import metadata_version, upgrade_levels
     from kafkaproto.tools.runner import ToolError
-    from mockcontroller.decisions.features.validation import Situation, Update
+    from mockcontroller.decisions.features.validation import FeatureContext, Update
     from mockcontroller.options.behaviour import VANILLA, Behaviour
     from mockcontroller.options.configs import ConfigSettings
     from mockcontroller.storage.effective_options import voters_of
-    from mockcontroller.upgrade.blockers import Surroundings, rules_if_checked, why_blocked
+    from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers, rules_if_checked
 
     try:
         configs = ConfigSettings.of(vars(options))
@@ -124,7 +124,7 @@ def _report(options: argparse.Namespace) -> Report | UpgradePlan:
     if loaded.image.quorum.kraft_version == 0:
         # In a static quorum, the voters are those that are configured on the active controller.
         voters = static = voters if static is None else static
-    situation = Situation(
+    situation = FeatureContext(
         loaded.image,
         release_facts(RELEASES[-1]),
         NOBODY,
@@ -132,20 +132,20 @@ def _report(options: argparse.Namespace) -> Report | UpgradePlan:
         patched=patched,
     )
     behaviour = Behaviour(escalate=True) if patched else VANILLA
-    around = Surroundings(frozenset(voters), behaviour, runs, rules=rules_if_checked(configs))
+    around = UpgradeContext(frozenset(voters), behaviour, runs, rules=rules_if_checked(configs))
     updates = [Update(name, level) for name, level in levels.items()]
     if options.plan:
         from mockcontroller.upgrade.plan import plan_upgrade
 
         return plan_upgrade(situation, updates, around)
-    return why_blocked(situation, updates, around)
+    return find_blockers(situation, updates, around)
 
 
 class _Metadata(NamedTuple):
     """``runs`` tells whether a controller's process runs. It is ``None`` if nobody knows."""
 
     directory: MetadataDirectory
-    loaded: Loaded
+    loaded: LoadResult
     runs: Callable[[int], bool] | None = None
 
 

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_all_options
-from mockcontroller.command.process import EXIT_FAILED, PROGRAM, Process, fail, leave_on_signal
+from mockcontroller.command.process import EXIT_FAILED, PROGRAM, Process, exit_on_signal, fail
 from mockcontroller.logs import stdio
 
 if TYPE_CHECKING:
@@ -70,9 +70,9 @@ COMMANDS = {
 class _Parser(OneLineParser):
     def format_help(self) -> str:
         # Only who reads the help needs to have the words of faults read.
-        from mockcontroller.options.faults import help_on_words
+        from mockcontroller.options.faults import format_parameter_help
 
-        self.epilog = f"{help_on_words()}\n{_EPILOG}"
+        self.epilog = f"{format_parameter_help()}\n{_EPILOG}"
         return super().format_help()
 
 
@@ -95,9 +95,9 @@ def main(argv: Sequence[str] | None = None) -> int:
         command: Callable[[Sequence[str]], int] = import_module(COMMANDS[arguments[0]]).main
         return command(arguments[1:])
     if arguments and not arguments[0].startswith("-"):
-        from mockcontroller.options.faults import nearest
+        from mockcontroller.options.faults import suggest_name
 
-        build_parser().error(f"there is no such command{nearest(arguments[0], COMMANDS)}")
+        build_parser().error(f"there is no such command{suggest_name(arguments[0], COMMANDS)}")
     # Until the ready line there is hardly any garbage, and to look for it would take a twelfth of the start.
     gc.disable()
     try:
@@ -107,7 +107,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _serve(arguments: Sequence[str]) -> int:
-    leave_on_signal()
+    exit_on_signal()
     parser = build_parser()
     said = vars(parser.parse_args(arguments))
     process = Process(parser, said)

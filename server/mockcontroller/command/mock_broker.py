@@ -21,7 +21,7 @@ from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.logs import stdio
 
 if TYPE_CHECKING:
-    from mockcontroller.mock_broker.lifecycle import MockBroker, Ready
+    from mockcontroller.mock_broker.lifecycle import MockBroker, ReadyInfo
     from mockcontroller.mock_broker.settings import BrokerSettings
 
 PROGRAM = "mock-broker"
@@ -181,14 +181,14 @@ async def _run(settings: BrokerSettings, shutdown_timeout_s: float) -> int:
     import trio
 
     from kafkaproto.tools.runner import print_error
-    from mockcontroller.mock_broker.lifecycle import End, MockBroker, RegistrationError
+    from mockcontroller.mock_broker.lifecycle import MockBroker, RegistrationError, ShutdownResult
 
     broker = MockBroker(settings, on_ready=_print_ready)
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(_stop_on_signal, signals, broker, shutdown_timeout_s)
             try:
-                end: End | str = await broker.run()
+                end: ShutdownResult | str = await broker.run()
             except RegistrationError as error:
                 end = str(error)
             nursery.cancel_scope.cancel()
@@ -196,7 +196,7 @@ async def _run(settings: BrokerSettings, shutdown_timeout_s: float) -> int:
         print_error(PROGRAM, end)
         return EXIT_FAILED
     logging.getLogger("mockcontroller.broker").info("stopped: %s", end.value)
-    return EXIT_FAILED if end is End.NOT_LET_GO else 0
+    return EXIT_FAILED if end is ShutdownResult.NOT_LET_GO else 0
 
 
 async def _stop_on_signal(signals: AsyncIterator[int], broker: MockBroker, timeout_s: float) -> None:
@@ -206,7 +206,7 @@ async def _stop_on_signal(signals: AsyncIterator[int], broker: MockBroker, timeo
         timeout_s = 0
 
 
-def _print_ready(ready: Ready) -> None:
+def _print_ready(ready: ReadyInfo) -> None:
     import json
     from dataclasses import asdict
 

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
 from mockcontroller.logs import stdio
-from mockcontroller.options.table import OPTIONS, ConfigError, Scope
+from mockcontroller.options.table import OPTIONS, OptionError, Scope
 
 if TYPE_CHECKING:
     import argparse
@@ -25,13 +25,13 @@ PROGRAM = "mock-controller"
 EXIT_FAILED = 1
 
 
-def leave_on_signal() -> None:
+def exit_on_signal() -> None:
     """Have the exit code be 0 even if a signal comes before the event loop handles signals."""
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, _leave)
 
 
-class Served(Protocol):
+class Service(Protocol):
     """What the process runs."""
 
     async def start_in(self, nursery: trio.Nursery) -> None: ...
@@ -65,13 +65,13 @@ class Process:
             from mockcontroller.control.auth import is_loopback
         except ModuleNotFoundError as error:
             text = f"--control: the package {error.name} is missing: pip install 'kafkaproto[control]'"
-            raise ConfigError(text) from None
+            raise OptionError(text) from None
         try:
             address = self._said["control"] = Address.parse(self._said["control"])
         except ValueError as error:
-            raise ConfigError(f"--control: {error}") from None
+            raise OptionError(f"--control: {error}") from None
         if not self._said["control_token"] and not is_loopback(address.host):
-            raise ConfigError(f"--control {address}: other machines can reach that; give a --control-token too")
+            raise OptionError(f"--control {address}: other machines can reach that; give a --control-token too")
 
     def run(self, plan: Plan | None) -> int:
         """Run what the plan says until a signal comes. Returns the exit code."""
@@ -104,15 +104,15 @@ class Process:
                 logging.getLogger("mockcontroller").warning("no request met the fault %s", fault)
         return 0
 
-    def _made(self, plan: Plan | None) -> Served:
+    def _made(self, plan: Plan | None) -> Service:
         if self._said["control"] is None:
             from mockcontroller.node.cluster import Cluster
 
             assert plan is not None, "there is something to serve"
             return Cluster(plan)
-        from mockcontroller.control.service import Control
+        from mockcontroller.control.service import ControlService
 
-        return Control(self._said["control"], self._said["control_token"], plan)
+        return ControlService(self._said["control"], self._said["control_token"], plan)
 
 
 async def _stop_on_signal(signals: AsyncIterator[int], stop: Callable[[], None], everything: trio.CancelScope) -> None:
@@ -137,7 +137,7 @@ async def _stop_with_stdin(stop: Callable[[], None]) -> None:
     stop()
 
 
-def _print_ready(served: Served) -> None:
+def _print_ready(served: Service) -> None:
     import json
 
     # What was loaded lives as long as the process. So the garbage collector needn't look through it.

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_options
-from mockcontroller.command.process import PROGRAM, Process, leave_on_signal
+from mockcontroller.command.process import PROGRAM, Process, exit_on_signal
 from mockcontroller.listener.limits import raise_descriptor_limit
 from mockcontroller.options.table import OPTIONS, Scope
 
@@ -41,7 +41,7 @@ def build_parser() -> OneLineParser:
 
 def main(argv: Sequence[str]) -> int:
     """Run the command. Returns its exit code, or raises SystemExit for --help and wrong options."""
-    leave_on_signal()
+    exit_on_signal()
     parser = build_parser()
     process = Process(parser, vars(parser.parse_args(argv)))
     raise_descriptor_limit(_MOST_OPEN)

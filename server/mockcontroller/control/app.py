@@ -22,11 +22,11 @@ from starlette.staticfiles import StaticFiles
 
 from kafkaproto.client import ClientError
 from mockcontroller.control.auth import Guard
-from mockcontroller.control.routes import OPERATIONS, NotThereError, Operation
+from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
 from mockcontroller.node.cluster import ListenError, listen_for
-from mockcontroller.options.faults import WORDS
+from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.listeners import ListenerConfig, loopback_of
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 from mockcontroller.storage.errors import DirectoryError
 
 if TYPE_CHECKING:
@@ -47,8 +47,8 @@ _PAGE_MAY = (
 _BODY_MAX = 1024 * 1024
 
 _STATUS: Mapping[type[Exception], int] = {
-    ConfigError: 400,
-    NotThereError: 404,
+    OptionError: 400,
+    NotFoundError: 404,
     TimeoutError: 408,
     # What can't be done now: an address that is taken, a folder that is in use, a node that runs already.
     ListenError: 409,
@@ -58,7 +58,7 @@ _STATUS: Mapping[type[Exception], int] = {
 }
 """The first class that fits counts."""
 
-_READ: Mapping[object, Callable[[str], Any]] = {int: WORDS["skip"].read, float: WORDS["delay"].read}
+_READ: Mapping[object, Callable[[str], Any]] = {int: PARAMETERS["skip"].read, float: PARAMETERS["delay"].read}
 """What reads the words of a path or query that aren't texts."""
 
 _log = logging.getLogger("mockcontroller.control")
@@ -157,7 +157,7 @@ async def _arguments(run: Callable[..., object], request: Request) -> dict[str, 
             known = ", ".join(
                 annotation for annotation in types if annotation != "body" and annotation not in request.path_params
             )
-            raise ConfigError(f"{name}: not a word of this query; {f'it has {known}' if known else 'it has none'}")
+            raise OptionError(f"{name}: not a word of this query; {f'it has {known}' if known else 'it has none'}")
         said[name] = value
     found = {name: _read(name, value, types[name]) for name, value in said.items()}
     return {**found, "body": await _body(request)} if "body" in types else found
@@ -167,7 +167,7 @@ def _read(name: str, text: str, type_: object) -> Any:
     try:
         return _READ.get(type_, str)(text)
     except ValueError as error:
-        raise ConfigError(f"{name}={text}: {error}") from None
+        raise OptionError(f"{name}={text}: {error}") from None
 
 
 async def _body(request: Request) -> dict[str, Any]:
@@ -180,7 +180,7 @@ async def _body(request: Request) -> dict[str, Any]:
     try:
         body = json.loads(data or b"{}")
     except ValueError as error:
-        raise ConfigError(f"the body is no JSON: {error}") from None
+        raise OptionError(f"the body is no JSON: {error}") from None
     if not isinstance(body, dict):
-        raise ConfigError("the body has to be a JSON object, as {}")
+        raise OptionError("the body has to be a JSON object, as {}")
     return body

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import trio
 
 from mockcontroller.embedded.cluster import AsyncMockCluster
-from mockcontroller.embedded.portal import without_its_group
+from mockcontroller.embedded.portal import unwrap_exception_group
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -75,7 +75,7 @@ class Clusters(Mapping[int, AsyncMockCluster]):
         number = next(self._ids)
         ended = trio.Event()
         try:
-            with without_its_group():
+            with unwrap_exception_group():
                 async with trio.open_nursery() as nursery:
                     cluster = await start_in(nursery)
                     self._running[number] = _Running(cluster, nursery.cancel_scope, ended)

@@ -23,7 +23,7 @@ from mockcontroller.embedded.json_views import (
     StateShape,
     UpgradeShape,
     cluster_shape,
-    explained,
+    explain_received,
     fault_shape,
     record_shapes,
     request_shape,
@@ -31,15 +31,15 @@ from mockcontroller.embedded.json_views import (
     upgrade_shape,
 )
 from mockcontroller.embedded.start import plan_of_any
-from mockcontroller.faults.typed import FaultWords
-from mockcontroller.options.faults import WORDS, api_keys
-from mockcontroller.options.table import ConfigError
+from mockcontroller.faults.typed import FaultOptions
+from mockcontroller.options.faults import PARAMETERS, api_keys
+from mockcontroller.options.table import OptionError
 from mockcontroller.options.typed import AnyOptions
 
 T = TypeVar("T")
 
 
-class NotThereError(LookupError):
+class NotFoundError(LookupError):
     """There is no cluster, fault or node of that number."""
 
 
@@ -68,7 +68,7 @@ def _serves(
 
 def _mock(clusters: Clusters, number: int) -> AsyncMockCluster:
     if number not in clusters:
-        raise NotThereError(f"there is no cluster {number}")
+        raise NotFoundError(f"there is no cluster {number}")
     return clusters[number]
 
 
@@ -159,7 +159,7 @@ async def list_faults(clusters: Clusters, number: int) -> list[FaultShape]:
     return [fault_shape(fault) for fault in _mock(clusters, number).cluster.faults.values()]
 
 
-class FaultBody(FaultWords, total=False):
+class FaultBody(FaultOptions, total=False):
     """Which requests meet the fault, and what happens to them."""
 
     api: str | int
@@ -170,13 +170,13 @@ async def set_fault(clusters: Clusters, number: int, body: FaultBody) -> FaultSh
     """Have requests meet a fault."""
     mock = _mock(clusters, number)
     api = body.pop("api", None)
-    return fault_shape(mock.cluster.faults[mock.fault(api, **cast(FaultWords, body)).id])
+    return fault_shape(mock.cluster.faults[mock.fault(api, **cast(FaultOptions, body)).id])
 
 
 def _fault(clusters: Clusters, number: int, fault_id: int) -> Any:
     faults = _mock(clusters, number).cluster.faults
     if fault_id not in faults:
-        raise NotThereError(f"cluster {number} has no fault {fault_id}")
+        raise NotFoundError(f"cluster {number} has no fault {fault_id}")
     return faults[fault_id]
 
 
@@ -233,9 +233,9 @@ async def list_requests(
 
 def _api_key(api: str) -> int:
     try:
-        return api_keys()[WORDS["api"].read(api)]
+        return api_keys()[PARAMETERS["api"].read(api)]
     except ValueError as error:
-        raise ConfigError(f"api={api}: {error}") from None
+        raise OptionError(f"api={api}: {error}") from None
 
 
 @_serves("GET", "/clusters/{number}/requests/{offset}")
@@ -243,8 +243,8 @@ async def explain_request(clusters: Clusters, number: int, offset: int) -> Mappi
     """The bytes of a request, field by field, as kafkaproto explain has them in its JSON."""
     mock = _mock(clusters, number)
     if offset >= len(mock.received):
-        raise NotThereError(f"cluster {number} has no request {offset}")
-    return explained(mock.received[offset], mock.cluster.state.schema_set)
+        raise NotFoundError(f"cluster {number} has no request {offset}")
+    return explain_received(mock.received[offset], mock.cluster.state.schema_set)
 
 
 @_serves("DELETE", "/clusters/{number}/requests", 204)

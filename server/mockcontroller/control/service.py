@@ -9,7 +9,7 @@ import trio
 from mockcontroller.control.app import serve
 from mockcontroller.control.auth import is_loopback
 from mockcontroller.control.clusters import Clusters
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.addresses import Address
@@ -17,16 +17,16 @@ if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
 
 
-class Control:
+class ControlService:
     """It starts, tells what it is, and stops as a `Cluster` does.
 
     ``plan`` is that of the first cluster, if there is one from the start.
     """
 
     def __init__(self, address: Address, token: str | None = None, plan: Plan | None = None) -> None:
-        """Raises `ConfigError` for an address that other machines reach, if there is no token."""
+        """Raises `OptionError` for an address that other machines reach, if there is no token."""
         if not token and not is_loopback(address.host):
-            raise ConfigError(f"--control {address}: other machines could reach it; give a --control-token")
+            raise OptionError(f"--control {address}: other machines could reach it; give a --control-token")
         self._address = address
         self._token = token
         self._first = plan

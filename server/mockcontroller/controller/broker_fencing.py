@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 
 from mockcontroller.controller.commits import CommitPipeline
-from mockcontroller.controller.event_queue import Task, Watch
+from mockcontroller.controller.event_queue import EventQueue, Timer
 from mockcontroller.state.node import NodeState
 
 logger = logging.getLogger("mockcontroller.controller")
@@ -18,10 +18,10 @@ logger = logging.getLogger("mockcontroller.controller")
 class BrokerFencing:
     """Has the brokers watched by ``watch``, which has to run."""
 
-    def __init__(self, state: NodeState, task: Task, pipeline: CommitPipeline) -> None:
+    def __init__(self, state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> None:
         self._state = state
         self._pipeline = pipeline
-        self.watch = Watch(task, self._seconds_left, self._fence_expired)
+        self.watch = Timer(task, self._seconds_left, self._fence_expired)
 
     def _seconds_left(self) -> float:
         """How long it takes until the next session may be over."""
@@ -35,7 +35,7 @@ class BrokerFencing:
     def _fence_expired(self) -> None:
         # Imported only here, because most mocks have no broker.
         from mockcontroller.decisions.broker_records import FENCED, data_batch, fencing_record
-        from mockcontroller.decisions.partitions.events import broker_leaves
+        from mockcontroller.decisions.partitions.events import handle_broker_fenced
 
         node = self._state
         if not node.is_active:
@@ -45,6 +45,6 @@ class BrokerFencing:
                 logger.warning(
                     "broker %d is fenced: it was not heard of for %g s", broker.broker_id, node.sessions.timeout_s
                 )
-            records = [*broker_leaves(node, broker.broker_id), fencing_record(broker, FENCED)]
+            records = [*handle_broker_fenced(node, broker.broker_id), fencing_record(broker, FENCED)]
             self._pipeline.append([data_batch(node, *records)])
             self._pipeline.commit()

@@ -10,9 +10,9 @@ from collections.abc import Callable, Sequence
 
 import trio
 
-from mockcontroller.broker_role.registration import changes
-from mockcontroller.controller.event_queue import Task
-from mockcontroller.metadata.log import Draft
+from mockcontroller.broker_role.registration import build_next_batch
+from mockcontroller.controller.event_queue import EventQueue
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError, Raft
 
@@ -21,10 +21,10 @@ LEAVING_S = 2.0
 """A node that ends doesn't wait longer for that commit."""
 
 
-class OwnBrokers:
+class CombinedNodes:
     """Of all nodes, that of the active controller acts."""
 
-    def __init__(self, state: NodeState, task: Task) -> None:
+    def __init__(self, state: NodeState, task: EventQueue) -> None:
         self._state = state
         self._task = task
         self._at_work = False
@@ -37,7 +37,7 @@ class OwnBrokers:
         """Return once the right nodes are brokers, or at once if nobody here leads."""
         self._at_work = True
         try:
-            await settle(self._state.raft)
+            await reconcile(self._state.raft)
         finally:
             self._at_work = False
 
@@ -46,34 +46,34 @@ class OwnBrokers:
         self._is_broker = own is not None and self._state.is_own(own)
         if was_broker and not self._is_broker:
             self.hang_up()
-        if not self._at_work and self._state.is_active and changes(self._state):
+        if not self._at_work and self._state.is_active and build_next_batch(self._state):
             self._at_work = True
             self._task.start_soon(self.settle)
 
 
-async def leave(raft: Raft) -> None:
+async def unregister_brokers(raft: Raft) -> None:
     """Let no node here be a broker any more, before they end. A registration that is left behind blocks upgrades."""
     raft.brokers.clear()
     with trio.move_on_after(LEAVING_S):
-        await settle(raft)
+        await reconcile(raft)
 
 
-def leave_at_once(node: NodeState) -> None:
+def unregister_brokers_now(node: NodeState) -> None:
     """The same for nodes that were cancelled: only the log is told, of which the next start reads."""
     node.raft.brokers.clear()
-    while drafts := changes(node):
+    while drafts := build_next_batch(node):
         for draft in drafts:
             node.pending.replay(node.raft.log.append(draft, epoch=node.raft.epoch, timestamp=node.now_ms))
 
 
-async def settle(raft: Raft) -> None:
+async def reconcile(raft: Raft) -> None:
     """Write what is needed, batch after batch."""
     while raft.leader is not None:
-        written: Sequence[Draft] = ()
+        written: Sequence[PendingBatch] = ()
 
-        def decide(node: NodeState) -> Sequence[Draft]:
+        def decide(node: NodeState) -> Sequence[PendingBatch]:
             nonlocal written
-            written = changes(node)
+            written = build_next_batch(node)
             return written
 
         try:

@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import trio
 
-from mockcontroller.controller.event_queue import Task
-from mockcontroller.metadata.log import Draft
+from mockcontroller.controller.event_queue import EventQueue
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
@@ -42,7 +42,7 @@ class CommitPipeline:
     first, then the functions that were given to ``Task.on_commit``, and last whoever waits for an answer.
     """
 
-    def __init__(self, state: NodeState, task: Task) -> None:
+    def __init__(self, state: NodeState, task: EventQueue) -> None:
         self.log = state.raft.log
         self._state = state
         self._task = task
@@ -85,7 +85,7 @@ class CommitPipeline:
                 # The next round looks at what is committed, so this result has to take effect first.
                 await self._task.do(partial(self._settle, term, result))
 
-    def append(self, drafts: Iterable[Draft]) -> int:
+    def append(self, drafts: Iterable[PendingBatch]) -> int:
         """Append batches to the log and replay them into the pending image. Returns the base offset of the first.
 
         If one of them can't be replayed, none is kept.

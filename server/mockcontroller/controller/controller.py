@@ -33,20 +33,20 @@ import trio
 from kafkaproto import uuids
 from mockcontroller.controller.broker_fencing import BrokerFencing
 from mockcontroller.controller.commits import CommitPipeline
-from mockcontroller.controller.event_queue import Task
+from mockcontroller.controller.event_queue import EventQueue
 from mockcontroller.controller.leadership import Leadership
-from mockcontroller.controller.partition_elections import elections_of
+from mockcontroller.controller.partition_elections import create_periodic_elections
 from mockcontroller.controller.promise import Promise
 from mockcontroller.controller.self_registration import SelfRegistration
-from mockcontroller.metadata.log import Batch, Draft, InMemoryLog
+from mockcontroller.metadata.log import Batch, InMemoryLog, PendingBatch
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.state.node import Asker, Dialer, NodeState
+from mockcontroller.state.node import ApiVersionsProbe, NodeState, RequestSender
 from mockcontroller.state.raft import NO_LEADER, Raft
 
 if TYPE_CHECKING:
     from kafkaproto.sets import SchemaSet
-    from mockcontroller.controller.combined_nodes import OwnBrokers
-    from mockcontroller.controller.dispatcher import Answering
+    from mockcontroller.controller.combined_nodes import CombinedNodes
+    from mockcontroller.controller.dispatcher import RequestDispatcher
     from mockcontroller.exchange.requests import Reply, RequestCheck, RequestContext
     from mockcontroller.metadata.registrations import Endpoint
     from mockcontroller.options.listeners import ListenerKind
@@ -76,8 +76,8 @@ class Controller:
         committer: Committer | None = None,
         authorizer: Authorizer | None = None,
         is_connected: Callable[[int], bool] | None = None,
-        dial: Dialer | None = None,
-        ask: Asker | None = None,
+        dial: ApiVersionsProbe | None = None,
+        ask: RequestSender | None = None,
         raft: Raft | None = None,
     ) -> None:
         self._state = NodeState(
@@ -94,7 +94,7 @@ class Controller:
         )
         if raft is not None and raft.image is not None:
             self._state.committed, self._state.pending = raft.image.clone(), raft.image.clone()
-        self._task = Task()
+        self._task = EventQueue()
         self._pipeline = CommitPipeline(self._state, self._task)
         self._first_committer = committer
         # These act after a commit, in the order in which they are made.
@@ -102,15 +102,15 @@ class Controller:
         self._registration = SelfRegistration(self._state, self._task, self._leadership)
         self._watches = [
             BrokerFencing(self._state, self._task, self._pipeline).watch,
-            *(election.watch for election in elections_of(self._state, self._task, self._pipeline)),
+            *(election.watch for election in create_periodic_elections(self._state, self._task, self._pipeline)),
         ]
-        self._own_brokers: OwnBrokers | None = None
+        self._own_brokers: CombinedNodes | None = None
         if self._state.raft.brokers:
             # Imported only here, because most mocks are controllers alone.
-            from mockcontroller.controller.combined_nodes import OwnBrokers
+            from mockcontroller.controller.combined_nodes import CombinedNodes
 
-            self._own_brokers = OwnBrokers(self._state, self._task)
-        self._answering: Answering | None = None
+            self._own_brokers = CombinedNodes(self._state, self._task)
+        self._answering: RequestDispatcher | None = None
 
     # -- what it is
 
@@ -227,7 +227,7 @@ class Controller:
             self._own_brokers.hang_up = hang_up
             await self._own_brokers.settle()
 
-    async def append(self, *drafts: Draft) -> int:
+    async def append(self, *drafts: PendingBatch) -> int:
         """Write batches that no request asked for. Returns the base offset of the first, after their commit.
 
         Raises ``NotLeaderError`` if the node is not active, or stops being active before the commit.
@@ -253,10 +253,10 @@ class Controller:
         """Resign, so that the next voter leads; without effect where the node doesn't lead."""
         self._leadership.hand_over()
 
-    def _begin_answering(self) -> Answering:
-        from mockcontroller.controller.dispatcher import Answering
+    def _begin_answering(self) -> RequestDispatcher:
+        from mockcontroller.controller.dispatcher import RequestDispatcher
 
-        self._answering = Answering(self._state, self._task, self._pipeline)
+        self._answering = RequestDispatcher(self._state, self._task, self._pipeline)
         return self._answering
 
 

@@ -14,9 +14,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.controller.forwarding import ask_leader, is_from_no_leader
+from mockcontroller.controller.forwarding import is_not_leader_response, send_to_leader
 from mockcontroller.controller.promise import Promise
-from mockcontroller.decisions.results import Forwarded, Later, Outcome
+from mockcontroller.decisions.results import ControllerResult, DeferredResult, ForwardedRequest
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import Reply, RequestContext
 from mockcontroller.handlers.registry import HANDLERS, ReadHandler, WriteHandler, handler_of
@@ -25,7 +25,7 @@ from mockcontroller.handlers.unserved import unserved
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
     from mockcontroller.controller.commits import CommitPipeline
-    from mockcontroller.controller.event_queue import Task
+    from mockcontroller.controller.event_queue import EventQueue
     from mockcontroller.state.node import NodeState
 
 logger = logging.getLogger("mockcontroller.controller")
@@ -45,8 +45,8 @@ class _Inner(Promise[Reply]):
         self._outer.keep(self.outer_of(value))
 
 
-class Answering:
-    def __init__(self, state: NodeState, task: Task, pipeline: CommitPipeline) -> None:
+class RequestDispatcher:
+    def __init__(self, state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> None:
         self._state = state
         self._task = task
         self._pipeline = pipeline
@@ -85,9 +85,9 @@ class Answering:
                     self._task.start_soon(partial(self._ask_beside, answer.beside))
                 return Reply(answer.body, version)
             found = handler.function(state, context)
-            if isinstance(found, Later):
+            if isinstance(found, DeferredResult):
                 return self._wait(found, context, promise)
-            if isinstance(found, Forwarded):
+            if isinstance(found, ForwardedRequest):
                 return self._forward(found, context, promise or Promise())
             return self._write(found, context, promise)
         except Exception as error:
@@ -97,7 +97,9 @@ class Answering:
         logger.error("api key %d from %s failed", context.request.api_key, context.client.peer, exc_info=error)
         return self._error(context, ErrorCode.UNKNOWN_SERVER_ERROR, "the mock failed; its log says how")
 
-    def _forward(self, found: Forwarded, context: RequestContext, promise: Promise[Reply]) -> Reply | Promise[Reply]:
+    def _forward(
+        self, found: ForwardedRequest, context: RequestContext, promise: Promise[Reply]
+    ) -> Reply | Promise[Reply]:
         version = context.request.api_version
         if found.to_leader:
             return self._ask_leader(found, promise)
@@ -113,35 +115,35 @@ class Answering:
         return promise
 
     async def _ask_beside(self, context: RequestContext) -> None:
-        reply = await ask_leader(self._state, context)
+        reply = await send_to_leader(self._state, context)
         if reply.outcome != "NONE":
             logger.info("%s for %s: %s", context.api_name, context.client.peer, reply.outcome)
 
-    def _ask_leader(self, found: Forwarded, promise: Promise[Reply]) -> Reply | Promise[Reply]:
+    def _ask_leader(self, found: ForwardedRequest, promise: Promise[Reply]) -> Reply | Promise[Reply]:
         def finished(reply: Reply) -> Reply:
             return Reply(found.wrap(reply.body, reply.version), reply.version, reply.records)
 
         answer = self.answer(found.context) if self._state.is_active else None
         if isinstance(answer, Promise) and answer.settled:
             answer = answer.result
-        if isinstance(answer, Reply) and not is_from_no_leader(answer):
+        if isinstance(answer, Reply) and not is_not_leader_response(answer):
             return finished(answer)
 
         async def wait() -> None:
             try:
                 if isinstance(answer, Promise):
                     reply = await self._task.wait(answer)
-                    if not is_from_no_leader(reply):
+                    if not is_not_leader_response(reply):
                         promise.keep(finished(reply))
                         return
-                promise.keep(finished(await ask_leader(self._state, found.context)))
+                promise.keep(finished(await send_to_leader(self._state, found.context)))
             except Exception as error:
                 promise.keep(self._crashed(found.context, error))
 
         self._task.start_soon(wait)
         return promise
 
-    def _wait(self, later: Later, context: RequestContext, promise: Promise[Reply] | None) -> Promise[Reply]:
+    def _wait(self, later: DeferredResult, context: RequestContext, promise: Promise[Reply] | None) -> Promise[Reply]:
         epoch = self._state.epoch
         if later.changes_voters:
             self._state.voter_change_epoch = epoch
@@ -169,7 +171,7 @@ class Answering:
         return kept
 
     def _write(
-        self, outcome: Outcome, context: RequestContext, promise: Promise[Reply] | None
+        self, outcome: ControllerResult, context: RequestContext, promise: Promise[Reply] | None
     ) -> Reply | Promise[Reply]:
         body, batches = outcome.body, outcome.batches
         reply = Reply(body, context.request.header.request_api_version)

@@ -22,7 +22,7 @@ ENDED = "the controller has ended"
 V = TypeVar("V")
 
 
-class Task:
+class EventQueue:
     """`run` may be called once. The queue needs no limit, because whoever puts a function there waits for its
     outcome.
     """
@@ -118,7 +118,7 @@ class Task:
             callback()
 
 
-class Watch:
+class Timer:
     """Calls a function in the task whenever its time has come.
 
     ``seconds_left`` says how long it takes until ``act`` may have to be called: 0 is now, and infinity never.
@@ -127,7 +127,7 @@ class Watch:
     wake up.
     """
 
-    def __init__(self, task: Task, seconds_left: Callable[[], float], act: Callable[[], None]) -> None:
+    def __init__(self, task: EventQueue, seconds_left: Callable[[], float], act: Callable[[], None]) -> None:
         self._task = task
         self._seconds_left = seconds_left
         self._act = act

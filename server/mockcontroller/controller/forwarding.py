@@ -27,17 +27,17 @@ RETRY_S = 0.05
 ANSWER_TIMEOUT_S = 30.0
 
 
-def is_from_no_leader(reply: Reply) -> bool:
+def is_not_leader_response(reply: Reply) -> bool:
     """Whether the node that answered isn't the active controller, or stopped being it before the commit."""
     return ErrorCode.NOT_CONTROLLER in errors_of(reply.body)
 
 
-async def ask_leader(node: NodeState, context: RequestContext) -> Reply:
+async def send_to_leader(node: NodeState, context: RequestContext) -> Reply:
     """The answer of the active controller, or REQUEST_TIMED_OUT (7) if there is none for a minute."""
     with trio.move_on_after(TIMEOUT_S):
         while True:
             reply = await _asked_once(node, context)
-            if reply is not None and not is_from_no_leader(reply):
+            if reply is not None and not is_not_leader_response(reply):
                 return reply
             await trio.sleep(RETRY_S)
     text = "there was no active controller for a minute"

@@ -8,14 +8,14 @@ from kafkaproto import messages
 from kafkaproto.messages.base import Message
 from kafkaproto.uuids import random_uuid
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.metadata.log import Draft
-from mockcontroller.options.configs import FirstTopic
+from mockcontroller.metadata.log import PendingBatch
+from mockcontroller.options.configs import InitialTopic
 from mockcontroller.state.node import NodeState
 
 NO_LEADER = -1
 
 
-def topic_batch(node: NodeState, topics: Iterable[FirstTopic]) -> Draft:
+def topic_batch(node: NodeState, topics: Iterable[InitialTopic]) -> PendingBatch:
     """The records of these topics. No broker can have a replica yet, so no partition has a leader."""
     records: list[Message] = []
     for topic in topics:

@@ -20,10 +20,10 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.releases import registered_features
 from kafkaproto.uuids import random_uuid
 from mockcontroller.controller.commits import CommitPipeline
-from mockcontroller.controller.event_queue import Task
+from mockcontroller.controller.event_queue import EventQueue
 from mockcontroller.controller.promise import Promise
 from mockcontroller.metadata import bootstrap
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.node import NodeState
@@ -31,7 +31,7 @@ from mockcontroller.state.raft import NO_LEADER, NotLeaderError
 
 if TYPE_CHECKING:
     from mockcontroller.controller.quorum_check import QuorumCheck
-    from mockcontroller.controller.quorum_election import Campaign
+    from mockcontroller.controller.quorum_election import QuorumElection
     from mockcontroller.exchange.requests import Reply, RequestContext
 
 ELECTION_BACKOFF_S = 0.05
@@ -58,7 +58,7 @@ class Leadership:
     def __init__(
         self,
         state: NodeState,
-        task: Task,
+        task: EventQueue,
         pipeline: CommitPipeline,
         answer: Callable[[RequestContext], Reply | Awaitable[Reply]],
     ) -> None:
@@ -69,7 +69,7 @@ class Leadership:
         self._waiting: list[Promise[None]] = []
         self._failed_elections = 0
         self._resigning = False
-        self._campaign: Campaign | None = None
+        self._campaign: QuorumElection | None = None
         self._quorum_check: QuorumCheck | None = None
         task.on_commit(self._resign_if_removed)
 
@@ -149,7 +149,7 @@ class Leadership:
             voters = self._voters_where_they_are()
             if voters != node.pending.quorum.recorded_voters:
                 records.append(bootstrap.voters_record(voters))
-            draft = Draft.control_batch(*records)
+            draft = PendingBatch.control_batch(*records)
         self._pipeline.append([draft])
         self._pipeline.commit(self._activate)
 
@@ -161,7 +161,7 @@ class Leadership:
     def look_for_leader(self) -> None:
         self._ensure_campaign().let_candidates_win_first()
 
-    async def write(self, decide: Callable[[NodeState], Sequence[Draft]]) -> int:
+    async def write(self, decide: Callable[[NodeState], Sequence[PendingBatch]]) -> int:
         return await self._task.ask(partial(self._write, decide))
 
     # -- what the controller asks of it
@@ -218,12 +218,12 @@ class Leadership:
 
     # -- inside
 
-    def _ensure_campaign(self) -> Campaign:
+    def _ensure_campaign(self) -> QuorumElection:
         if self._campaign is None:
             # Imported only here, because few mocks have voters that really run elsewhere.
-            from mockcontroller.controller.quorum_election import Campaign
+            from mockcontroller.controller.quorum_election import QuorumElection
 
-            self._campaign = Campaign(self._state, self._task, lead=self._elected, told=self._keep_promises)
+            self._campaign = QuorumElection(self._state, self._task, lead=self._elected, told=self._keep_promises)
         return self._campaign
 
     def _ensure_quorum_check(self) -> QuorumCheck:
@@ -233,7 +233,7 @@ class Leadership:
             self._quorum_check = QuorumCheck(self._state, self._task, resign=self.start_election)
         return self._quorum_check
 
-    def _write(self, decide: Callable[[NodeState], Sequence[Draft]], promise: Promise[int]) -> None:
+    def _write(self, decide: Callable[[NodeState], Sequence[PendingBatch]], promise: Promise[int]) -> None:
         if not self._state.is_active:
             promise.fail(NotLeaderError())
             return
@@ -285,14 +285,14 @@ class Leadership:
         self._failed_elections = 0
         if node.pending.in_transaction:
             # The leader that began the transaction is gone, so nobody else will end it.
-            self._pipeline.append([Draft.data(messages.AbortTransactionRecord(reason="a new leader begins"))])
+            self._pipeline.append([PendingBatch.data(messages.AbortTransactionRecord(reason="a new leader begins"))])
         if node.pending.features.metadata_version is None:
             self._pipeline.append(self._first_boot())
         if node.node_id in node.pending.brokers and node.node_id not in node.raft.brokers:
             # It may be what a mock left behind that was killed.
-            from mockcontroller.broker_role.registration import changes
+            from mockcontroller.broker_role.registration import build_next_batch
 
-            while drafts := changes(node):
+            while drafts := build_next_batch(node):
                 self._pipeline.append(drafts)
         topics = [topic for topic in node.config.configs.topics if node.pending.topics.id_of(topic.name) is None]
         if topics:
@@ -318,7 +318,7 @@ class Leadership:
 
         return tuple(map(there, node.pending.quorum.recorded_voters))
 
-    def _first_boot(self) -> list[Draft]:
+    def _first_boot(self) -> list[PendingBatch]:
         """The bootstrap transaction, and the registrations of controllers that were there before this node started.
 
         Both are written in the same epoch, so that offsets are those of a fresh log.
@@ -334,7 +334,7 @@ class Leadership:
             )
             for registration in config.registrations
         ]
-        return [*drafts, Draft.data(*records)] if records else drafts
+        return [*drafts, PendingBatch.data(*records)] if records else drafts
 
     def _keep_promises(self) -> None:
         waiting, self._waiting = self._waiting, []

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import trio
 
 from mockcontroller.controller.commits import CommitPipeline
-from mockcontroller.controller.event_queue import Task, Watch
+from mockcontroller.controller.event_queue import EventQueue, Timer
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
@@ -24,13 +24,13 @@ BATCH_SIZE = 1000
 """The most elections that one batch has."""
 
 
-class Elections:
+class PeriodicElection:
     """Held every ``interval_s``, by a ``watch`` that has to run. ``elect`` has the records."""
 
     def __init__(
         self,
         state: NodeState,
-        task: Task,
+        task: EventQueue,
         pipeline: CommitPipeline,
         interval_s: float,
         elect: Callable[[NodeState], Sequence[PartitionChangeRecord]],
@@ -40,7 +40,7 @@ class Elections:
         self._interval_s = interval_s
         self._elect = elect
         self._next: tuple[int, float] = (-1, 0.0)
-        self.watch = Watch(task, self._seconds_left, self._hold)
+        self.watch = Timer(task, self._seconds_left, self._hold)
 
     def _seconds_left(self) -> float:
         node, now = self._state, trio.current_time()
@@ -64,14 +64,14 @@ class Elections:
             self._pipeline.commit()
 
 
-def elections_of(state: NodeState, task: Task, pipeline: CommitPipeline) -> list[Elections]:
+def create_periodic_elections(state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> list[PeriodicElection]:
     """Those that the node's options ask for."""
     values = state.config.values
     unclean_s = values["unclean_leader_election_interval_ms"] / 1000
-    found = [Elections(state, task, pipeline, unclean_s, _unclean)]
+    found = [PeriodicElection(state, task, pipeline, unclean_s, _unclean)]
     if values["auto_leader_rebalance_enable"]:
         interval_s = values["leader_imbalance_check_interval_seconds"]
-        found.append(Elections(state, task, pipeline, interval_s, _preferred))
+        found.append(PeriodicElection(state, task, pipeline, interval_s, _preferred))
     return found
 
 

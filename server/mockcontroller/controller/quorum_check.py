@@ -11,7 +11,7 @@ from collections.abc import Callable
 
 import trio
 
-from mockcontroller.controller.event_queue import Task, Watch
+from mockcontroller.controller.event_queue import EventQueue, Timer
 from mockcontroller.state.node import NodeState
 
 PATIENCE = 1.5
@@ -23,13 +23,13 @@ logger = logging.getLogger("mockcontroller.controller")
 class QuorumCheck:
     """``resign`` is called in the controller's task."""
 
-    def __init__(self, state: NodeState, task: Task, *, resign: Callable[[], None]) -> None:
+    def __init__(self, state: NodeState, task: EventQueue, *, resign: Callable[[], None]) -> None:
         self._state = state
         self._timeout_s = PATIENCE * state.config.fetch_timeout_s
         self._resign = resign
         self._began = trio.current_time()
         self._heard: dict[int, float] = {}
-        self._watch = Watch(task, self._seconds_left, self._give_up)
+        self._watch = Timer(task, self._seconds_left, self._give_up)
         task.start_soon(self._watch.run)
 
     def begin(self) -> None:

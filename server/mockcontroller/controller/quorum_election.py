@@ -13,10 +13,10 @@ from functools import partial
 
 import trio
 
-from mockcontroller.controller.event_queue import Task
-from mockcontroller.controller.remote_voters import VotersElsewhere
+from mockcontroller.controller.event_queue import EventQueue
+from mockcontroller.controller.remote_voters import RemoteVoters
 from mockcontroller.state.node import NodeState
-from mockcontroller.state.raft import NO_LEADER, Heard
+from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 
 ROUND_S, FOLLOWING_ROUND_S = 0.5, 2.0
 """Between two rounds of questions while nobody leads, and while a node elsewhere does."""
@@ -27,17 +27,19 @@ CANDIDATE_TIMEOUT_S = 1.0
 logger = logging.getLogger("mockcontroller.controller")
 
 
-class Campaign:
+class QuorumElection:
     """``lead`` is called in the controller's task when the node may begin that epoch as its leader. ``told`` is called
     after each round, when as much is known as can be.
     """
 
-    def __init__(self, state: NodeState, task: Task, *, lead: Callable[[int], None], told: Callable[[], None]) -> None:
+    def __init__(
+        self, state: NodeState, task: EventQueue, *, lead: Callable[[int], None], told: Callable[[], None]
+    ) -> None:
         self._state = state
         self._task = task
         self._lead = lead
         self._told = told
-        self._elsewhere = VotersElsewhere(state)
+        self._elsewhere = RemoteVoters(state)
         self._running = False
 
     @property
@@ -61,7 +63,7 @@ class Campaign:
         await trio.sleep(after)
         while raft.leader is None:
             reached = self._elsewhere.reached
-            heard = await self._elsewhere.who_leads() if self.needed else Heard(0)
+            heard = await self._elsewhere.who_leads() if self.needed else LeaderAndEpoch(0)
             if self._elsewhere.reached > reached:
                 # One of them is back, and its vote may be what was missing.
                 rounds_to_wait = waited = 0

@@ -14,7 +14,7 @@ import trio
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
-from mockcontroller.state.raft import Heard
+from mockcontroller.state.raft import LeaderAndEpoch
 
 if TYPE_CHECKING:
     from kafkaproto.messages import FetchResponse, VoteResponse
@@ -26,7 +26,7 @@ ANSWER_TIMEOUT_S = 1.0
 """The default of controller.quorum.election.timeout.ms."""
 
 
-class VotersElsewhere:
+class RemoteVoters:
     """Asks all of them at once. Those that don't answer in time are left out."""
 
     def __init__(self, state: NodeState) -> None:
@@ -45,7 +45,7 @@ class VotersElsewhere:
             if name == node.config.listener_name and host != LEFT_OUT_HOST
         ]
 
-    async def who_leads(self) -> Heard:
+    async def who_leads(self) -> LeaderAndEpoch:
         """The latest epoch that one of them knows, with the leader if any of them knows it."""
         from kafkaproto.constants import METADATA_TOPIC_ID
         from kafkaproto.messages import FetchRequest, FetchResponse
@@ -59,7 +59,7 @@ class VotersElsewhere:
         answers = await self._ask_all(lambda _: request, FetchResponse)
         heard = [leader for answer in answers.values() for leader in _leaders(answer)]
         self.reached = len(heard)
-        return max(heard, default=Heard(0), key=lambda leader: leader[:2])
+        return max(heard, default=LeaderAndEpoch(0), key=lambda leader: leader[:2])
 
     async def votes(self, epoch: int) -> set[int]:
         """The ids of those that vote for this node in that epoch."""
@@ -104,10 +104,12 @@ class VotersElsewhere:
         return found
 
 
-def _leaders(answer: FetchResponse) -> list[Heard]:
+def _leaders(answer: FetchResponse) -> list[LeaderAndEpoch]:
     addresses = {endpoint.node_id: (endpoint.host, endpoint.port) for endpoint in answer.node_endpoints}
     leaders = [partition.current_leader for topic in answer.responses for partition in topic.partitions]
-    return [Heard(leader.leader_epoch, leader.leader_id, addresses.get(leader.leader_id)) for leader in leaders]
+    return [
+        LeaderAndEpoch(leader.leader_epoch, leader.leader_id, addresses.get(leader.leader_id)) for leader in leaders
+    ]
 
 
 def _granted(answer: VoteResponse) -> bool:

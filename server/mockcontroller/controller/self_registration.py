@@ -13,10 +13,10 @@ from functools import partial
 import trio
 
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
-from mockcontroller.controller.event_queue import Task
+from mockcontroller.controller.event_queue import EventQueue
 from mockcontroller.controller.leadership import Leadership
 from mockcontroller.metadata import bootstrap
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError
@@ -29,7 +29,7 @@ REGISTRATION_RETRY_S = 0.1
 class SelfRegistration:
     """Runs beside the controller's task, because the node may have to wait until another one leads."""
 
-    def __init__(self, state: NodeState, task: Task, leadership: Leadership) -> None:
+    def __init__(self, state: NodeState, task: EventQueue, leadership: Leadership) -> None:
         self._state = state
         self._task = task
         self._leadership = leadership
@@ -84,11 +84,11 @@ class SelfRegistration:
             features = node.facts.feature_ranges()
             record = bootstrap.registration_record(node.node_id, node.incarnation_id, features, self._endpoints)
             with contextlib.suppress(NotLeaderError, trio.ClosedResourceError):
-                await leader.write(partial(_just, Draft.data(record)))
+                await leader.write(partial(_just, PendingBatch.data(record)))
                 return
             if not node.leads:
                 await trio.sleep(REGISTRATION_RETRY_S)
 
 
-def _just(draft: Draft, _: NodeState) -> Sequence[Draft]:
+def _just(draft: PendingBatch, _: NodeState) -> Sequence[PendingBatch]:
     return [draft]

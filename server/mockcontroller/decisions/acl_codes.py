@@ -30,7 +30,7 @@ class WireFilter(Protocol):
     permission_type: int
 
 
-def refuses_unknown(codes: Iterable[int]) -> str | None:
+def check_codes(codes: Iterable[int]) -> str | None:
     """Why a request is refused at once that has these codes in its ACLs or filters. ``None`` if it is not.
 
     Kafka 4.0 to 4.4 refuses UNKNOWN (0) while it reads the request (measured). A request with a code that no release
@@ -39,9 +39,9 @@ def refuses_unknown(codes: Iterable[int]) -> str | None:
     return "a resource type, pattern type, operation or permission is UNKNOWN (0)" if 0 in codes else None
 
 
-def refuses_unknown_in(filters: Iterable[WireFilter]) -> str | None:
+def check_filter_codes(filters: Iterable[WireFilter]) -> str | None:
     """The same for the codes in these filters."""
-    return refuses_unknown(
+    return check_codes(
         code
         for acl_filter in filters
         for code in (
@@ -53,7 +53,7 @@ def refuses_unknown_in(filters: Iterable[WireFilter]) -> str | None:
     )
 
 
-def known(codes: type[IntEnum], code: int) -> int:
+def normalize_code(codes: type[IntEnum], code: int) -> int:
     """The code, or UNKNOWN (0) if it is none of these."""
     try:
         return codes(code)
@@ -61,23 +61,23 @@ def known(codes: type[IntEnum], code: int) -> int:
         return 0
 
 
-def operation(node: NodeState, code: int) -> int:
+def normalize_operation(node: NodeState, code: int) -> int:
     """The code of an operation, or UNKNOWN if the node's release does not have it."""
     if code == AclOperation.TWO_PHASE_COMMIT and not is_since(node.config.release, FIRST_RELEASE_WITH_TWO_PHASE_COMMIT):
         return AclOperation.UNKNOWN
-    return known(AclOperation, code)
+    return normalize_code(AclOperation, code)
 
 
-def filter_of(node: NodeState, one: WireFilter) -> AclFilter:
+def parse_filter(node: NodeState, one: WireFilter) -> AclFilter:
     """The filter of a request, as a node of that release understands it."""
     return AclFilter(
-        known(AclResourceType, one.resource_type_filter),
+        normalize_code(AclResourceType, one.resource_type_filter),
         one.resource_name_filter,
-        known(PatternType, one.pattern_type_filter),
+        normalize_code(PatternType, one.pattern_type_filter),
         one.principal_filter,
         one.host_filter,
-        operation(node, one.operation),
-        known(AclPermission, one.permission_type),
+        normalize_operation(node, one.operation),
+        normalize_code(AclPermission, one.permission_type),
     )
 
 

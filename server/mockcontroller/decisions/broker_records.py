@@ -5,7 +5,7 @@ from __future__ import annotations
 from kafkaproto import messages
 from kafkaproto.messages.base import Message
 from mockcontroller.metadata.brokers import BrokerRegistration
-from mockcontroller.metadata.log import Draft, Record
+from mockcontroller.metadata.log import PendingBatch, Record
 from mockcontroller.metadata.record_versions import record_version
 from mockcontroller.state.node import NodeState
 
@@ -19,10 +19,10 @@ def current_broker(node: NodeState, broker_id: int, broker_epoch: int) -> Broker
     return found if found is not None and found.epoch == broker_epoch else None
 
 
-def data_batch(node: NodeState, *records: Message) -> Draft:
+def data_batch(node: NodeState, *records: Message) -> PendingBatch:
     """A batch of records, each in the version that the finalized metadata.version asks for."""
     level = node.pending.features.metadata_version or 0
-    return Draft(tuple(Record(record, record_version(record, level)) for record in records))
+    return PendingBatch(tuple(Record(record, record_version(record, level)) for record in records))
 
 
 def fencing_record(broker: BrokerRegistration, change: int) -> messages.BrokerRegistrationChangeRecord:

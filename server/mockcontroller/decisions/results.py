@@ -8,11 +8,11 @@ from typing import Any, NamedTuple, Self
 
 from kafkaproto.messages.base import Message
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 
 
-class Answer(NamedTuple):
+class ReadResult(NamedTuple):
     """What a read handler answers.
 
     ``version`` is set if the body is not to be encoded in the request's version. ``beside`` is what a broker asks the
@@ -26,7 +26,7 @@ class Answer(NamedTuple):
 
 # Made for every write, so it has to be fast to make: see ``requests``.
 @dataclass(slots=True)
-class Outcome:
+class ControllerResult:
     """What a write handler decided.
 
     ``batches`` are appended in this order, and ``body`` is answered after their commit. Without batches it is answered
@@ -38,12 +38,12 @@ class Outcome:
     """
 
     body: Message
-    batches: tuple[Draft, ...] = ()
+    batches: tuple[PendingBatch, ...] = ()
     waits: bool = True
     lost: Message | None = None
 
     @classmethod
-    def writes(cls, body: Message, *batches: Draft) -> Self:
+    def writes(cls, body: Message, *batches: PendingBatch) -> Self:
         """Append the batches, and answer after their commit."""
         return cls(body, batches)
 
@@ -63,7 +63,7 @@ class Outcome:
         return cls(body, (), False)
 
 
-class Forwarded(NamedTuple):
+class ForwardedRequest(NamedTuple):
     """A request that came inside another one, or that a broker doesn't answer itself.
 
     It is answered as any other, and ``wrap`` makes the answer to the outer one from that.
@@ -76,7 +76,7 @@ class Forwarded(NamedTuple):
     """Whether the active controller has to answer, and not this node. While there is none, the client waits."""
 
 
-class Later(NamedTuple):
+class DeferredResult(NamedTuple):
     """A request that can't be answered before something happened, or was read, or another node was asked.
 
     ``step`` waits for that, while other requests are answered. Then ``then`` gets what ``step`` returned, and decides
@@ -84,5 +84,5 @@ class Later(NamedTuple):
     """
 
     step: Callable[[], Awaitable[Any]]
-    then: Callable[[NodeState, Any], Outcome]
+    then: Callable[[NodeState, Any], ControllerResult]
     changes_voters: bool = False

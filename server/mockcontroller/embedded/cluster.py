@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 
 import trio
 
-from mockcontroller.embedded.handle import Blocking, InTrio, Watched
+from mockcontroller.embedded.handle import _AsyncHandle, _Handle, _SyncHandle
 from mockcontroller.embedded.node import (
     AsyncMockController,
     ForClients,
@@ -20,7 +20,7 @@ from mockcontroller.embedded.node import (
     MockNode,
     bootstrap_server_of,
 )
-from mockcontroller.embedded.portal import here, in_run_of
+from mockcontroller.embedded.portal import call_directly, open_portal
 from mockcontroller.embedded.request_history import ReceivedRequests
 from mockcontroller.node.cluster import Cluster
 from mockcontroller.state.committer import HeldCommitter
@@ -28,7 +28,7 @@ from mockcontroller.state.committer import HeldCommitter
 if TYPE_CHECKING:
     from kafkaproto.messages import RegisterControllerRecord
     from kafkaproto.messages.base import Message
-    from mockcontroller.embedded.portal import InItsRun
+    from mockcontroller.embedded.portal import Portal
     from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.node.plan import Plan
 
@@ -36,12 +36,12 @@ N = TypeVar("N", bound=MockNode)
 T = TypeVar("T")
 
 
-class Nodes(ForClients, Watched, Generic[N]):
+class Nodes(ForClients, _Handle, Generic[N]):
     """What a mock shows of its nodes, one or several. It may be asked from any thread."""
 
     _node_type: type[N]
 
-    def __init__(self, plan: Plan, in_its_run: InItsRun) -> None:
+    def __init__(self, plan: Plan, in_its_run: Portal) -> None:
         self._received = {node.node_id: ReceivedRequests() for node in plan.nodes}
         self._all_received = ReceivedRequests()
         super().__init__(Cluster(plan, on_request=self._note), in_its_run)
@@ -136,13 +136,13 @@ class Nodes(ForClients, Watched, Generic[N]):
         self._cluster.changes.happened()
 
 
-class AsyncMockCluster(Nodes[AsyncMockController], InTrio):
+class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
     """A cluster in the trio run that uses it."""
 
     _node_type = AsyncMockController
 
     def __init__(self, plan: Plan) -> None:
-        super().__init__(plan, here)
+        super().__init__(plan, call_directly)
 
     async def elect(self, node_id: int) -> None:
         """Let that node lead in a new epoch; what waited for a commit gets 41.  ValueError for one that can't, for
@@ -191,13 +191,13 @@ class AsyncMockCluster(Nodes[AsyncMockController], InTrio):
         return made
 
 
-class MockCluster(Nodes[MockController], Blocking):
+class MockCluster(Nodes[MockController], _SyncHandle):
     """A cluster in a thread of its own.  Its methods may be called from any other thread."""
 
     _node_type = MockController
 
     def __init__(self, plan: Plan, token: trio.lowlevel.TrioToken, nursery: trio.Nursery) -> None:
-        super().__init__(plan, in_run_of(token))
+        super().__init__(plan, open_portal(token))
         self._token = token
         self._nursery = nursery
 

@@ -16,14 +16,14 @@ from typing import TYPE_CHECKING, Any, TypeVar, Unpack, overload
 import trio
 
 from kafkaproto.sets import SchemaSet
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
-    from mockcontroller.embedded.portal import InItsRun
+    from mockcontroller.embedded.portal import Portal
     from mockcontroller.embedded.request_history import ReceivedRequests
     from mockcontroller.faults.fault import Fault
-    from mockcontroller.faults.typed import FaultWords
+    from mockcontroller.faults.typed import FaultOptions
     from mockcontroller.node.cluster import Cluster
 
 T = TypeVar("T")
@@ -32,14 +32,14 @@ TIMEOUT_S = 30.0
 """How long is waited unless a test says another time: long enough for a client in Java on a busy machine."""
 
 
-class FaultNeverMetError(AssertionError):
+class FaultNotTriggeredError(AssertionError):
     """A test ends, and a fault that it has set met no request. So it didn't test what it was written for."""
 
 
-class Watched:
+class _Handle:
     """What both ways to wait have in common. ``node_id`` is the node that is looked at, or ``None`` for all."""
 
-    def __init__(self, cluster: Cluster, in_its_run: InItsRun, node_id: int | None = None) -> None:
+    def __init__(self, cluster: Cluster, in_its_run: Portal, node_id: int | None = None) -> None:
         self._cluster = cluster
         self._in_its_run = in_its_run
         self._watched_id = node_id
@@ -55,19 +55,19 @@ class Watched:
         raise NotImplementedError
 
     def check_faults(self) -> None:
-        """Raise `FaultNeverMetError` if a fault has met no request, and wasn't ``optional``. Each is told once.
+        """Raise `FaultNotTriggeredError` if a fault has met no request, and wasn't ``optional``. Each is told once.
 
         This is called at the end of a test, and of a block of ``running``.
         """
         unmet = self._in_its_run(self._cluster.take_unmet_faults)
         if unmet:
-            raise FaultNeverMetError(f"no request met the fault {', nor '.join(unmet)}; {self._came()}")
+            raise FaultNotTriggeredError(f"no request met the fault {', nor '.join(unmet)}; {self._came()}")
 
-    def _set_fault(self, api: str | int | None, words: FaultWords) -> Fault:
+    def _set_fault(self, api: str | int | None, words: FaultOptions) -> Fault:
         from mockcontroller.faults.fault import Fault
-        from mockcontroller.options.faults import words_of_text
+        from mockcontroller.options.faults import split_parameters
 
-        said = words_of_text(api) if isinstance(api, str) else {"api": api}
+        said = split_parameters(api) if isinstance(api, str) else {"api": api}
         own = {} if self._watched_id is None else {"node": self._watched_id}
         fault = Fault.parse({**said, **own, **words})
         self._in_its_run(lambda: self._cluster.faults.add(fault))
@@ -77,15 +77,15 @@ class Watched:
         """What finds it, if it is there, and what says that it isn't."""
         if callable(what):
             return what, lambda: "what was waited for didn't come"
-        from mockcontroller.options.faults import WORDS, api_keys, nearest
+        from mockcontroller.options.faults import PARAMETERS, api_keys, suggest_name
 
         keys = api_keys()
         if what in keys or not isinstance(what, str):
-            api = WORDS["api"].read(what)
+            api = PARAMETERS["api"].read(what)
             return lambda: self.received.first(keys[api]), lambda: f"no {api} came; {self._came()}"
         records = [name for name in SchemaSet.bundled().names if not name.endswith(("Request", "Response"))]
         if what not in records:
-            raise ConfigError(f"{what} is neither an api nor a record{nearest(what, (*keys, *records))}")
+            raise OptionError(f"{what} is neither an api nor a record{suggest_name(what, (*keys, *records))}")
         return lambda: self._in_its_run(lambda: self._record(what)), lambda: f"no {what} was committed"
 
     def _record(self, name: str) -> Message | None:
@@ -100,10 +100,10 @@ class Watched:
         return f"what came: {', '.join(f'{api} ({count})' for api, count in counts.items()) or 'nothing'}"
 
 
-class Blocking(Watched):
+class _SyncHandle(_Handle):
     """For code without trio."""
 
-    def fault(self, api: str | int | None = None, /, **words: Unpack[FaultWords]) -> MockFault:
+    def fault(self, api: str | int | None = None, /, **words: Unpack[FaultOptions]) -> MockFault:
         """Have requests meet a fault: ``fault("UnregisterController", error="NOT_CONTROLLER")``.
 
         ``docs/faults.md`` has all words. ConfigError, a ValueError, for one that is wrong.
@@ -138,10 +138,10 @@ class Blocking(Watched):
                 raise TimeoutError(f"{missing()} (after {timeout:g} s)")
 
 
-class InTrio(Watched):
+class _AsyncHandle(_Handle):
     """For code in the trio run of the mock."""
 
-    def fault(self, api: str | int | None = None, /, **words: Unpack[FaultWords]) -> AsyncMockFault:
+    def fault(self, api: str | int | None = None, /, **words: Unpack[FaultOptions]) -> AsyncMockFault:
         """See `Blocking.fault`."""
         return AsyncMockFault(self._set_fault(api, words), self._in_its_run, self._until)
 
@@ -168,7 +168,7 @@ class InTrio(Watched):
 
 
 class _AnyFault:
-    def __init__(self, fault: Fault, in_its_run: InItsRun) -> None:
+    def __init__(self, fault: Fault, in_its_run: Portal) -> None:
         self._fault = fault
         self._in_its_run = in_its_run
 
@@ -203,7 +203,7 @@ class _AnyFault:
 class MockFault(_AnyFault):
     """A fault that was set for code without trio."""
 
-    def __init__(self, fault: Fault, in_its_run: InItsRun, until: Callable[..., object]) -> None:
+    def __init__(self, fault: Fault, in_its_run: Portal, until: Callable[..., object]) -> None:
         super().__init__(fault, in_its_run)
         self._until = until
 
@@ -215,7 +215,7 @@ class MockFault(_AnyFault):
 class AsyncMockFault(_AnyFault):
     """A fault that was set in the trio run of the mock."""
 
-    def __init__(self, fault: Fault, in_its_run: InItsRun, until: Callable[..., Awaitable[object]]) -> None:
+    def __init__(self, fault: Fault, in_its_run: Portal, until: Callable[..., Awaitable[object]]) -> None:
         super().__init__(fault, in_its_run)
         self._until = until
 

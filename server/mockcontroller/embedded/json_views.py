@@ -9,7 +9,7 @@ from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.sets import SchemaSet
 from mockcontroller.metadata.record_versions import record_version
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -102,7 +102,7 @@ def request_shape(offset: int, one: ReceivedRequest) -> RequestShape:
     }  # fmt: skip
 
 
-def explained(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str, Any]:
+def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str, Any]:
     """The request's bytes, as a client of this version sends them. What no version has has no bytes."""
     try:
         frame = schema_set.encode_request(one.body, one.api_version, client_id=one.client_id)
@@ -151,14 +151,16 @@ def upgrade_shape(cluster: Cluster, release_version: str | None) -> UpgradeShape
     from kafkaproto.tools.kafka.feature_levels import upgrade_levels
     from kafkaproto.tools.runner import ToolError
     from mockcontroller.decisions.features.validation import Update
-    from mockcontroller.handlers.update_features import situation_of
-    from mockcontroller.upgrade.blockers import Surroundings, why_blocked
+    from mockcontroller.handlers.update_features import build_feature_context
+    from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers
 
     leader = cluster.nodes.get(cluster.active_id)
     node = cluster.state if leader is None else leader.controller.state
     try:
         levels = upgrade_levels(release_version or node.facts.latest_production_metadata_version.version)
     except ToolError as error:
-        raise ConfigError(f"release_version: {error}") from None
-    report = why_blocked(situation_of(node), [Update(*item) for item in levels.items()], Surroundings.of(node))
+        raise OptionError(f"release_version: {error}") from None
+    report = find_blockers(
+        build_feature_context(node), [Update(*item) for item in levels.items()], UpgradeContext.of(node)
+    )
     return {"blocked": report.blocked, "lines": list(report.lines()), "obstacles": report.as_json()["obstacles"]}

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
-from mockcontroller.embedded.handle import Blocking, InTrio, Watched
+from mockcontroller.embedded.handle import _AsyncHandle, _Handle, _SyncHandle
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from kafkaproto.messages import RegisterControllerRecord
     from kafkaproto.messages.base import Message
     from kafkaproto.protocol.addresses import Address
-    from mockcontroller.embedded.portal import InItsRun
+    from mockcontroller.embedded.portal import Portal
     from mockcontroller.embedded.request_history import ReceivedRequests
     from mockcontroller.node.cluster import Cluster
     from mockcontroller.state.committer import HeldCommitter
@@ -49,7 +49,7 @@ class ForClients:
         return found
 
 
-class MockNode(ForClients, Watched):
+class MockNode(ForClients, _Handle):
     """A mock controller that is running. Its methods may be called from the code that it was started for, at any
     time.
     """
@@ -59,7 +59,7 @@ class MockNode(ForClients, Watched):
         cluster: Cluster,
         node_id: int,
         received: ReceivedRequests,
-        in_its_run: InItsRun,
+        in_its_run: Portal,
     ) -> None:
         """Made by `running`, `arunning` and `start`. ``in_its_run`` calls a function where the node runs."""
         super().__init__(cluster, in_its_run, node_id if cluster.plan.several else None)
@@ -172,9 +172,9 @@ class MockNode(ForClients, Watched):
         return None if store is None else self._in_its_run(store.snapshot)
 
 
-class MockController(MockNode, Blocking):
+class MockController(MockNode, _SyncHandle):
     """A mock controller in a thread of its own."""
 
 
-class AsyncMockController(MockNode, InTrio):
+class AsyncMockController(MockNode, _AsyncHandle):
     """A mock controller in the trio run that uses it."""

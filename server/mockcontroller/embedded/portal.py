@@ -14,14 +14,14 @@ import trio
 T = TypeVar("T")
 
 
-class InItsRun(Protocol):
+class Portal(Protocol):
     """Calls a function in the trio run that a mock belongs to, and returns what it returns."""
 
     def __call__(self, function: Callable[[], T], /) -> T: ...
 
 
 @contextmanager
-def in_a_thread(start: Callable[[trio.Nursery, trio.lowlevel.TrioToken], Awaitable[T]]) -> Iterator[T]:
+def run_in_thread(start: Callable[[trio.Nursery, trio.lowlevel.TrioToken], Awaitable[T]]) -> Iterator[T]:
     """For the time of the block, have a trio run in a thread of its own.
 
     ``start`` gets a nursery of that run, and starts there what the block uses.
@@ -31,7 +31,7 @@ def in_a_thread(start: Callable[[trio.Nursery, trio.lowlevel.TrioToken], Awaitab
 
     async def run() -> None:
         token = trio.lowlevel.current_trio_token()
-        with without_its_group():
+        with unwrap_exception_group():
             async with trio.open_nursery() as nursery:
                 mock = await start(nursery, token)
                 started.set_result((mock, lambda: token.run_sync_soon(nursery.cancel_scope.cancel)))
@@ -59,11 +59,11 @@ def in_a_thread(start: Callable[[trio.Nursery, trio.lowlevel.TrioToken], Awaitab
     ended.result()
 
 
-def here(function: Callable[[], T]) -> T:
+def call_directly(function: Callable[[], T]) -> T:
     return function()
 
 
-def in_run_of(token: trio.lowlevel.TrioToken) -> InItsRun:
+def open_portal(token: trio.lowlevel.TrioToken) -> Portal:
     def call(function: Callable[[], T]) -> T:
         result: Future[T] = Future()
 
@@ -84,7 +84,7 @@ def in_run_of(token: trio.lowlevel.TrioToken) -> InItsRun:
 
 
 @contextmanager
-def without_its_group() -> Iterator[None]:
+def unwrap_exception_group() -> Iterator[None]:
     """If a nursery has only one error, raise that by itself and not in a group.
 
     Whoever uses the block need not know that there is a nursery.

@@ -17,7 +17,7 @@ mock has a port and a state of its own. pytest is not needed.
 Options are those of the command, by the names that ``docs/options.md`` has. Without ``listen`` a mock takes any free
 port. These errors may be raised:
 
-* ``ConfigError``, a ValueError with one line of text, if no mock can be made from the options.
+* ``OptionError``, a ValueError with one line of text, if no mock can be made from the options.
 * ``DirectoryError`` if a directory can't be used.
 * ``ClientError`` if the cluster of ``from_controller`` can't be read.
 * OSError if the address can't be listened on.
@@ -32,10 +32,10 @@ from typing import TYPE_CHECKING, Any, Unpack
 import trio
 
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
-from mockcontroller.embedded.portal import in_a_thread, without_its_group
+from mockcontroller.embedded.portal import run_in_thread, unwrap_exception_group
 from mockcontroller.node.plan import STORED, Plan
 from mockcontroller.options.scenario import with_scenario
-from mockcontroller.options.table import OPTIONS, ConfigError, Scope
+from mockcontroller.options.table import OPTIONS, OptionError, Scope
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.node import AsyncMockController, MockController
@@ -117,7 +117,7 @@ async def arunning(**options: Unpack[MockOptions]) -> AsyncIterator[AsyncMockCon
 
     At the end of the block it does not wait for requests that are being answered.
     """
-    with without_its_group():
+    with unwrap_exception_group():
         async with trio.open_nursery() as nursery:
             mock = await start(nursery, **options)
             try:
@@ -194,7 +194,7 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
 @asynccontextmanager
 async def arunning_cluster(**options: Unpack[ClusterOptions]) -> AsyncIterator[AsyncMockCluster]:
     """Run a mock of several nodes in this trio run for the time of the block, like `arunning`."""
-    with without_its_group():
+    with unwrap_exception_group():
         async with trio.open_nursery() as nursery:
             cluster = await start_cluster(nursery, **options)
             try:
@@ -227,7 +227,7 @@ def _in_a_thread(plan: Plan) -> Iterator[MockCluster]:
         await cluster.start_in(nursery)
         return cluster
 
-    with in_a_thread(start_in) as cluster:
+    with run_in_thread(start_in) as cluster:
         yield cluster
 
 
@@ -243,14 +243,14 @@ async def _without_blocking(make: Callable[[Mapping[str, Any]], Plan], options: 
 def _plan(options: Mapping[str, Any]) -> Plan:
     options = with_scenario(options)
     if options.get("nodes") is not None:
-        raise ConfigError("--nodes: running takes one node, running_cluster several")
+        raise OptionError("--nodes: running takes one node, running_cluster several")
     return _plan_in_a_program(options)
 
 
 def _plan_of_several(options: Mapping[str, Any]) -> Plan:
     options = with_scenario(options)
     if options.get("nodes") is None:
-        raise ConfigError('--nodes: say which, as in nodes="3000=4.2/patched,3001=4.2/vanilla"')
+        raise OptionError('--nodes: say which, as in nodes="3000=4.2/patched,3001=4.2/vanilla"')
     return _plan_in_a_program(options)
 
 
@@ -258,5 +258,5 @@ def _plan_in_a_program(options: Mapping[str, Any]) -> Plan:
     said = {name: value for name, value in options.items() if value is not None}
     for name in said:
         if name in OPTIONS and OPTIONS[name].scope is Scope.PROCESS:
-            raise ConfigError(f"{OPTIONS[name].flag}: for the command alone")
+            raise OptionError(f"{OPTIONS[name].flag}: for the command alone")
     return Plan.of({"listen": _ANY_PORT, **said})

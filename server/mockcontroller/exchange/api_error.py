@@ -10,7 +10,7 @@ TEXT_MAX = 8_000
 Refusal = tuple[ErrorCode, str | None]
 
 
-class RefusedError(Exception):
+class ApiError(Exception):
     """One thing that a request asks for is refused. The others may be done.
 
     Where a real controller gives no text, there is none.

@@ -32,7 +32,7 @@ def error_response(schema_set: SchemaSet, request: Request, code: ErrorCode, mes
     return response
 
 
-def outcome_of(response: Message) -> str:
+def summarize_errors(response: Message) -> str:
     """``NONE``, or the names of the errors, for a log line."""
     kind = type(response)
     simple = _SIMPLE.get(kind)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.exchange.errors import outcome_of
+from mockcontroller.exchange.errors import summarize_errors
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -45,7 +45,7 @@ class Client(NamedTuple):
     kind: ListenerKind = "controller"
 
 
-def api_text(key: int) -> str:
+def format_api(key: int) -> str:
     """The name and number of an api, for people: ``METADATA (3)``, or ``api key 999`` if there is none."""
     try:
         return f"{ApiKey(key).name} ({key})"
@@ -92,11 +92,11 @@ class Reply:
     @property
     def outcome(self) -> str:
         """``NONE``, or the names of the body's errors, for a log."""
-        return outcome_of(self.body)
+        return summarize_errors(self.body)
 
 
 @dataclass(slots=True, eq=False)
-class SpoiltReply(Reply):
+class FaultyResponse(Reply):
     """An answer that doesn't reach the client as it was made, or is the last one that it gets.
 
     ``spoil`` gets the whole frame, and returns the bytes that are sent instead. ``reason`` says why the connection is

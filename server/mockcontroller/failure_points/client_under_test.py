@@ -17,7 +17,7 @@ import trio
 
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -32,14 +32,14 @@ _OUTPUT_BYTES = 20_000
 _CONNECTIONS_END_WITHIN_S = 1.0
 
 
-class Ended(NamedTuple):
+class ClientResult(NamedTuple):
     """How it ended. ``exit`` is 0 for success, and ``None`` if it didn't end in time."""
 
     exit: int | None
     output: str = ""
 
 
-class Subject(Protocol):
+class ClientUnderTest(Protocol):
     """What is tried. ``usual_jobs`` may be at work at once; besides them ``most_waiting`` may wait for their timeouts,
     and need memory meanwhile.
     """
@@ -53,7 +53,7 @@ class Subject(Protocol):
         """A cluster in the form that it needs, not started yet."""
         ...
 
-    async def run(self, cluster: Any, seconds: float) -> Ended:
+    async def run(self, cluster: Any, seconds: float) -> ClientResult:
         """Run it once against that cluster, for at most so many seconds."""
         ...
 
@@ -65,22 +65,22 @@ class Command:
     most_waiting = 6 * usual_jobs
 
     def __init__(self, words: Sequence[str]) -> None:
-        """Raises `ConfigError` if the command names no address of the cluster: it would run on some other one."""
+        """Raises `OptionError` if the command names no address of the cluster: it would run on some other one."""
         self.words = words
         named = {found[1] for word in words for found in _IN_BRACES.finditer(word)}
         if not named & {*ADDRESSES}:
-            raise ConfigError(
+            raise OptionError(
                 "the command must name the cluster by {bootstrap_controller} or {bootstrap_server}; without that it "
                 "would run on another one, again and again"
             )
         self.wants_broker = "bootstrap_server" in named
 
     def cluster(self, plan: Plan, _: trio.Nursery) -> AsyncMockCluster:
-        """See `Subject`."""
+        """See `ClientUnderTest`."""
         return AsyncMockCluster(plan)
 
-    async def run(self, cluster: AsyncMockCluster, seconds: float) -> Ended:
-        """Run it in a process group of its own, which ends with it. `ConfigError` if there is no such program."""
+    async def run(self, cluster: AsyncMockCluster, seconds: float) -> ClientResult:
+        """Run it in a process group of its own, which ends with it. `OptionError` if there is no such program."""
         words = [_IN_BRACES.sub(lambda found: _value(cluster, found), word) for word in self.words]
         with tempfile.TemporaryFile() as output:
             try:
@@ -88,7 +88,7 @@ class Command:
                     words, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
                 )
             except OSError as error:
-                raise ConfigError(f"{words[0]}: {error.strerror}") from None
+                raise OptionError(f"{words[0]}: {error.strerror}") from None
             try:
                 with trio.move_on_after(seconds) as limit:
                     await process.wait()
@@ -98,7 +98,7 @@ class Command:
                 with trio.CancelScope(shield=True):
                     await process.wait()
             await _until_disconnected(cluster)
-            return Ended(None if limit.cancelled_caught else process.returncode, _end_of(output))
+            return ClientResult(None if limit.cancelled_caught else process.returncode, _end_of(output))
 
 
 class Function:
@@ -116,12 +116,12 @@ class Function:
         self._is_async = inspect.iscoroutinefunction(function)
 
     def cluster(self, plan: Plan, nursery: trio.Nursery) -> AnyCluster:
-        """See `Subject`."""
+        """See `ClientUnderTest`."""
         if self._is_async:
             return AsyncMockCluster(plan)
         return MockCluster(plan, trio.lowlevel.current_trio_token(), nursery)
 
-    async def run(self, cluster: AnyCluster, seconds: float) -> Ended:
+    async def run(self, cluster: AnyCluster, seconds: float) -> ClientResult:
         """Call it. One that takes too long goes on in its thread, without anybody who waits for it."""
         with trio.move_on_after(seconds):
             if not self._is_async:
@@ -132,10 +132,10 @@ class Function:
                 await self._function(cluster)  # type: ignore[misc]
             except Exception as error:
                 return _failed(error)
-            return Ended(0)
-        return Ended(None)
+            return ClientResult(0)
+        return ClientResult(None)
 
-    def _call(self, cluster: AnyCluster) -> Ended:
+    def _call(self, cluster: AnyCluster) -> ClientResult:
         try:
             found = self._function(cluster)
         except BaseException as error:
@@ -143,26 +143,26 @@ class Function:
             return _failed(error)
         if inspect.iscoroutine(found):
             found.close()
-            return Ended(1, "give the async function itself, and not one that only calls it")
-        return Ended(0)
+            return ClientResult(1, "give the async function itself, and not one that only calls it")
+        return ClientResult(0)
 
 
-def _failed(error: BaseException) -> Ended:
-    return Ended(1, "".join(traceback.format_exception(error))[-_OUTPUT_BYTES:])
+def _failed(error: BaseException) -> ClientResult:
+    return ClientResult(1, "".join(traceback.format_exception(error))[-_OUTPUT_BYTES:])
 
 
 def _value(cluster: AsyncMockCluster, found: re.Match[str]) -> str:
     if found[2] is None:
         facts = cluster.cluster.ready_facts
         if found[1] not in facts:
-            raise ConfigError(f"{found[0]}: the clusters have no such file; give --tls auto too")
+            raise OptionError(f"{found[0]}: the clusters have no such file; give --tls auto too")
         return str(facts[found[1]])
     # The voters at the start, since the command may run again after it removed one.
     beginning = cluster.cluster.plan.beginning
     image = None if beginning is None else beginning.image
     voters = {} if image is None else {voter.voter_id: voter for voter in image.quorum.recorded_voters}
     if int(found[2]) not in voters:
-        raise ConfigError(f"{found[0]}: the voters are {', '.join(map(str, voters)) or 'in no record'}")
+        raise OptionError(f"{found[0]}: the voters are {', '.join(map(str, voters)) or 'in no record'}")
     return uuid_to_text(voters[int(found[2])].directory_id)
 
 

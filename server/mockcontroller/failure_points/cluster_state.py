@@ -46,7 +46,7 @@ State = Counter[Record]
 """The records of a snapshot, the voters among them, in no order."""
 
 
-async def settle(cluster: Cluster) -> None:
+async def wait_until_idle(cluster: Cluster) -> None:
     """Return once nothing is in work any more: somebody leads, and all nodes that run are registered."""
     with trio.move_on_after(SETTLED_WITHIN_S):
         while not _is_settled(cluster):
@@ -71,7 +71,7 @@ def _is_settled(cluster: Cluster) -> bool:
     )
 
 
-def state_of(cluster: Cluster) -> State:
+def capture_state(cluster: Cluster) -> State:
     """What is committed, without epochs, offsets, times, and what the mock has drawn."""
     image = cluster.state.committed
     level = image.features.metadata_version or 0

@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any, Unpack
 import trio
 
 from mockcontroller.failure_points.client_under_test import Function
-from mockcontroller.failure_points.runner import Settings, try_every_fault
+from mockcontroller.failure_points.runner import Settings, run_every_fault
 from mockcontroller.options.scenario import with_scenario
-from mockcontroller.options.table import OPTIONS, ConfigError, Scope, default_of
+from mockcontroller.options.table import OPTIONS, OptionError, Scope, default_of
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.report import Report
@@ -60,7 +60,7 @@ def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultO
     function that can't run in several threads. All other options are the mock's. Without ``nodes`` there are three of
     that release and behaviour.
 
-    Raises `ConfigError`, a ValueError, if an option is wrong, and `UndisturbedError` if the function fails without any
+    Raises `OptionError`, a ValueError, if an option is wrong, and `BaselineFailedError` if the function fails without any
     fault.
     """
 
@@ -74,14 +74,14 @@ async def aevery_fault(function: Callable[[Any], object], **options: Unpack[Ever
     """Like `every_fault`, in the trio run that calls it."""
     said: dict[str, Any] = {**options}
     settings = Settings(**{name: said.pop(name) for name in SETTINGS if said.get(name) is not None})
-    return await try_every_fault(Function(function), mock_options(said), settings)
+    return await run_every_fault(Function(function), mock_options(said), settings)
 
 
 def mock_options(said: Mapping[str, Any]) -> dict[str, Any]:
-    """The options of the clusters: of three nodes, unless others are named. `ConfigError` for one without use."""
+    """The options of the clusters: of three nodes, unless others are named. `OptionError` for one without use."""
     found = {name: value for name, value in with_scenario(said).items() if value is not None and name != "scenario"}
     for name in found:
         if name in OPTIONS and name not in USABLE:
-            raise ConfigError(f"{OPTIONS[name].flag}: not possible with every-fault, which sets that for each case")
+            raise OptionError(f"{OPTIONS[name].flag}: not possible with every-fault, which sets that for each case")
     own = [str(found.pop(name, default_of(name))) for name in ("release", "behaviour")]
     return {"nodes": ",".join("/".join((f"{node_id}={own[0]}", own[1])) for node_id in TYPICAL_IDS), **found}

@@ -12,7 +12,7 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.report import Outcome, last_lines, sentence
+from mockcontroller.failure_points.report import Outcome, describe_result, last_lines
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import RequestShape
@@ -86,7 +86,7 @@ def _case(number: int, result: Result, command: str) -> str:
     return f"""
   <section class="case" id="case-{number}">
     <h2>{escape(result.name)}</h2>
-    <p>{escape(sentence(result))}</p>
+    <p>{escape(describe_result(result))}</p>
     <pre>{escape(chr(10).join((*result.difference, *last_lines(result.output))))}</pre>
     {output if result.output.strip() else ""}
     <p>To repeat it:</p>

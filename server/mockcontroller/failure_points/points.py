@@ -8,8 +8,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.options.faults import ACTIONS, api_keys, fault_words, nearest, words_of_text
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.faults import ACTIONS, api_keys, parse_fault, split_parameters, suggest_name
+from mockcontroller.options.table import OptionError
 
 DEFAULT_FAULTS = "elect,kill,drop=before,drop=after,error=NOT_CONTROLLER"
 
@@ -26,7 +26,7 @@ class Point(NamedTuple):
         return f"{self.api}#{self.nth}"
 
 
-class Strike(NamedTuple):
+class Injection(NamedTuple):
     """A fault at a point. ``fault`` is as a user said it, and ``words`` are what the mock is told."""
 
     fault: str
@@ -53,16 +53,16 @@ class Strike(NamedTuple):
         return "kill" in self.words
 
 
-Case = tuple[Strike, ...]
+Case = tuple[Injection, ...]
 """The faults that strike in one run of the client: one, or two at different points."""
 
 
-def case_text(case: Case) -> str:
+def format_case(case: Case) -> str:
     """How ``--faults`` has it: ``elect@UnregisterController#1``, two of them with a plus between."""
     return "+".join(map(str, case))
 
 
-class Seen(NamedTuple):
+class BaselineRequest(NamedTuple):
     """A request that the client made without faults. ``refusal`` is the error by which a follower refuses it."""
 
     point: Point
@@ -79,38 +79,40 @@ class _Wanted(NamedTuple):
     @classmethod
     def parse(cls, text: str) -> _Wanted:
         fault, at, place = text.strip().partition("@")
-        words = words_of_text(fault)
+        words = split_parameters(fault)
         if "api" in words:
-            raise ConfigError(f"--faults {text}: {words['api']} is no fault{nearest(words['api'], ACTIONS)}")
-        words = fault_words(words)
+            raise OptionError(f"--faults {text}: {words['api']} is no fault{suggest_name(words['api'], ACTIONS)}")
+        words = parse_fault(words)
         if not words.keys() <= ACTIONS | {"times"}:
-            raise ConfigError(f"--faults {text}: say which request behind an @, as in elect@UnregisterController#1")
+            raise OptionError(f"--faults {text}: say which request behind an @, as in elect@UnregisterController#1")
         if not at:
             return cls(fault, None, None)
         found = _PLACE.fullmatch(place)
         if found is None or found[1] not in api_keys():
-            raise ConfigError(f"--faults {text}: {place} is no request{nearest(place.partition('#')[0], api_keys())}")
+            raise OptionError(
+                f"--faults {text}: {place} is no request{suggest_name(place.partition('#')[0], api_keys())}"
+            )
         return cls(fault, found[1], int(found[2]) if found[2] else None)
 
-    def strikes(self, seen: Iterable[Seen]) -> Iterator[Strike]:
+    def strikes(self, seen: Iterable[BaselineRequest]) -> Iterator[Injection]:
         for point, refusal in seen:
             if self.api in (None, point.api) and self.nth in (None, point.nth):
-                words = {"api": point.api, "skip": point.nth - 1, **fault_words(self.fault)}
+                words = {"api": point.api, "skip": point.nth - 1, **parse_fault(self.fault)}
                 if words.get("error") == "NOT_CONTROLLER":
                     # Clients get this from a follower alone, and in its form.
                     if refusal is None:
                         continue
                     words["error"] = refusal
-                yield Strike(self.fault, point, words)
+                yield Injection(self.fault, point, words)
 
-    def first_strike(self, seen: Sequence[Seen]) -> Strike | None:
+    def first_strike(self, seen: Sequence[BaselineRequest]) -> Injection | None:
         """At the first request that fits, or else at one that only comes because of another fault."""
-        later = [Seen(Point(self.api, self.nth), "NOT_CONTROLLER")] if self.api and self.nth else []
+        later = [BaselineRequest(Point(self.api, self.nth), "NOT_CONTROLLER")] if self.api and self.nth else []
         return next(self.strikes([*seen, *later]), None)
 
 
 def check_faults(text: str) -> None:
-    """Raise `ConfigError` if ``--faults`` can't be read."""
+    """Raise `OptionError` if ``--faults`` can't be read."""
     _parsed(text)
 
 
@@ -118,8 +120,8 @@ def _parsed(text: str) -> list[list[_Wanted]]:
     return [[_Wanted.parse(part) for part in several.split("+")] for several in text.split(",")]
 
 
-def cases(text: str, seen: Sequence[Seen]) -> list[Case]:
-    """What is tried for ``--faults``, in the order of the requests. Raises `ConfigError` if nothing is."""
+def build_cases(text: str, seen: Sequence[BaselineRequest]) -> list[Case]:
+    """What is tried for ``--faults``, in the order of the requests. Raises `OptionError` if nothing is."""
     found: list[Case] = []
     for several in _parsed(text):
         if len(several) == 1:
@@ -130,18 +132,18 @@ def cases(text: str, seen: Sequence[Seen]) -> list[Case]:
             found.append(tuple(strikes))
     if not found:
         came = ", ".join(str(request.point) for request in seen) or "none"
-        raise ConfigError(f"--faults {text}: no request can meet that; without faults there are {came}")
+        raise OptionError(f"--faults {text}: no request can meet that; without faults there are {came}")
     order = {request.point: number for number, request in enumerate(seen)}
     return sorted(found, key=lambda case: (len(case), order.get(case[0].point, len(order))))
 
 
-def pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[Case]:
+def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[Case]:
     """So many pairs of these faults, at random. The second one may strike when the client tries the first one's request
     again.
     """
     strikes = [strike for case in singles if len(case) == 1 for strike in case]
     possible = {
-        case_text(case): case
+        format_case(case): case
         for first in strikes
         for second in (*strikes, *(_at_the_next_try(first, strike) for strike in strikes))
         if first.point != second.point
@@ -151,7 +153,7 @@ def pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[Case]:
     return random.Random(seed).sample(found, min(count, len(found)))
 
 
-def _at_the_next_try(first: Strike, other: Strike) -> Strike:
+def _at_the_next_try(first: Injection, other: Injection) -> Injection:
     """The other fault, when the request of the first one comes again."""
     api, nth = first.point
-    return Strike(other.fault, Point(api, nth + 1), {**other.words, "api": api, "skip": nth})
+    return Injection(other.fault, Point(api, nth + 1), {**other.words, "api": api, "skip": nth})

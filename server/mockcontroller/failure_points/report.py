@@ -8,7 +8,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from mockcontroller.failure_points.points import Case, Point, case_text
+from mockcontroller.failure_points.points import Case, Point, format_case
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -60,7 +60,7 @@ class Result(NamedTuple):
     @property
     def name(self) -> str:
         """As ``--faults`` takes it."""
-        return case_text(self.case)
+        return format_case(self.case)
 
     def as_json(self) -> dict[str, Any]:
         """For programs. A second fault of the same run is under ``and``."""
@@ -127,7 +127,7 @@ class Report(NamedTuple):
             console.print(table)
         for result in self.wrong:
             console.print()
-            console.print(Text(f"{result.name}: {sentence(result)}", "red"), soft_wrap=True)
+            console.print(Text(f"{result.name}: {describe_result(result)}", "red"), soft_wrap=True)
             for line in (*result.difference[:_SHOWN], *last_lines(result.output)):
                 console.print(Text(f"  {line}", "dim"), soft_wrap=True)
             if commands:
@@ -154,7 +154,7 @@ _MEANINGS = {
 }
 
 
-def sentence(one: Result) -> str:
+def describe_result(one: Result) -> str:
     """What happened, for people."""
     exit_code = f", exit code {one.exit}" if one.exit else ""
     often = f" (in {one.wrong} of {one.tries} tries)" if one.wrong else ""
@@ -198,9 +198,11 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
     for result in report.results:
         case = ElementTree.SubElement(suite, "testcase", classname=name, name=result.name)
         if result.outcome is Outcome.NOT_MET:
-            ElementTree.SubElement(case, "skipped", message=sentence(result))
+            ElementTree.SubElement(case, "skipped", message=describe_result(result))
         elif not result.right:
-            failure = ElementTree.SubElement(case, "failure", type=result.outcome.value, message=sentence(result))
+            failure = ElementTree.SubElement(
+                case, "failure", type=result.outcome.value, message=describe_result(result)
+            )
             failure.text = _xml_text("\n".join((*result.difference, result.output)))
     ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)
 

@@ -15,26 +15,26 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import Request
 from mockcontroller.embedded.json_views import request_shape
-from mockcontroller.embedded.portal import without_its_group
+from mockcontroller.embedded.portal import unwrap_exception_group
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
-from mockcontroller.failure_points.cluster_state import Comparison, State, settle, state_of
+from mockcontroller.failure_points.cluster_state import Comparison, State, capture_state, wait_until_idle
 from mockcontroller.failure_points.points import (
     DEFAULT_FAULTS,
+    BaselineRequest,
     Case,
     Point,
-    Seen,
-    cases,
+    build_cases,
     check_faults,
-    pairs,
+    sample_pairs,
 )
 from mockcontroller.failure_points.report import Outcome, Report, Result
 from mockcontroller.faults.fault import Fault
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.client_under_test import AnyCluster, Ended, Subject
+    from mockcontroller.failure_points.client_under_test import AnyCluster, ClientResult, ClientUnderTest
     from mockcontroller.node.cluster import Cluster
     from mockcontroller.node.plan import Plan
 
@@ -45,7 +45,7 @@ _QUIET_S = 0.1
 _REFUSALS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
 
 
-class UndisturbedError(Exception):
+class BaselineFailedError(Exception):
     """The client fails without any fault, or does something else each time. So nothing can be said about faults."""
 
 
@@ -59,11 +59,11 @@ class Settings(NamedTuple):
     pairs: int = 0
 
     def check(self) -> None:
-        """Raise `ConfigError` if something can't be."""
+        """Raise `OptionError` if something can't be."""
         check_faults(self.faults)
         for name, lowest in (("timeout", 0.001), ("jobs", 0), ("repeat", 1), ("pairs", 0)):
             if getattr(self, name) < lowest:
-                raise ConfigError(f"--{name}: must not be below {lowest:g}")
+                raise OptionError(f"--{name}: must not be below {lowest:g}")
 
 
 class Progress(NamedTuple):
@@ -75,26 +75,26 @@ class Progress(NamedTuple):
 
 
 class _Run(NamedTuple):
-    ended: Ended
+    ended: ClientResult
     requests: Sequence[ReceivedRequest]
     before: State
     after: State
 
 
-async def try_every_fault(
-    subject: Subject,
+async def run_every_fault(
+    subject: ClientUnderTest,
     options: Mapping[str, Any],
     settings: Settings,
     report: Callable[[Progress], None] = lambda _: None,
 ) -> Report:
     """Try what the settings say, on clusters with these options of the mock.
 
-    Raises `ConfigError` if an option is wrong, and `UndisturbedError` if the client fails without faults.
+    Raises `OptionError` if an option is wrong, and `BaselineFailedError` if the client fails without faults.
     """
     settings.check()
     # A program that asks for no log isn't told what happens to the clusters, since that is meant to happen.
     logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
-    with without_its_group():
+    with unwrap_exception_group():
         plan = await _plan(options)
         return await _Trial(subject, plan, settings, report).run()
 
@@ -106,14 +106,16 @@ async def _plan(options: Mapping[str, Any]) -> Plan:
 
         cluster = AsyncMockCluster(await plan_of_any(options))
         await cluster.start_in(nursery)
-        await settle(cluster.cluster)
+        await wait_until_idle(cluster.cluster)
         plan = cluster.cluster.fork()
         nursery.cancel_scope.cancel()
     return plan
 
 
 class _Trial:
-    def __init__(self, subject: Subject, plan: Plan, settings: Settings, report: Callable[[Progress], None]) -> None:
+    def __init__(
+        self, subject: ClientUnderTest, plan: Plan, settings: Settings, report: Callable[[Progress], None]
+    ) -> None:
         self._subject = subject
         self._plan = plan
         self._settings = settings
@@ -125,9 +127,9 @@ class _Trial:
     async def run(self) -> Report:
         began = trio.current_time()
         points = await self._undisturbed()
-        todo = cases(self._settings.faults, points)
+        todo = build_cases(self._settings.faults, points)
         if self._settings.pairs:
-            todo += pairs(todo, self._settings.pairs, self._plan.seed)
+            todo += sample_pairs(todo, self._settings.pairs, self._plan.seed)
         results: dict[int, Result] = {}
 
         async def one(number: int, case: Case) -> None:
@@ -141,18 +143,18 @@ class _Trial:
         seconds = trio.current_time() - began
         return Report([point for point, _ in points], [results[number] for number in range(len(todo))], seconds)
 
-    async def _undisturbed(self) -> list[Seen]:
+    async def _undisturbed(self) -> list[BaselineRequest]:
         """Run the client twice without faults. Returns its requests."""
         runs: list[_Run] = []
-        seen: list[Seen] = []
+        seen: list[BaselineRequest] = []
         for _ in range(2):
             async with self._cluster() as cluster:
                 run = await self._run(cluster)
                 if run.ended.exit != 0:
                     how = "it does not end" if run.ended.exit is None else f"it ends with {run.ended.exit}"
-                    raise UndisturbedError(f"without any fault {how}:\n{run.ended.output}".rstrip(":\n"))
+                    raise BaselineFailedError(f"without any fault {how}:\n{run.ended.output}".rstrip(":\n"))
                 seen = [
-                    Seen(point, await _refusal(cluster.cluster, request))
+                    BaselineRequest(point, await _refusal(cluster.cluster, request))
                     for point, request in zip(_points(run.requests), run.requests, strict=True)
                 ]
             runs.append(run)
@@ -161,9 +163,9 @@ class _Trial:
         self._before, self._wanted = first.before, first.after
         if not self._comparison.same(first.after, second.after):
             lines = "\n".join(self._comparison.difference(second.after, first.after))
-            raise UndisturbedError(f"without any fault, a second run left another state than the first:\n{lines}")
+            raise BaselineFailedError(f"without any fault, a second run left another state than the first:\n{lines}")
         if not seen:
-            raise UndisturbedError("it asked nothing of the cluster")
+            raise BaselineFailedError("it asked nothing of the cluster")
         return seen
 
     async def _case(self, case: Case) -> Result:
@@ -215,19 +217,19 @@ class _Trial:
     async def _run(self, cluster: AnyCluster) -> _Run:
         """Let the client run, and everything come to rest."""
         cluster.received.clear()
-        before = state_of(cluster.cluster)
+        before = capture_state(cluster.cluster)
         ended = await self._subject.run(cluster, self._settings.timeout)
         requests = list(cluster.received)
-        await settle(cluster.cluster)
-        return _Run(ended, requests, before, state_of(cluster.cluster))
+        await wait_until_idle(cluster.cluster)
+        return _Run(ended, requests, before, capture_state(cluster.cluster))
 
     @asynccontextmanager
     async def _cluster(self) -> AsyncIterator[AnyCluster]:
-        with without_its_group():
+        with unwrap_exception_group():
             async with self._places.one() as place, trio.open_nursery() as nursery:
                 cluster = self._subject.cluster(self._plan, nursery)
                 await cluster.start_in(nursery)
-                await settle(cluster.cluster)
+                await wait_until_idle(cluster.cluster)
                 nursery.start_soon(place.give_back_when_idle, cluster.received)
                 yield cluster
                 nursery.cancel_scope.cancel()

@@ -9,7 +9,7 @@ from typing import Any, Self
 import trio
 
 from mockcontroller.exchange.received import ReceivedRequest
-from mockcontroller.options.faults import WORDS, api_keys, fault_text, fault_words
+from mockcontroller.options.faults import PARAMETERS, api_keys, format_fault, parse_fault
 
 _ids = count(1)
 
@@ -42,14 +42,14 @@ class Fault:
 
         Raises `ConfigError`, a ValueError with one line of text, where a word is wrong.
         """
-        return cls(fault_words(said))
+        return cls(parse_fault(said))
 
     def __getitem__(self, word: str) -> Any:
         """The value of a word, or its default."""
-        return self.words.get(word, WORDS[word].default)
+        return self.words.get(word, PARAMETERS[word].default)
 
     def __str__(self) -> str:
-        return fault_text(self.words)
+        return format_fault(self.words)
 
     def __repr__(self) -> str:
         return f"<Fault {self.id}: {self}, hits={self.hits}>"

@@ -16,12 +16,12 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.exchange.requests import Reply, RequestContext
-from mockcontroller.faults.response_faults import spoilt
+from mockcontroller.faults.response_faults import apply_response_fault
 
 if TYPE_CHECKING:
     from kafkaproto.sets import SchemaSet
     from mockcontroller.faults.fault import Fault
-    from mockcontroller.faults.registry import Faults
+    from mockcontroller.faults.registry import FaultRegistry
     from mockcontroller.state.committer import HeldCommitter
 
 logger = logging.getLogger("mockcontroller.faults")
@@ -38,7 +38,7 @@ class Quorum(Protocol):
     def committer_of(self, node_id: int) -> HeldCommitter: ...
 
 
-class Answerer(Protocol):
+class Responder(Protocol):
     """What a fault needs of the controller of a node."""
 
     @property
@@ -48,10 +48,10 @@ class Answerer(Protocol):
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]: ...
 
 
-class MeetingPoint:
+class FaultInjector:
     """Stands in front of the controller of one node."""
 
-    def __init__(self, controller: Answerer, faults: Faults, quorum: Quorum) -> None:
+    def __init__(self, controller: Responder, faults: FaultRegistry, quorum: Quorum) -> None:
         self._controller = controller
         self._faults = faults
         self._quorum = quorum
@@ -81,7 +81,7 @@ class MeetingPoint:
             reply = await self._interfere_with_commit(fault, context)
         else:
             reply = await self._answer(context)
-        return spoilt(reply, fault)
+        return apply_response_fault(reply, fault)
 
     async def _answer(self, context: RequestContext) -> Reply:
         answer = self._controller.answer(context)

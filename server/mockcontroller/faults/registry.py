@@ -12,7 +12,7 @@ from mockcontroller.faults.fault import Fault
 from mockcontroller.options.faults import check_nodes
 
 
-class Faults(Mapping[int, Fault]):
+class FaultRegistry(Mapping[int, Fault]):
     """By their ids, the oldest first.
 
     ``node_ids`` are the nodes that there are. ``changed`` is called when there is one fault more or less, and ``hit``

@@ -6,7 +6,7 @@ import copy
 from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
-from mockcontroller.exchange.requests import Reply, SpoiltReply
+from mockcontroller.exchange.requests import FaultyResponse, Reply
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -16,7 +16,7 @@ _CORRELATION_ID_ENDS = LENGTH_BYTES + 4
 """What comes before is left as it is, so that a client knows which request it is about."""
 
 
-def spoilt(reply: Reply, fault: Fault) -> Reply:
+def apply_response_fault(reply: Reply, fault: Fault) -> Reply:
     """The same answer, or one that is spoilt as the fault wants it."""
     drop, throttled, corrupt, truncate = (fault[name] for name in ("drop", "throttle_time_ms", "corrupt", "truncate"))
     if (drop, throttled, corrupt, truncate) == (None,) * 4:
@@ -36,7 +36,7 @@ def spoilt(reply: Reply, fault: Fault) -> Reply:
     body = reply.body if throttled is None else _throttled(reply.body, reply.version, throttled)
     reason = "" if drop is None else f"a fault: drop={drop}"
     mute_s = 0.0 if throttled is None else throttled / 1000
-    return SpoiltReply(body, reply.version, reply.records, reply.forwarded, spoil, reason, mute_s)
+    return FaultyResponse(body, reply.version, reply.records, reply.forwarded, spoil, reason, mute_s)
 
 
 def _throttled(body: Message, version: int, milliseconds: int) -> Message:

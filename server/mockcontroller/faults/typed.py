@@ -8,7 +8,7 @@ from typing import TypedDict
 from mockcontroller.exchange.received import ReceivedRequest
 
 
-class FaultWords(TypedDict, total=False):
+class FaultOptions(TypedDict, total=False):
     """``docs/faults.md`` says what each does."""
 
     version: int

@@ -19,7 +19,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.decisions.quorum import voter_changes as changes
-from mockcontroller.decisions.results import Later, Outcome
+from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.quorum import Voter
@@ -32,18 +32,18 @@ says.
 
 
 @decides_itself(ApiKey.ADD_RAFT_VOTER, operation=AclOperation.ALTER)
-def add_raft_voter(node: NodeState, context: RequestContext) -> Outcome | Later:
+def add_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
     """Dial the new voter, then write the voters with the new one."""
     request = context.request.body
     assert isinstance(request, AddRaftVoterRequest)
-    refusal = changes.first_refusal(
-        changes.wrong_cluster(node, request.cluster_id),
-        changes.not_leader(node),
-        changes.no_voter(request.voter_id, request.voter_directory_id),
-        changes.no_endpoint(node, request.listeners),
-        changes.not_now(node),
-        changes.static_quorum(node),
-        changes.uncommitted(node),
+    refusal = changes.find_first_error(
+        changes.check_cluster_id(node, request.cluster_id),
+        changes.check_leader(node),
+        changes.check_voter_key(request.voter_id, request.voter_directory_id),
+        changes.check_endpoint(node, request.listeners),
+        changes.check_no_pending_change(node),
+        changes.check_dynamic_quorum(node),
+        changes.check_voters_committed(node),
         _known(node, request.voter_id),
     )
     if refusal is not None:
@@ -56,15 +56,15 @@ def add_raft_voter(node: NodeState, context: RequestContext) -> Outcome | Later:
     async def step() -> ApiVersionsResponse | None:
         return None if dial is None else await dial(*address, seconds)
 
-    def then(node: NodeState, found: ApiVersionsResponse | None) -> Outcome:
+    def then(node: NodeState, found: ApiVersionsResponse | None) -> ControllerResult:
         if node.epoch != epoch or not node.leads:
             return _refuses(ErrorCode.NOT_LEADER_OR_FOLLOWER, "")
         return _decide(node, request, found)
 
-    return Later(step, then, changes_voters=True)
+    return DeferredResult(step, then, changes_voters=True)
 
 
-def _decide(node: NodeState, request: AddRaftVoterRequest, found: ApiVersionsResponse | None) -> Outcome:
+def _decide(node: NodeState, request: AddRaftVoterRequest, found: ApiVersionsResponse | None) -> ControllerResult:
     if found is None or found.error_code:
         return _refuses(ErrorCode.REQUEST_TIMED_OUT, f"nobody answers as controller {request.voter_id} there")
     lowest, highest = next(
@@ -83,11 +83,11 @@ def _decide(node: NodeState, request: AddRaftVoterRequest, found: ApiVersionsRes
         )
     voter = Voter(request.voter_id, request.voter_directory_id, changes.endpoints(request.listeners), (lowest, highest))
     voters = [*node.live_voters(), voter]
-    refusal = changes.never_committed(node, voters)
+    refusal = changes.report_no_majority(node, voters)
     if refusal is not None:
         return _refuses(*refusal)
     node.raft.becomes_voter(voter)
-    return Outcome(
+    return ControllerResult(
         AddRaftVoterResponse(error_message=None),
         (changes.voters_batch(voters),),
         waits=request.ack_when_committed,
@@ -99,11 +99,11 @@ def _known(node: NodeState, voter_id: int) -> changes.Refusal | None:
     voters = node.live_voters()
     if all(voter.voter_id != voter_id for voter in voters):
         return None
-    return ErrorCode.DUPLICATE_VOTER, f"{voter_id} is a voter already; the voters are {changes.shown(voters)}"
+    return ErrorCode.DUPLICATE_VOTER, f"{voter_id} is a voter already; the voters are {changes.format_voters(voters)}"
 
 
-def _refuses(code: ErrorCode, text: str) -> Outcome:
-    return Outcome.refuses(_response(code, text))
+def _refuses(code: ErrorCode, text: str) -> ControllerResult:
+    return ControllerResult.refuses(_response(code, text))
 
 
 def _response(code: ErrorCode, text: str) -> AddRaftVoterResponse:

@@ -15,7 +15,7 @@ from kafkaproto.messages import AllocateProducerIdsRequest, AllocateProducerIdsR
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import current_broker, data_batch
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
@@ -25,7 +25,7 @@ PRODUCER_ID_MAX = 2**63 - 1
 
 
 @writes(ApiKey.ALLOCATE_PRODUCER_IDS, operation=AclOperation.CLUSTER_ACTION)
-def allocate_producer_ids(node: NodeState, context: RequestContext) -> Outcome:
+def allocate_producer_ids(node: NodeState, context: RequestContext) -> ControllerResult:
     """Hand out the next block."""
     request = context.request.body
     assert isinstance(request, AllocateProducerIdsRequest)
@@ -37,10 +37,10 @@ def allocate_producer_ids(node: NodeState, context: RequestContext) -> Outcome:
     record = ProducerIdsRecord(
         broker_id=request.broker_id, broker_epoch=request.broker_epoch, next_producer_id=first + BLOCK_SIZE
     )
-    return Outcome.writes(
+    return ControllerResult.writes(
         AllocateProducerIdsResponse(producer_id_start=first, producer_id_len=BLOCK_SIZE), data_batch(node, record)
     )
 
 
-def _error(code: ErrorCode) -> Outcome:
-    return Outcome.refuses(AllocateProducerIdsResponse(error_code=int(code)))
+def _error(code: ErrorCode) -> ControllerResult:
+    return ControllerResult.refuses(AllocateProducerIdsResponse(error_code=int(code)))

@@ -22,8 +22,8 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.results import Outcome
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
@@ -47,7 +47,7 @@ NEARLY = 1e-6
 
 
 @writes(ApiKey.ALTER_CLIENT_QUOTAS, left_out="their effect: nobody is slowed down; addresses are not looked up")
-def alter_client_quotas(node: NodeState, context: RequestContext) -> Outcome:
+def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerResult:
     """Set and remove the quotas that can be."""
     request = context.request.body
     assert isinstance(request, AlterClientQuotasRequest)
@@ -65,13 +65,13 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> Outcome:
         try:
             _check(entry, again=identity in results)
             records += _records(node, entry)
-        except RefusedError as error:
+        except ApiError as error:
             result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
         results[identity] = result
     answer = AlterClientQuotasResponse(entries=list(results.values()))
     if not records or request.validate_only:
-        return Outcome.nothing_to_write(answer)
-    return Outcome.writes(answer, data_batch(node, *records))
+        return ControllerResult.nothing_to_write(answer)
+    return ControllerResult.writes(answer, data_batch(node, *records))
 
 
 def _check(entry: EntryData, *, again: bool) -> None:
@@ -89,7 +89,7 @@ def _check(entry: EntryData, *, again: bool) -> None:
     else:
         fault = next(_wrong(entry.ops, known), "")
     if fault:
-        raise RefusedError(ErrorCode.INVALID_REQUEST, fault)
+        raise ApiError(ErrorCode.INVALID_REQUEST, fault)
 
 
 def _wrong(ops: list[OpData], known: Mapping[str, int | None]) -> Iterator[str]:

@@ -21,9 +21,9 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role import config_validation
 from mockcontroller.broker_role.config_validation import check_broker, check_names
-from mockcontroller.decisions.configs.changes import NewValues, Result, decide, outcome_of
-from mockcontroller.decisions.results import Forwarded, Outcome
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.configs.changes import NewValues, Result, build_result, decide
+from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.configs import Resource
@@ -31,7 +31,7 @@ from mockcontroller.state.node import NodeState
 
 
 @decides_itself(ApiKey.ALTER_CONFIGS, left_out="policies")
-def alter_configs(node: NodeState, context: RequestContext) -> Outcome:
+def alter_configs(node: NodeState, context: RequestContext) -> ControllerResult:
     """Write what gives each resource the configs of the request."""
     request = context.request.body
     assert isinstance(request, AlterConfigsRequest)
@@ -41,16 +41,16 @@ def alter_configs(node: NodeState, context: RequestContext) -> Outcome:
         return _values(node, resources[place], request.resources[place].configs)
 
     decision = decide(node, context, resources, wanted, validate_only=request.validate_only)
-    return outcome_of(node, resources, decision, _response)
+    return build_result(node, resources, decision, _response)
 
 
 @decides_itself(ApiKey.ALTER_CONFIGS, listener="broker")
-def check_and_forward(node: NodeState, context: RequestContext) -> Outcome | Forwarded:
+def check_and_forward(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
     """Do what a broker does."""
 
     def check(resource: Resource, asked: AlterConfigsResource) -> None:
         if resource.type == ConfigResourceType.BROKER_LOGGER:
-            raise RefusedError(ErrorCode.INVALID_REQUEST, "levels of loggers are not altered by this request")
+            raise ApiError(ErrorCode.INVALID_REQUEST, "levels of loggers are not altered by this request")
         check_names(resource, asked.configs)
         check_broker(node, resource, lambda: {config.name: config.value for config in asked.configs})
 
@@ -73,9 +73,9 @@ def _values(node: NodeState, resource: Resource, configs: Sequence[AlterableConf
         counts = Counter(config.name for config in configs)
         for config in configs:
             if counts[config.name] > 1:
-                raise RefusedError(ErrorCode.INVALID_REQUEST, f"{config.name} stands twice")
+                raise ApiError(ErrorCode.INVALID_REQUEST, f"{config.name} stands twice")
             if config.value is None:
-                raise RefusedError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")
+                raise ApiError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")
     named: dict[str, str | None] = {config.name: config.value for config in configs}
     gone = [name for name in node.pending.configs.get(resource, {}) if name not in named]
     return {**named, **dict.fromkeys(gone)}

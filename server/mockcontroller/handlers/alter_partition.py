@@ -29,12 +29,12 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import current_broker, data_batch
-from mockcontroller.decisions.partitions.change_builder import RECOVERED, RECOVERING, Wish
-from mockcontroller.decisions.partitions.events import Found, PartitionChanges
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.partitions.change_builder import RECOVERED, RECOVERING, PartitionChange
+from mockcontroller.decisions.partitions.events import PartitionChanges, TopicPartitionState
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
-from mockcontroller.metadata.topics import changed
+from mockcontroller.metadata.topics import apply_change
 from mockcontroller.state.node import NodeState
 
 FIRST_VERSION_WITH_EPOCHS = 3
@@ -42,12 +42,12 @@ ANY_EPOCH = -1
 
 
 @writes(ApiKey.ALTER_PARTITION)
-def alter_partition(node: NodeState, context: RequestContext) -> Outcome:
+def alter_partition(node: NodeState, context: RequestContext) -> ControllerResult:
     """Change the ISRs that the leader may change."""
     request = context.request.body
     assert isinstance(request, AlterPartitionRequest)
     if current_broker(node, request.broker_id, request.broker_epoch) is None:
-        return Outcome.refuses(AlterPartitionResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
+        return ControllerResult.refuses(AlterPartitionResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
     changes = PartitionChanges(node)
     answer = AlterPartitionResponse()
     records: list[Message] = []
@@ -67,18 +67,22 @@ def alter_partition(node: NodeState, context: RequestContext) -> Outcome:
             if partition is None or code:
                 results.append(response.PartitionData(partition_index=asked.partition_index, error_code=int(code)))
                 continue
-            wish = Wish(
+            wish = PartitionChange(
                 isr=[epoch.broker_id for epoch in asked.new_isr_with_epochs],
                 recovery_state=asked.leader_recovery_state,
                 election=changes.election_of(topic.topic_id),
             )
-            record = changes.change(Found(topic.topic_id, partition), wish)
+            record = changes.change(TopicPartitionState(topic.topic_id, partition), wish)
             if record is not None:
                 records.append(record)
-                partition = changed(partition, record)
+                partition = apply_change(partition, record)
             results.append(_result(request.broker_id, partition))
         answer.topics.append(response.TopicData(topic_id=topic.topic_id, partitions=results))
-    return Outcome.writes(answer, data_batch(node, *records)) if records else Outcome.nothing_to_write(answer)
+    return (
+        ControllerResult.writes(answer, data_batch(node, *records))
+        if records
+        else ControllerResult.nothing_to_write(answer)
+    )
 
 
 def _faults(node: NodeState, broker_id: int, partition: PartitionRecord, asked: PartitionData) -> Iterator[ErrorCode]:

@@ -26,25 +26,31 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.partitions.change_builder import Election, Wish, given_up, is_reassigned, reassigned
-from mockcontroller.decisions.partitions.events import PartitionChanges, partition_named
-from mockcontroller.decisions.partitions.replica_placement import Placer
-from mockcontroller.decisions.results import Outcome
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.partitions.change_builder import (
+    Election,
+    PartitionChange,
+    cancel_reassignment,
+    is_reassigning,
+    reassign,
+)
+from mockcontroller.decisions.partitions.events import PartitionChanges, find_partition
+from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
+from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
 
 
 @writes(ApiKey.ALTER_PARTITION_REASSIGNMENTS)
-def alter_partition_reassignments(node: NodeState, context: RequestContext) -> Outcome:
+def alter_partition_reassignments(node: NodeState, context: RequestContext) -> ControllerResult:
     """Begin reassignments, and give others up."""
     request = context.request.body
     assert isinstance(request, AlterPartitionReassignmentsRequest)
     if not request.topics:
         # Unlike the others, this answer has an empty text.
-        return Outcome.nothing_to_write(AlterPartitionReassignmentsResponse())
-    changes, placer = PartitionChanges(node), Placer(node)
+        return ControllerResult.nothing_to_write(AlterPartitionReassignmentsResponse())
+    changes, placer = PartitionChanges(node), ReplicaPlacer(node)
     answer = AlterPartitionReassignmentsResponse(
         error_message=None, allow_replication_factor_change=request.allow_replication_factor_change
     )
@@ -54,34 +60,38 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> O
         for asked in topic.partitions:
             result = ReassignablePartitionResponse(partition_index=asked.partition_index, error_message=None)
             try:
-                found = partition_named(node, topic.name, asked.partition_index)
+                found = find_partition(node, topic.name, asked.partition_index)
                 if asked.replicas is None:
                     wish = _given_up(found.partition, changes.election_of(found.topic_id))
                 else:
                     placer.check(asked.partition_index, asked.replicas, leads=False)
                     if not request.allow_replication_factor_change:
                         _check_number(found.partition, asked.replicas)
-                    wish = reassigned(found.partition, asked.replicas)
+                    wish = reassign(found.partition, asked.replicas)
                 record = changes.change(found, wish)
                 records += [] if record is None else [record]
-            except RefusedError as error:
+            except ApiError as error:
                 result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
             results.append(result)
         answer.responses.append(ReassignableTopicResponse(name=topic.name, partitions=results))
-    return Outcome.writes(answer, data_batch(node, *records)) if records else Outcome.nothing_to_write(answer)
+    return (
+        ControllerResult.writes(answer, data_batch(node, *records))
+        if records
+        else ControllerResult.nothing_to_write(answer)
+    )
 
 
-def _given_up(partition: PartitionRecord, election: Election) -> Wish:
-    if not is_reassigned(partition):
-        raise RefusedError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
+def _given_up(partition: PartitionRecord, election: Election) -> PartitionChange:
+    if not is_reassigning(partition):
+        raise ApiError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
     if set(partition.isr) <= set(partition.adding_replicas) and election is not Election.UNCLEAN:
         text = "only new replicas are in sync, and unclean.leader.election.enable is false"
-        raise RefusedError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, text)
-    return given_up(partition, election)
+        raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, text)
+    return cancel_reassignment(partition, election)
 
 
 def _check_number(partition: PartitionRecord, replicas: Sequence[int]) -> None:
     now = len(set(partition.replicas) - set(partition.removing_replicas))
     if len(replicas) != now:
         text = f"the partition has {now} replicas, and the request doesn't allow another number"
-        raise RefusedError(ErrorCode.INVALID_REPLICATION_FACTOR, text)
+        raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, text)

@@ -31,8 +31,8 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import SCRAM_LEVEL
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.results import Outcome
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.security.scram import HASHES, ITERATIONS, ScramKeys
@@ -40,7 +40,7 @@ from mockcontroller.state.node import NodeState
 
 
 @writes(ApiKey.ALTER_USER_SCRAM_CREDENTIALS)
-def alter_user_scram_credentials(node: NodeState, context: RequestContext) -> Outcome:
+def alter_user_scram_credentials(node: NodeState, context: RequestContext) -> ControllerResult:
     """Delete and set the credentials that can be."""
     request = context.request.body
     assert isinstance(request, AlterUserScramCredentialsRequest)
@@ -57,31 +57,35 @@ def alter_user_scram_credentials(node: NodeState, context: RequestContext) -> Ou
         try:
             _check(node, name, made.pop(name, None))
             made[name] = make()
-        except RefusedError as error:
+        except ApiError as error:
             result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
     answer, records = AlterUserScramCredentialsResponse(results=list(results.values())), made.values()
-    return Outcome.writes(answer, data_batch(node, *records)) if records else Outcome.nothing_to_write(answer)
+    return (
+        ControllerResult.writes(answer, data_batch(node, *records))
+        if records
+        else ControllerResult.nothing_to_write(answer)
+    )
 
 
 def _check(node: NodeState, name: str, before: Message | None) -> None:
     if before is not None:
-        raise RefusedError(ErrorCode.DUPLICATE_RESOURCE, "the user stands twice in the request")
+        raise ApiError(ErrorCode.DUPLICATE_RESOURCE, "the user stands twice in the request")
     if not node.pending.features.at_least(SCRAM_LEVEL):
-        raise RefusedError(ErrorCode.UNSUPPORTED_VERSION, f"metadata.version {SCRAM_LEVEL} is the first with these")
+        raise ApiError(ErrorCode.UNSUPPORTED_VERSION, f"metadata.version {SCRAM_LEVEL} is the first with these")
     if not name:
-        raise RefusedError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "the name is empty")
+        raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "the name is empty")
 
 
 def _check_mechanism(mechanism: int) -> None:
     if mechanism not in HASHES:
-        raise RefusedError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, f"there is no mechanism {mechanism}")
+        raise ApiError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, f"there is no mechanism {mechanism}")
 
 
 def _deleted(node: NodeState, deletion: ScramCredentialDeletion) -> Message:
     _check_mechanism(deletion.mechanism)
     record = RemoveUserScramCredentialRecord(name=deletion.name, mechanism=deletion.mechanism)
     if node.pending.credentials.key(record) not in node.pending.credentials:
-        raise RefusedError(ErrorCode.RESOURCE_NOT_FOUND, "the user has no such credential")
+        raise ApiError(ErrorCode.RESOURCE_NOT_FOUND, "the user has no such credential")
     return record
 
 
@@ -89,6 +93,6 @@ def _set(upsertion: ScramCredentialUpsertion) -> Message:
     _check_mechanism(upsertion.mechanism)
     if upsertion.iterations not in ITERATIONS:
         text = f"{ITERATIONS.start} to {ITERATIONS.stop - 1} iterations, not {upsertion.iterations}"
-        raise RefusedError(ErrorCode.UNACCEPTABLE_CREDENTIAL, text)
+        raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, text)
     keys = ScramKeys.of_salted(upsertion.salted_password, upsertion.mechanism, upsertion.salt, upsertion.iterations)
     return UserScramCredentialRecord(name=upsertion.name, mechanism=upsertion.mechanism, **keys._asdict())

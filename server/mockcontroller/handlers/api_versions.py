@@ -26,7 +26,7 @@ from kafkaproto.messages.api_versions_response import ApiVersion, FinalizedFeatu
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -43,7 +43,7 @@ _SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9.-]*[a-zA-Z0-9])?")
 
 @reads(ApiKey.API_VERSIONS)
 @reads(ApiKey.API_VERSIONS, listener="broker")
-def api_versions(node: NodeState, context: RequestContext) -> Answer:
+def api_versions(node: NodeState, context: RequestContext) -> ReadResult:
     """What this node takes and runs, and what the cluster has finalized."""
     request, version = context.request.body, context.request.api_version
     assert isinstance(request, ApiVersionsRequest)
@@ -52,12 +52,12 @@ def api_versions(node: NodeState, context: RequestContext) -> Answer:
     if context.unsupported_version:
         lowest, highest = gate[ApiKey.API_VERSIONS]
         own = ApiVersion(api_key=int(ApiKey.API_VERSIONS), min_version=lowest, max_version=highest)
-        return Answer(ApiVersionsResponse(error_code=int(ErrorCode.UNSUPPORTED_VERSION), api_keys=[own]), version=0)
+        return ReadResult(ApiVersionsResponse(error_code=int(ErrorCode.UNSUPPORTED_VERSION), api_keys=[own]), version=0)
     if not _is_valid(request, version):
-        return Answer(ApiVersionsResponse(error_code=int(ErrorCode.INVALID_REQUEST)))
+        return ReadResult(ApiVersionsResponse(error_code=int(ErrorCode.INVALID_REQUEST)))
     if at_broker and request.node_id != -1 and (request.cluster_id, request.node_id) != (node.cluster_id, node.node_id):
-        return Answer(ApiVersionsResponse(error_code=int(ErrorCode.REBOOTSTRAP_REQUIRED)))
-    return Answer(
+        return ReadResult(ApiVersionsResponse(error_code=int(ErrorCode.REBOOTSTRAP_REQUIRED)))
+    return ReadResult(
         ApiVersionsResponse(
             api_keys=[
                 ApiVersion(api_key=key, min_version=0 if key == ApiKey.PRODUCE else low, max_version=high)

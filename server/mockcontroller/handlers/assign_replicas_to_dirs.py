@@ -25,16 +25,16 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.broker_records import current_broker, data_batch
-from mockcontroller.decisions.partitions.change_builder import Wish
-from mockcontroller.decisions.partitions.events import Found, PartitionChanges
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.partitions.change_builder import PartitionChange
+from mockcontroller.decisions.partitions.events import PartitionChanges, TopicPartitionState
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
 
 
 @writes(ApiKey.ASSIGN_REPLICAS_TO_DIRS)
-def assign_replicas_to_dirs(node: NodeState, context: RequestContext) -> Outcome:
+def assign_replicas_to_dirs(node: NodeState, context: RequestContext) -> ControllerResult:
     """Record where the replicas are."""
     request = context.request.body
     assert isinstance(request, AssignReplicasToDirsRequest)
@@ -45,7 +45,7 @@ def assign_replicas_to_dirs(node: NodeState, context: RequestContext) -> Outcome
         return _refused(ErrorCode.STALE_BROKER_EPOCH)
     changes = PartitionChanges(node)
     records: list[Message] = []
-    lost: list[Found] = []
+    lost: list[TopicPartitionState] = []
     directories = []
     for directory in request.directories:
         topics = []
@@ -53,27 +53,35 @@ def assign_replicas_to_dirs(node: NodeState, context: RequestContext) -> Outcome
             partitions = []
             for asked in topic.partitions:
                 found = _found(node, broker.broker_id, topic.topic_id, asked.partition_index)
-                code = 0 if isinstance(found, Found) else int(found)
+                code = 0 if isinstance(found, TopicPartitionState) else int(found)
                 partitions.append(PartitionData(partition_index=asked.partition_index, error_code=code))
-                if isinstance(found, Found):
-                    record = changes.change(found, Wish(directories={broker.broker_id: directory.id}))
+                if isinstance(found, TopicPartitionState):
+                    record = changes.change(found, PartitionChange(directories={broker.broker_id: directory.id}))
                     records += [] if record is None else [record]
                     lost += [] if directory.id in broker.log_dirs else [found]
             topics.append(TopicData(topic_id=topic.topic_id, partitions=partitions))
         directories.append(DirectoryData(id=directory.id, topics=topics))
     records += PartitionChanges(node, gone=broker.broker_id).of(lost)
     answer = AssignReplicasToDirsResponse(directories=directories)
-    return Outcome.writes(answer, data_batch(node, *records)) if records else Outcome.nothing_to_write(answer)
+    return (
+        ControllerResult.writes(answer, data_batch(node, *records))
+        if records
+        else ControllerResult.nothing_to_write(answer)
+    )
 
 
-def _found(node: NodeState, broker_id: int, topic_id: uuid.UUID, index: int) -> Found | ErrorCode:
+def _found(node: NodeState, broker_id: int, topic_id: uuid.UUID, index: int) -> TopicPartitionState | ErrorCode:
     if topic_id not in node.pending.topics:
         return ErrorCode.UNKNOWN_TOPIC_ID
     partition = node.pending.topics.partitions(topic_id).get(index)
     if partition is None:
         return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    return Found(topic_id, partition) if broker_id in partition.replicas else ErrorCode.NOT_LEADER_OR_FOLLOWER
+    return (
+        TopicPartitionState(topic_id, partition)
+        if broker_id in partition.replicas
+        else ErrorCode.NOT_LEADER_OR_FOLLOWER
+    )
 
 
-def _refused(code: ErrorCode) -> Outcome:
-    return Outcome.refuses(AssignReplicasToDirsResponse(error_code=int(code)))
+def _refused(code: ErrorCode) -> ControllerResult:
+    return ControllerResult.refuses(AssignReplicasToDirsResponse(error_code=int(code)))

@@ -17,16 +17,16 @@ from kafkaproto.messages.begin_quorum_epoch_request import PartitionData as Lead
 from kafkaproto.messages.begin_quorum_epoch_response import PartitionData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.quorum.raft_responses import answer_as_voter, cannot_begin
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.quorum.raft_responses import check_new_epoch, respond_as_voter
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
-from mockcontroller.state.raft import NO_LEADER, Heard
+from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 
 
 @decides_itself(ApiKey.BEGIN_QUORUM_EPOCH)
-def begin_quorum_epoch(node: NodeState, context: RequestContext) -> Outcome:
+def begin_quorum_epoch(node: NodeState, context: RequestContext) -> ControllerResult:
     """Follow the leader that sent this."""
     request = context.request.body
     assert isinstance(request, BeginQuorumEpochRequest)
@@ -40,11 +40,11 @@ def begin_quorum_epoch(node: NodeState, context: RequestContext) -> Outcome:
         for voter in node.live_voters():
             if voter.voter_id == leader.leader_id:
                 node.raft.met(voter.voter_id, voter.directory_id, [voter])
-        refusal = cannot_begin(node, leader.leader_epoch)
+        refusal = check_new_epoch(node, leader.leader_epoch)
         if refusal is None and leader.leader_id not in (NO_LEADER, *node.raft.members):
-            node.raft.hear_of(Heard(leader.leader_epoch, leader.leader_id, address))
+            node.raft.hear_of(LeaderAndEpoch(leader.leader_epoch, leader.leader_id, address))
         if refusal is None and leader.leader_id != node.leader_id:
             refusal = ErrorCode.INVALID_REQUEST
         return PartitionData(error_code=int(refusal or ErrorCode.NONE))
 
-    return answer_as_voter(node, context, BeginQuorumEpochResponse, decide)
+    return respond_as_voter(node, context, BeginQuorumEpochResponse, decide)

@@ -33,15 +33,20 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL, DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.broker_records import FENCED, UNFENCED, current_broker, data_batch, fencing_record
-from mockcontroller.decisions.partitions.events import broker_leaves, broker_returns, directories_lost, leads
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.partitions.events import (
+    handle_broker_fenced,
+    handle_broker_unfenced,
+    handle_directories_offline,
+    is_leader,
+)
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.state.node import NodeState
 
 
-class Standing(Enum):
+class BrokerControlState(Enum):
     """How a broker stands after a heartbeat."""
 
     OUT = auto()
@@ -55,65 +60,69 @@ class Standing(Enum):
 
 
 @writes(ApiKey.BROKER_HEARTBEAT, operation=AclOperation.CLUSTER_ACTION)
-def broker_heartbeat(node: NodeState, context: RequestContext) -> Outcome:
+def broker_heartbeat(node: NodeState, context: RequestContext) -> ControllerResult:
     """Note that the broker lives, and let it into or out of the cluster."""
     request = context.request.body
     assert isinstance(request, BrokerHeartbeatRequest)
     broker = current_broker(node, request.broker_id, request.broker_epoch)
     if broker is None:
-        return Outcome.refuses(BrokerHeartbeatResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
+        return ControllerResult.refuses(BrokerHeartbeatResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
     caught_up = request.current_metadata_offset >= node.pending.brokers.record_offset(broker.broker_id)
     standing = _standing(node, broker, request, caught_up)
     records = [*_moves(node, broker, standing), *_directories(node, broker, request)]
     # As in Kafka, how far a broker has read is forgotten when its registration changes, until its next heartbeat.
     session = node.sessions.touch(broker, node.epoch, -1 if records else request.current_metadata_offset)
-    if standing is not Standing.LEAVING:
+    if standing is not BrokerControlState.LEAVING:
         session.leaves_at = None
     elif session.leaves_at is None:
         session.leaves_at = node.pending.end_offset + len(records) - 1
     response = BrokerHeartbeatResponse(
         is_caught_up=caught_up,
-        is_fenced=standing in (Standing.OUT, Standing.GONE),
-        should_shut_down=standing is Standing.GONE,
+        is_fenced=standing in (BrokerControlState.OUT, BrokerControlState.GONE),
+        should_shut_down=standing is BrokerControlState.GONE,
     )
     if not records:
-        return Outcome.nothing_to_write(response)
-    return Outcome.writes(response, data_batch(node, *records))
+        return ControllerResult.nothing_to_write(response)
+    return ControllerResult.writes(response, data_batch(node, *records))
 
 
 def _standing(
     node: NodeState, broker: BrokerRegistration, request: BrokerHeartbeatRequest, caught_up: bool
-) -> Standing:
+) -> BrokerControlState:
     session = node.sessions.of(broker, node.epoch)
     if session is not None and session.leaves_at is not None:
         others = node.sessions.lowest_offset(node.pending.brokers, node.epoch)
-        return Standing.LEAVING if leads(node, broker.broker_id) or others < session.leaves_at else Standing.GONE
+        return (
+            BrokerControlState.LEAVING
+            if is_leader(node, broker.broker_id) or others < session.leaves_at
+            else BrokerControlState.GONE
+        )
     if request.want_shut_down:
-        stays = not broker.fenced and not request.want_fence and leads(node, broker.broker_id)
-        return Standing.LEAVING if stays else Standing.GONE
-    return Standing.OUT if request.want_fence or (broker.fenced and not caught_up) else Standing.IN
+        stays = not broker.fenced and not request.want_fence and is_leader(node, broker.broker_id)
+        return BrokerControlState.LEAVING if stays else BrokerControlState.GONE
+    return BrokerControlState.OUT if request.want_fence or (broker.fenced and not caught_up) else BrokerControlState.IN
 
 
-def _moves(node: NodeState, broker: BrokerRegistration, standing: Standing) -> Iterator[Message]:
+def _moves(node: NodeState, broker: BrokerRegistration, standing: BrokerControlState) -> Iterator[Message]:
     """The records by which the broker comes to stand so, with those of its partitions."""
     # A broker that may go is recorded as fenced, even if it was fenced before.
-    if standing is Standing.GONE or (standing is Standing.OUT and not broker.fenced):
-        yield from broker_leaves(node, broker.broker_id)
+    if standing is BrokerControlState.GONE or (standing is BrokerControlState.OUT and not broker.fenced):
+        yield from handle_broker_fenced(node, broker.broker_id)
         yield fencing_record(broker, FENCED)
-    elif standing is Standing.IN and broker.fenced:
+    elif standing is BrokerControlState.IN and broker.fenced:
         yield fencing_record(broker, UNFENCED)
-        yield from broker_returns(node, broker.broker_id)
-    elif standing is Standing.LEAVING and not broker.in_controlled_shutdown:
+        yield from handle_broker_unfenced(node, broker.broker_id)
+    elif standing is BrokerControlState.LEAVING and not broker.in_controlled_shutdown:
         yield BrokerRegistrationChangeRecord(
             broker_id=broker.broker_id, broker_epoch=broker.epoch, in_controlled_shutdown=1
         )
-        yield from broker_leaves(node, broker.broker_id)
+        yield from handle_broker_fenced(node, broker.broker_id)
 
 
 def _directories(node: NodeState, broker: BrokerRegistration, request: BrokerHeartbeatRequest) -> Iterator[Message]:
     features, offline = node.pending.features, set(request.offline_log_dirs)
     if features.at_least(DIRECTORY_ASSIGNMENT_LEVEL) and not offline.isdisjoint(broker.log_dirs):
-        yield from directories_lost(node, broker.broker_id, offline & set(broker.log_dirs))
+        yield from handle_directories_offline(node, broker.broker_id, offline & set(broker.log_dirs))
         online = [directory for directory in broker.log_dirs if directory not in offline]
         yield BrokerRegistrationChangeRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch, log_dirs=online)
     cordoned = request.cordoned_log_dirs

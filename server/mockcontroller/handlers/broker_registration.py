@@ -41,8 +41,8 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.partitions.events import broker_crashed, broker_leaves
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.partitions.events import handle_broker_fenced, handle_unclean_shutdown
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.controller_registration import endpoints_of, unrecordable_listener
 from mockcontroller.handlers.registry import writes
@@ -57,18 +57,18 @@ CORDONED_LOG_DIRS_VERSION = 5
 
 
 @writes(ApiKey.BROKER_REGISTRATION, operation=AclOperation.CLUSTER_ACTION)
-def broker_registration(node: NodeState, context: RequestContext) -> Outcome:
+def broker_registration(node: NodeState, context: RequestContext) -> ControllerResult:
     """Write what the request says as a RegisterBrokerRecord."""
     request = context.request.body
     # With --static-configs it is the overlay's class, which has the same fields and more.
     request = cast("BrokerRegistrationRequest", request)
     code = next(_faults(node, request), None)
     if code is not None:
-        return Outcome.refuses(_response(node, error_code=int(code)))
+        return ControllerResult.refuses(_response(node, error_code=int(code)))
     registration = _registration(node, request, context.request.api_version)
     level = node.pending.features.metadata_version or 0
     records = [*_clean_up(node, request), registration.record(level)]
-    return Outcome.writes(_response(node, broker_epoch=registration.epoch), data_batch(node, *records))
+    return ControllerResult.writes(_response(node, broker_epoch=registration.epoch), data_batch(node, *records))
 
 
 def _clean_up(node: NodeState, request: BrokerRegistrationRequest) -> Iterable[Message]:
@@ -77,7 +77,7 @@ def _clean_up(node: NodeState, request: BrokerRegistrationRequest) -> Iterable[M
     if before is not None and before.incarnation_id == request.incarnation_id:
         return ()
     clean = before is not None and request.previous_broker_epoch == before.epoch
-    return (broker_leaves if clean else broker_crashed)(node, request.broker_id)
+    return (handle_broker_fenced if clean else handle_unclean_shutdown)(node, request.broker_id)
 
 
 def _response(node: NodeState, **fields: int) -> Message:

@@ -32,10 +32,10 @@ from kafkaproto.messages.controller_registration_request import Listener as Cont
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from mockcontroller.state.node import NodeState
 
@@ -45,7 +45,7 @@ AnyListener = ControllerListener | BrokerListener
 
 
 @writes(ApiKey.CONTROLLER_REGISTRATION, operation=AclOperation.CLUSTER_ACTION)
-def controller_registration(node: NodeState, context: RequestContext) -> Outcome:
+def controller_registration(node: NodeState, context: RequestContext) -> ControllerResult:
     """Write what the request says as a RegisterControllerRecord."""
     request = context.request.body
     assert isinstance(request, ControllerRegistrationRequest)
@@ -73,7 +73,9 @@ def controller_registration(node: NodeState, context: RequestContext) -> Outcome
             for feature in request.features
         ),
     )
-    return Outcome.writes(ControllerRegistrationResponse(error_message=""), Draft.data(registration.record()))
+    return ControllerResult.writes(
+        ControllerRegistrationResponse(error_message=""), PendingBatch.data(registration.record())
+    )
 
 
 def endpoints_of(listeners: Sequence[AnyListener]) -> tuple[Endpoint, ...]:
@@ -101,5 +103,5 @@ def unrecordable_listener(listeners: Sequence[AnyListener]) -> AnyListener | Non
     return None
 
 
-def _error(code: ErrorCode, text: str) -> Outcome:
-    return Outcome.refuses(ControllerRegistrationResponse(error_code=int(code), error_message=text))
+def _error(code: ErrorCode, text: str) -> ControllerResult:
+    return ControllerResult.refuses(ControllerRegistrationResponse(error_code=int(code), error_message=text))

@@ -33,13 +33,13 @@ from kafkaproto.protocol.levels import HOST_RANGES_LEVEL
 from kafkaproto.protocol.releases import is_since
 from kafkaproto.uuids import random_uuid
 from mockcontroller.decisions import acl_codes
-from mockcontroller.decisions.acl_codes import known
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.acl_codes import normalize_code
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.acls import CLUSTER_NAME, Acl, AclPattern, is_range
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.security.authorizer import FIRST_RELEASE_WITH_HOST_RANGES
 from mockcontroller.security.hosts import parse_range
 from mockcontroller.state.node import NodeState
@@ -51,7 +51,7 @@ Refusal = tuple[ErrorCode, str]
 
 
 def _refuses_unknown(request: CreateAclsRequest) -> str | None:
-    return acl_codes.refuses_unknown(
+    return acl_codes.check_codes(
         code
         for creation in request.creations
         for code in (
@@ -64,19 +64,21 @@ def _refuses_unknown(request: CreateAclsRequest) -> str | None:
 
 
 @decides_itself(ApiKey.CREATE_ACLS, operation=AclOperation.ALTER, refuses_at_once=_refuses_unknown)
-def create_acls(node: NodeState, context: RequestContext) -> Outcome:
+def create_acls(node: NodeState, context: RequestContext) -> ControllerResult:
     """Write the ACLs that are well formed and new."""
     request = context.request.body
     assert isinstance(request, CreateAclsRequest)
     disabled = acl_codes.security_disabled(node, context)
     if disabled is not None:
-        return Outcome.refuses(disabled)
+        return ControllerResult.refuses(disabled)
     if any(_is_filter(creation) for creation in request.creations):
-        return Outcome.refuses(error_response(node.schema_set, context.request, ErrorCode.UNKNOWN_SERVER_ERROR))
+        return ControllerResult.refuses(
+            error_response(node.schema_set, context.request, ErrorCode.UNKNOWN_SERVER_ERROR)
+        )
     named: list[Refusal | None] = [_wrong_name(creation) for creation in request.creations]
     elsewhere = _response([refusal or node.not_controller() for refusal in named])
     if not node.is_active:
-        return Outcome.refuses(elsewhere)
+        return ControllerResult.refuses(elsewhere)
     results: list[Refusal | None] = []
     new: dict[Acl, uuid.UUID] = {}
     for creation, refusal in zip(request.creations, named, strict=True):
@@ -87,10 +89,10 @@ def create_acls(node: NodeState, context: RequestContext) -> Outcome:
             new[acl] = _new_id(node)
     if len(new) > RECORDS_MAX:
         too_many = (ErrorCode.POLICY_VIOLATION, f"one request may create {RECORDS_MAX} ACLs, and these are {len(new)}")
-        return Outcome.refuses(_response([refusal or too_many for refusal in named]))
+        return ControllerResult.refuses(_response([refusal or too_many for refusal in named]))
     body = _response(results)
-    batches = (Draft.data(*(acl.record(acl_id) for acl, acl_id in new.items())),) if new else ()
-    return Outcome(body, batches, waits=None in results, lost=elsewhere)
+    batches = (PendingBatch.data(*(acl.record(acl_id) for acl, acl_id in new.items())),) if new else ()
+    return ControllerResult(body, batches, waits=None in results, lost=elsewhere)
 
 
 def _response(results: list[Refusal | None]) -> CreateAclsResponse:
@@ -132,13 +134,13 @@ def _wrong_name(creation: AclCreation) -> Refusal | None:
 
 
 def _refusal(node: NodeState, creation: AclCreation) -> Refusal | None:
-    if known(AclResourceType, creation.resource_type) == AclResourceType.UNKNOWN:
+    if normalize_code(AclResourceType, creation.resource_type) == AclResourceType.UNKNOWN:
         return _invalid(f"there is no resource type {creation.resource_type}")
-    if known(PatternType, creation.resource_pattern_type) == PatternType.UNKNOWN:
+    if normalize_code(PatternType, creation.resource_pattern_type) == PatternType.UNKNOWN:
         return _invalid(f"there is no pattern type {creation.resource_pattern_type}")
-    if acl_codes.operation(node, creation.operation) == AclOperation.UNKNOWN:
+    if acl_codes.normalize_operation(node, creation.operation) == AclOperation.UNKNOWN:
         return _invalid(f"there is no operation {creation.operation}")
-    if known(AclPermission, creation.permission_type) == AclPermission.UNKNOWN:
+    if normalize_code(AclPermission, creation.permission_type) == AclPermission.UNKNOWN:
         return _invalid(f"there is no permission {creation.permission_type}")
     if ":" not in creation.principal:
         return _invalid(f"the principal {creation.principal!r} has no type, as in User:alice")

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from kafkaproto.messages import CreateDelegationTokenRequest, CreateDelegationTokenResponse
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.decisions.delegation_tokens import refusal
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.delegation_tokens import reject_token_request
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -19,11 +19,11 @@ FIRST_VERSION_WITH_REQUESTER = 3
 
 @reads(ApiKey.CREATE_DELEGATION_TOKEN, left_out="delegation.token.secret.key, without which there are no tokens")
 @reads(ApiKey.CREATE_DELEGATION_TOKEN, listener="broker")
-def create_delegation_token(node: NodeState, context: RequestContext) -> Answer:
+def create_delegation_token(node: NodeState, context: RequestContext) -> ReadResult:
     """Refuse."""
     request = context.request.body
     assert isinstance(request, CreateDelegationTokenRequest)
-    code, time_ms = refusal(context)
+    code, time_ms = reject_token_request(context)
     kind, _, name = context.client.principal.partition(":")
     response = CreateDelegationTokenResponse(
         error_code=code,
@@ -35,4 +35,4 @@ def create_delegation_token(node: NodeState, context: RequestContext) -> Answer:
     )
     if context.request.api_version >= FIRST_VERSION_WITH_REQUESTER:
         response.token_requester_principal_type, response.token_requester_principal_name = kind, name
-    return Answer(response)
+    return ReadResult(response)

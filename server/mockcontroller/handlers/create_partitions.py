@@ -27,9 +27,9 @@ from kafkaproto.messages.create_partitions_response import CreatePartitionsTopic
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.partitions.replica_placement import Placer
-from mockcontroller.decisions.results import Outcome
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
+from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.acls import AclPattern
@@ -37,12 +37,12 @@ from mockcontroller.state.node import NodeState
 
 
 @writes(ApiKey.CREATE_PARTITIONS, left_out="quotas for changes")
-def create_partitions(node: NodeState, context: RequestContext) -> Outcome:
+def create_partitions(node: NodeState, context: RequestContext) -> ControllerResult:
     """Add partitions to the topics that can have more."""
     request = context.request.body
     assert isinstance(request, CreatePartitionsRequest)
     counts = Counter(topic.name for topic in request.topics)
-    placer = Placer(node)
+    placer = ReplicaPlacer(node)
     results = []
     records: list[Message] = []
     for topic in {topic.name: topic for topic in request.topics}.values():
@@ -50,30 +50,30 @@ def create_partitions(node: NodeState, context: RequestContext) -> Outcome:
         try:
             _check(node, context, topic.name, counts[topic.name])
             records += _added(node, placer, topic)
-        except RefusedError as error:
+        except ApiError as error:
             result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
         results.append(result)
     answer = CreatePartitionsResponse(results=results)
     if not records or request.validate_only:
-        return Outcome.nothing_to_write(answer)
-    return Outcome.writes(answer, data_batch(node, *records))
+        return ControllerResult.nothing_to_write(answer)
+    return ControllerResult.writes(answer, data_batch(node, *records))
 
 
 def _check(node: NodeState, context: RequestContext, name: str, count: int) -> None:
     if count > 1:
-        raise RefusedError(ErrorCode.INVALID_REQUEST, "the name stands twice in the request")
+        raise ApiError(ErrorCode.INVALID_REQUEST, "the name stands twice in the request")
     if not node.permits(context, AclOperation.ALTER, AclPattern(AclResourceType.TOPIC, name)):
-        raise RefusedError(ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not alter this topic")
+        raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not alter this topic")
 
 
-def _added(node: NodeState, placer: Placer, topic: CreatePartitionsTopic) -> list[Message]:
+def _added(node: NodeState, placer: ReplicaPlacer, topic: CreatePartitionsTopic) -> list[Message]:
     topic_id = node.pending.topics.id_of(topic.name)
     if topic_id is None:
-        raise RefusedError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     known = node.pending.topics.partitions(topic_id)
     first, added = len(known), topic.count - len(known)
     if added <= 0:
-        raise RefusedError(ErrorCode.INVALID_PARTITIONS, f"there are {first} partitions already")
+        raise ApiError(ErrorCode.INVALID_PARTITIONS, f"there are {first} partitions already")
     replicas = len(known[0].replicas)
     if topic.assignments is None:
         placed = placer.place(first, added, replicas)
@@ -81,10 +81,10 @@ def _added(node: NodeState, placer: Placer, topic: CreatePartitionsTopic) -> lis
         placed = [assignment.broker_ids for assignment in topic.assignments]
         if len(placed) != added:
             text = f"{len(placed)} partitions are assigned, and {added} are to be added"
-            raise RefusedError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, text)
+            raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, text)
         for index, brokers in enumerate(placed, first):
             placer.check(index, brokers)
             if len(brokers) != replicas:
                 text = f"partition {index}: the others have {replicas} replicas"
-                raise RefusedError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, text)
+                raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, text)
     return list(placer.records(topic_id, first, placed))

@@ -39,16 +39,16 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.uuids import random_uuid
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.configs.changes import check_values, cleared_elr
-from mockcontroller.decisions.partitions.replica_placement import Placer
-from mockcontroller.decisions.results import Outcome
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.configs.changes import build_clear_elr_records, check_values
+from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
+from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.handlers.describe_configs import Configured, configs_of_itself
+from mockcontroller.handlers.describe_configs import Configured, describe_own_configs
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.metadata.configs import Resource
-from mockcontroller.options.configs import PARTITIONS_MAX, topic_name_fault
+from mockcontroller.options.configs import PARTITIONS_MAX, check_topic_name
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
@@ -68,7 +68,7 @@ class NewTopic(NamedTuple):
 
 
 @decides_itself(ApiKey.CREATE_TOPICS, left_out="policies, quotas for changes")
-def create_topics(node: NodeState, context: RequestContext) -> Outcome:
+def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     """Create the topics that can be."""
     request = context.request.body
     assert isinstance(request, CreateTopicsRequest)
@@ -79,18 +79,18 @@ def create_topics(node: NodeState, context: RequestContext) -> Outcome:
     asked = [topic for topic in topics.values() if refusals[topic.name] is None]
     whole = _whole_refusal(node, request.timeout_ms, asked)
     if whole is not None:
-        return Outcome.refuses(_refused_as_one(request, whole))
+        return ControllerResult.refuses(_refused_as_one(request, whole))
     known = {_loosely(name): name for name in node.pending.topics.names()}
-    placer = Placer(node)
+    placer = ReplicaPlacer(node)
     # Most topics of a request are given the same configs.
-    itself = cache(partial(configs_of_itself, node, node.pending.configs))
+    itself = cache(partial(describe_own_configs, node, node.pending.configs))
     described = cache(partial(_described, node, itself))
     results = [_refused(name, *refusal) for name, refusal in refusals.items() if refusal is not None]
     records: list[Message] = []
     for creatable in asked:
         try:
             new = _new_topic(node, creatable, known, placer)
-        except RefusedError as error:
+        except ApiError as error:
             results.append(_refused(creatable.name, *error.refusal))
             continue
         records += _records(node, placer, creatable.name, new)
@@ -98,7 +98,7 @@ def create_topics(node: NodeState, context: RequestContext) -> Outcome:
     batches = (data_batch(node, *records),) if records and not request.validate_only else ()
     waits = any(not result.error_code for result in results)
     lost = _refused_as_one(request, node.not_controller())
-    return Outcome(CreateTopicsResponse(topics=results), batches, waits=waits, lost=lost)
+    return ControllerResult(CreateTopicsResponse(topics=results), batches, waits=waits, lost=lost)
 
 
 def _whole_refusal(node: NodeState, timeout_ms: int, asked: Sequence[CreatableTopic]) -> Refusal | None:
@@ -138,20 +138,20 @@ def _refusal_at_once(
     return None
 
 
-def _new_topic(node: NodeState, creatable: CreatableTopic, known: Mapping[str, str], placer: Placer) -> NewTopic:
-    fault = topic_name_fault(creatable.name)
+def _new_topic(node: NodeState, creatable: CreatableTopic, known: Mapping[str, str], placer: ReplicaPlacer) -> NewTopic:
+    fault = check_topic_name(creatable.name)
     if fault is not None:
-        raise RefusedError(ErrorCode.INVALID_TOPIC_EXCEPTION, fault)
+        raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, fault)
     if node.pending.topics.id_of(creatable.name) is not None:
-        raise RefusedError(ErrorCode.TOPIC_ALREADY_EXISTS, f"there is a topic {creatable.name}")
+        raise ApiError(ErrorCode.TOPIC_ALREADY_EXISTS, f"there is a topic {creatable.name}")
     other = known.get(_loosely(creatable.name))
     if other is not None:
         text = f"{creatable.name} and {other}, which is there, have one name in metrics"
-        raise RefusedError(ErrorCode.INVALID_TOPIC_EXCEPTION, text)
+        raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, text)
     configs: dict[str, str] = {}
     for config in creatable.configs:
         if config.value is None:
-            raise RefusedError(ErrorCode.INVALID_CONFIG, f"no value for {config.name}")
+            raise ApiError(ErrorCode.INVALID_CONFIG, f"no value for {config.name}")
         configs[config.name] = config.value
     check_values(node, Resource(ConfigResourceType.TOPIC, creatable.name), configs, configs)
     replicas = _assigned(placer, creatable) if creatable.assignments else _placed(node, placer, creatable)
@@ -162,32 +162,32 @@ def _loosely(name: str) -> str:
     return name.replace(".", "_")
 
 
-def _assigned(placer: Placer, creatable: CreatableTopic) -> list[list[int]]:
+def _assigned(placer: ReplicaPlacer, creatable: CreatableTopic) -> list[list[int]]:
     if creatable.replication_factor != DEFAULT or creatable.num_partitions != DEFAULT:
-        raise RefusedError(ErrorCode.INVALID_REQUEST, "an assignment says how many partitions and replicas there are")
+        raise ApiError(ErrorCode.INVALID_REQUEST, "an assignment says how many partitions and replicas there are")
     found = {}
     for assignment in creatable.assignments:
         placer.check(assignment.partition_index, assignment.broker_ids)
         found[assignment.partition_index] = list(assignment.broker_ids)
     if sorted(found) != list(range(len(creatable.assignments))):
-        raise RefusedError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "partitions are numbered from 0, each once")
+        raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "partitions are numbered from 0, each once")
     if len({len(replicas) for replicas in found.values()}) > 1:
-        raise RefusedError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "not all partitions have as many replicas")
+        raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "not all partitions have as many replicas")
     return [found[index] for index in range(len(found))]
 
 
-def _placed(node: NodeState, placer: Placer, creatable: CreatableTopic) -> list[list[int]]:
+def _placed(node: NodeState, placer: ReplicaPlacer, creatable: CreatableTopic) -> list[list[int]]:
     if creatable.replication_factor < DEFAULT or creatable.replication_factor == 0:
-        raise RefusedError(ErrorCode.INVALID_REPLICATION_FACTOR, "1 replica or more, or -1 for the default")
+        raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, "1 replica or more, or -1 for the default")
     if creatable.num_partitions < DEFAULT or creatable.num_partitions == 0:
-        raise RefusedError(ErrorCode.INVALID_PARTITIONS, "1 partition or more, or -1 for the default")
+        raise ApiError(ErrorCode.INVALID_PARTITIONS, "1 partition or more, or -1 for the default")
     replicas = creatable.replication_factor
     if replicas == DEFAULT:
         replicas = node.config.values["default_replication_factor"]
     return placer.place(0, _partitions(node, creatable), replicas)
 
 
-def _records(node: NodeState, placer: Placer, name: str, new: NewTopic) -> Iterable[Message]:
+def _records(node: NodeState, placer: ReplicaPlacer, name: str, new: NewTopic) -> Iterable[Message]:
     yield TopicRecord(name=name, topic_id=new.topic_id)
     topic = int(ConfigResourceType.TOPIC)
     configs = [
@@ -195,7 +195,7 @@ def _records(node: NodeState, placer: Placer, name: str, new: NewTopic) -> Itera
         for config, value in new.configs.items()
     ]
     yield from configs
-    yield from cleared_elr(node, configs)
+    yield from build_clear_elr_records(node, configs)
     yield from placer.records(new.topic_id, 0, new.replicas)
 
 

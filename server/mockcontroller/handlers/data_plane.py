@@ -33,7 +33,7 @@ from kafkaproto.messages.fetch_response import FetchableTopicResponse, Partition
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
@@ -86,17 +86,17 @@ def point_to_real_brokers(node: NodeState) -> None:
         )
 
 
-def _refuse(code: ErrorCode) -> Callable[[NodeState, RequestContext], Answer]:
-    def refuse(node: NodeState, context: RequestContext) -> Answer:
+def _refuse(code: ErrorCode) -> Callable[[NodeState, RequestContext], ReadResult]:
+    def refuse(node: NodeState, context: RequestContext) -> ReadResult:
         point_to_real_brokers(node)
-        return Answer(error_response(node.schema_set, context.request, code))
+        return ReadResult(error_response(node.schema_set, context.request, code))
 
     return refuse
 
 
-def _list_nothing(node: NodeState, context: RequestContext) -> Answer:
+def _list_nothing(node: NodeState, context: RequestContext) -> ReadResult:
     response: type[Message] = node.schema_set.response(context.request.api_key)
-    return Answer(response())
+    return ReadResult(response())
 
 
 def _refuse_without_answer(request: ProduceRequest) -> str | None:
@@ -111,7 +111,7 @@ for _key in EMPTY:
 
 
 @reads(ApiKey.FETCH, listener="broker")
-def fetch(node: NodeState, context: RequestContext) -> Answer:
+def fetch(node: NodeState, context: RequestContext) -> ReadResult:
     """Refuse each partition. An error of the whole request would be one of the client's session."""
     request = context.request.body
     assert isinstance(request, FetchRequest)
@@ -127,21 +127,21 @@ def fetch(node: NodeState, context: RequestContext) -> Answer:
         response.responses.append(
             FetchableTopicResponse(topic=topic.topic, topic_id=topic.topic_id, partitions=partitions)
         )
-    return Answer(response)
+    return ReadResult(response)
 
 
 @reads(ApiKey.INIT_PRODUCER_ID, listener="broker")
-def init_producer_id(node: NodeState, context: RequestContext) -> Answer:
+def init_producer_id(node: NodeState, context: RequestContext) -> ReadResult:
     """Let the producer try again."""
     request = context.request.body
     assert isinstance(request, InitProducerIdRequest)
     point_to_real_brokers(node)
     code = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS if request.transactional_id is None else NOT_COORDINATOR
-    return Answer(InitProducerIdResponse(error_code=int(code), producer_epoch=-1))
+    return ReadResult(InitProducerIdResponse(error_code=int(code), producer_epoch=-1))
 
 
 @reads(ApiKey.ALTER_REPLICA_LOG_DIRS, listener="broker")
-def alter_replica_log_dirs(node: NodeState, context: RequestContext) -> Answer:
+def alter_replica_log_dirs(node: NodeState, context: RequestContext) -> ReadResult:
     """Refuse each partition."""
     request = context.request.body
     assert isinstance(request, AlterReplicaLogDirsRequest)
@@ -157,4 +157,4 @@ def alter_replica_log_dirs(node: NodeState, context: RequestContext) -> Answer:
         for folder in request.dirs
         for topic in folder.topics
     ]
-    return Answer(AlterReplicaLogDirsResponse(results=results))
+    return ReadResult(AlterReplicaLogDirsResponse(results=results))

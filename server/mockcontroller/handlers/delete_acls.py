@@ -23,13 +23,13 @@ from kafkaproto.messages.delete_acls_response import DeleteAclsFilterResult, Del
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions import acl_codes
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.acl_search import AclFilter, AclSearch
 from mockcontroller.metadata.acls import Acl
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 
 RECORDS_MAX = 10_000
@@ -39,23 +39,23 @@ RECORDS_MAX = 10_000
 @decides_itself(
     ApiKey.DELETE_ACLS,
     operation=AclOperation.ALTER,
-    refuses_at_once=lambda request: acl_codes.refuses_unknown_in(request.filters),
+    refuses_at_once=lambda request: acl_codes.check_filter_codes(request.filters),
 )
-def delete_acls(node: NodeState, context: RequestContext) -> Outcome:
+def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
     """Write the removal of every ACL that a filter matches."""
     request = context.request.body
     assert isinstance(request, DeleteAclsRequest)
     disabled = acl_codes.security_disabled(node, context)
     if disabled is not None:
-        return Outcome.refuses(disabled)
+        return ControllerResult.refuses(disabled)
     elsewhere = error_response(node.schema_set, context.request, *node.not_controller())
     if not node.is_active:
-        return Outcome.refuses(elsewhere)
+        return ControllerResult.refuses(elsewhere)
     search = AclSearch(node.pending.acls)
     results = []
     gone: dict[uuid.UUID, None] = {}
     for acl_filter in request.filters:
-        wanted = acl_codes.filter_of(node, acl_filter)
+        wanted = acl_codes.parse_filter(node, acl_filter)
         unknown = _unknown(wanted)
         if unknown is not None:
             results.append(DeleteAclsFilterResult(error_code=ErrorCode.INVALID_REQUEST, error_message=unknown))
@@ -65,16 +65,16 @@ def delete_acls(node: NodeState, context: RequestContext) -> Outcome:
             # As a real controller counts: one more match is too many, though it may be one of those before.
             if len(gone) >= RECORDS_MAX:
                 text = f"one request may delete {RECORDS_MAX} ACLs, and more match"
-                return Outcome.refuses(
+                return ControllerResult.refuses(
                     error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, text)
                 )
             gone[acl_id] = None
             result.matching_acls.append(_matching(acl))
         results.append(result)
     body = DeleteAclsResponse(filter_results=results)
-    batches = (Draft.data(*(RemoveAccessControlEntryRecord(id=acl) for acl in gone)),) if gone else ()
+    batches = (PendingBatch.data(*(RemoveAccessControlEntryRecord(id=acl) for acl in gone)),) if gone else ()
     succeeds = any(not result.error_code for result in results)
-    return Outcome(body, batches, waits=succeeds, lost=elsewhere)
+    return ControllerResult(body, batches, waits=succeeds, lost=elsewhere)
 
 
 def _unknown(wanted: AclFilter) -> str | None:

@@ -29,7 +29,7 @@ from kafkaproto.messages.delete_topics_response import DeletableTopicResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.acls import AclPattern
@@ -39,7 +39,7 @@ FIRST_VERSION_WITH_IDS = 6
 Refusal = tuple[ErrorCode, str | None]
 
 
-class Named(NamedTuple):
+class TopicReference(NamedTuple):
     """A topic as the request names it."""
 
     name: str | None
@@ -47,14 +47,14 @@ class Named(NamedTuple):
 
 
 @decides_itself(ApiKey.DELETE_TOPICS, left_out="delete.topic.enable, quotas for changes")
-def delete_topics(node: NodeState, context: RequestContext) -> Outcome:
+def delete_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     """Remove the topics that exist."""
     request = context.request.body
     assert isinstance(request, DeleteTopicsRequest)
     asked = (
-        [Named(topic.name, topic.topic_id) for topic in request.topics]
+        [TopicReference(topic.name, topic.topic_id) for topic in request.topics]
         if context.request.api_version >= FIRST_VERSION_WITH_IDS
-        else [Named(name, ZERO_UUID) for name in request.topic_names]
+        else [TopicReference(name, ZERO_UUID) for name in request.topic_names]
     )
     all_topics = node.permits(context, AclOperation.DELETE, quietly=True)
     results = [_result(*target, fault) for target in asked if (fault := _fault(target)) is not None]
@@ -66,7 +66,7 @@ def delete_topics(node: NodeState, context: RequestContext) -> Outcome:
     ]
     once = [target for target in alone if alone[target]]
     if once and request.timeout_ms <= 0:
-        return Outcome.refuses(_refused_as_one(asked, (ErrorCode.REQUEST_TIMED_OUT, None)))
+        return ControllerResult.refuses(_refused_as_one(asked, (ErrorCode.REQUEST_TIMED_OUT, None)))
     gone = []
     for target in once:
         result = _checked(node, context, target, all_topics=all_topics)
@@ -75,16 +75,16 @@ def delete_topics(node: NodeState, context: RequestContext) -> Outcome:
             gone.append(result.topic_id)
     lost = _refused_as_one(asked, node.not_controller())
     if gone and not node.is_active:
-        return Outcome.refuses(lost)
+        return ControllerResult.refuses(lost)
     batches = (data_batch(node, *(RemoveTopicRecord(topic_id=target) for target in gone)),) if gone else ()
-    return Outcome(DeleteTopicsResponse(responses=results), batches, waits=bool(gone), lost=lost)
+    return ControllerResult(DeleteTopicsResponse(responses=results), batches, waits=bool(gone), lost=lost)
 
 
-def _refused_as_one(asked: Iterable[Named], refusal: Refusal) -> DeleteTopicsResponse:
+def _refused_as_one(asked: Iterable[TopicReference], refusal: Refusal) -> DeleteTopicsResponse:
     return DeleteTopicsResponse(responses=[_result(*target, refusal) for target in asked])
 
 
-def _fault(target: Named) -> Refusal | None:
+def _fault(target: TopicReference) -> Refusal | None:
     if target.name is None and target.topic_id == ZERO_UUID:
         return ErrorCode.INVALID_REQUEST, "neither a name nor an id"
     if target.name is not None and target.topic_id != ZERO_UUID:
@@ -92,7 +92,7 @@ def _fault(target: Named) -> Refusal | None:
     return None
 
 
-def _identity(node: NodeState, target: Named) -> object:
+def _identity(node: NodeState, target: TopicReference) -> object:
     """The same for a topic that is named and for one that is given by its id."""
     if target.name is None:
         return target.topic_id
@@ -100,7 +100,9 @@ def _identity(node: NodeState, target: Named) -> object:
     return target.name if found is None else found
 
 
-def _checked(node: NodeState, context: RequestContext, target: Named, *, all_topics: bool) -> DeletableTopicResult:
+def _checked(
+    node: NodeState, context: RequestContext, target: TopicReference, *, all_topics: bool
+) -> DeletableTopicResult:
     topics = node.pending.topics
     name = target.name if target.name is not None else topics.get(target.topic_id)
     if name is not None and not all_topics:

@@ -21,7 +21,7 @@ from kafkaproto.messages import DescribeAclsRequest, DescribeAclsResponse
 from kafkaproto.messages.describe_acls_response import AclDescription, DescribeAclsResource
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.decisions import acl_codes
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.acl_search import AclSearch
@@ -32,25 +32,25 @@ from mockcontroller.state.node import NodeState
 @reads(
     ApiKey.DESCRIBE_ACLS,
     operation=AclOperation.DESCRIBE,
-    refuses_at_once=lambda request: acl_codes.refuses_unknown_in([request]),
+    refuses_at_once=lambda request: acl_codes.check_filter_codes([request]),
 )
 @reads(
     ApiKey.DESCRIBE_ACLS,
     operation=AclOperation.DESCRIBE,
-    refuses_at_once=lambda request: acl_codes.refuses_unknown_in([request]),
+    refuses_at_once=lambda request: acl_codes.check_filter_codes([request]),
     listener="broker",
 )
-def describe_acls(node: NodeState, context: RequestContext) -> Answer:
+def describe_acls(node: NodeState, context: RequestContext) -> ReadResult:
     """The ACLs that match, by resource pattern."""
     request = context.request.body
     assert isinstance(request, DescribeAclsRequest)
     disabled = acl_codes.security_disabled(node, context)
     if disabled is not None:
-        return Answer(disabled)
-    wanted = acl_codes.filter_of(node, request)
+        return ReadResult(disabled)
+    wanted = acl_codes.parse_filter(node, request)
     found = sorted(acl for _, acl in AclSearch(node.committed.acls).matching(wanted))
     resources = [_resource(pattern, acls) for pattern, acls in groupby(found, attrgetter("pattern"))]
-    return Answer(DescribeAclsResponse(error_message="", resources=resources))
+    return ReadResult(DescribeAclsResponse(error_message="", resources=resources))
 
 
 def _resource(pattern: AclPattern, acls: Iterable[Acl]) -> DescribeAclsResource:

@@ -20,8 +20,8 @@ from kafkaproto.messages.describe_client_quotas_request import ComponentData
 from kafkaproto.messages.describe_client_quotas_response import EntityData, EntryData, ValueData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.results import Answer
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.results import ReadResult
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -34,15 +34,15 @@ Entity = Mapping[str, str | None]
 
 
 @reads(ApiKey.DESCRIBE_CLIENT_QUOTAS, operation=AclOperation.DESCRIBE_CONFIGS, listener="broker")
-def describe_client_quotas(node: NodeState, context: RequestContext) -> Answer:
+def describe_client_quotas(node: NodeState, context: RequestContext) -> ReadResult:
     """The quotas that match."""
     request = context.request.body
     assert isinstance(request, DescribeClientQuotasRequest)
     try:
         _check(request.components)
-    except RefusedError as error:
+    except ApiError as error:
         code, text = error.refusal
-        return Answer(DescribeClientQuotasResponse(error_code=int(code), error_message=text, entries=None))
+        return ReadResult(DescribeClientQuotasResponse(error_code=int(code), error_message=text, entries=None))
     found: dict[frozenset[tuple[str, str | None]], EntryData] = {}
     for quota in node.committed.quotas.values():
         record = cast("ClientQuotaRecord", quota)
@@ -51,7 +51,7 @@ def describe_client_quotas(node: NodeState, context: RequestContext) -> Answer:
             parts = [EntityData(entity_type=kind, entity_name=name) for kind, name in entity.items()]
             entry = found.setdefault(frozenset(entity.items()), EntryData(entity=parts))
             entry.values.append(ValueData(key=record.key, value=record.value))
-    return Answer(DescribeClientQuotasResponse(entries=list(found.values())))
+    return ReadResult(DescribeClientQuotasResponse(entries=list(found.values())))
 
 
 def _matches(entity: Entity, components: Sequence[ComponentData], *, strict: bool) -> bool:
@@ -71,15 +71,15 @@ def _check(components: Sequence[ComponentData]) -> None:
     kinds: set[str] = set()
     for component in components:
         if not component.entity_type:
-            raise RefusedError(ErrorCode.INVALID_REQUEST, "a type of entities is empty")
+            raise ApiError(ErrorCode.INVALID_REQUEST, "a type of entities is empty")
         if component.entity_type in kinds:
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"{component.entity_type} stands twice")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"{component.entity_type} stands twice")
         if component.entity_type not in _TYPES:
-            raise RefusedError(ErrorCode.UNSUPPORTED_VERSION, f"there are no quotas by {component.entity_type}")
+            raise ApiError(ErrorCode.UNSUPPORTED_VERSION, f"there are no quotas by {component.entity_type}")
         if component.match_type not in (EXACT, DEFAULT, ANY):
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"there is no match type {component.match_type}")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"there is no match type {component.match_type}")
         if (component.match is None) == (component.match_type == EXACT):
-            raise RefusedError(ErrorCode.INVALID_REQUEST, "an exact match names the entity, and no other match does")
+            raise ApiError(ErrorCode.INVALID_REQUEST, "an exact match names the entity, and no other match does")
         kinds.add(component.entity_type)
     if _IP in kinds and len(kinds) > 1:
-        raise RefusedError(ErrorCode.INVALID_REQUEST, "addresses have quotas of their own, beside no user or client")
+        raise ApiError(ErrorCode.INVALID_REQUEST, "addresses have quotas of their own, beside no user or client")

@@ -23,8 +23,8 @@ from kafkaproto.messages.describe_cluster_response import DescribeClusterBroker
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
-from mockcontroller.broker_role.metadata_cache import BrokerView, authorized_operations
-from mockcontroller.decisions.results import Answer
+from mockcontroller.broker_role.metadata_cache import MetadataCache, authorized_operations
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -34,7 +34,7 @@ BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS = 1, 2
 
 
 @reads(ApiKey.DESCRIBE_CLUSTER)
-def describe_cluster(node: NodeState, context: RequestContext) -> Answer:
+def describe_cluster(node: NodeState, context: RequestContext) -> ReadResult:
     """Cluster id, active controller, and where the registered controllers are."""
     request = context.request.body
     assert isinstance(request, DescribeClusterRequest)
@@ -50,7 +50,7 @@ def describe_cluster(node: NodeState, context: RequestContext) -> Answer:
     if request.endpoint_type != CONTROLLER_ENDPOINTS:
         return _wrong_endpoint_type(request.endpoint_type, context.request.api_version, "controllers")
     brokers = _endpoints(node, context.client.listener)
-    return Answer(
+    return ReadResult(
         DescribeClusterResponse(
             endpoint_type=CONTROLLER_ENDPOINTS,
             cluster_id=node.cluster_id,
@@ -66,13 +66,13 @@ def describe_cluster(node: NodeState, context: RequestContext) -> Answer:
 
 
 @reads(ApiKey.DESCRIBE_CLUSTER, listener="broker")
-def describe_brokers(node: NodeState, context: RequestContext) -> Answer:
+def describe_brokers(node: NodeState, context: RequestContext) -> ReadResult:
     """Cluster id, and where the brokers are."""
     request = context.request.body
     assert isinstance(request, DescribeClusterRequest)
     if request.endpoint_type != BROKER_ENDPOINTS:
         return _wrong_endpoint_type(request.endpoint_type, context.request.api_version, "brokers")
-    view = BrokerView(node, context)
+    view = MetadataCache(node, context)
     response = DescribeClusterResponse(cluster_id=node.cluster_id, controller_id=view.controller_id)
     response.brokers = [
         DescribeClusterBroker(
@@ -86,7 +86,7 @@ def describe_brokers(node: NodeState, context: RequestContext) -> Answer:
     ]
     if request.include_cluster_authorized_operations:
         response.cluster_authorized_operations = authorized_operations(node, context)
-    return Answer(response)
+    return ReadResult(response)
 
 
 def _endpoints(node: NodeState, listener: str) -> list[DescribeClusterBroker]:
@@ -101,7 +101,7 @@ def _endpoints(node: NodeState, listener: str) -> list[DescribeClusterBroker]:
     ]
 
 
-def _wrong_endpoint_type(endpoint_type: int, version: int, there: str) -> Answer:
+def _wrong_endpoint_type(endpoint_type: int, version: int, there: str) -> ReadResult:
     if endpoint_type in (BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS):
         code, text = ErrorCode.MISMATCHED_ENDPOINT_TYPE, f"this listener has {there}, and others were asked for"
     else:
@@ -110,5 +110,5 @@ def _wrong_endpoint_type(endpoint_type: int, version: int, there: str) -> Answer
     return _error(ErrorCode.INVALID_REQUEST if version == 0 else code, text)
 
 
-def _error(code: ErrorCode, text: str) -> Answer:
-    return Answer(DescribeClusterResponse(error_code=int(code), error_message=text))
+def _error(code: ErrorCode, text: str) -> ReadResult:
+    return ReadResult(DescribeClusterResponse(error_code=int(code), error_message=text))

@@ -35,10 +35,10 @@ from kafkaproto.messages.describe_configs_response import (
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.configs.changes import KNOWN_TYPES, check_name, forbidden
-from mockcontroller.decisions.configs.loggers import described_loggers
-from mockcontroller.decisions.results import Answer
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.configs.changes import KNOWN_TYPES, check_name, check_permission
+from mockcontroller.decisions.configs.loggers import describe_loggers
+from mockcontroller.decisions.results import ReadResult
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
@@ -55,7 +55,7 @@ Configured = tuple[tuple[str, str], ...]
 
 @reads(ApiKey.DESCRIBE_CONFIGS)
 @reads(ApiKey.DESCRIBE_CONFIGS, listener="broker")
-def describe_configs(node: NodeState, context: RequestContext) -> Answer:
+def describe_configs(node: NodeState, context: RequestContext) -> ReadResult:
     """The configs of each resource."""
     request = context.request.body
     assert isinstance(request, DescribeConfigsRequest)
@@ -63,7 +63,7 @@ def describe_configs(node: NodeState, context: RequestContext) -> Answer:
     odd = next((resource for resource in resources if resource.type not in KNOWN_TYPES), None)
     response = DescribeConfigsResponse()
     # A request may name thousands of resources, and most are alike.
-    itself = cache(partial(configs_of_itself, node, node.committed.configs))
+    itself = cache(partial(describe_own_configs, node, node.committed.configs))
     described = cache(partial(_described, node, request, itself))
     for asked, resource in zip(request.resources, resources, strict=True):
         result = DescribeConfigsResult(
@@ -74,18 +74,18 @@ def describe_configs(node: NodeState, context: RequestContext) -> Answer:
             _check_asked(node, context, resource, odd)
             found = described(*_identity(node, resource))
             result.configs = [entry for entry in found if entry.name in names] if names else found
-        except RefusedError as error:
+        except ApiError as error:
             result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
         response.results.append(result)
-    return Answer(response)
+    return ReadResult(response)
 
 
 def _check_asked(node: NodeState, context: RequestContext, resource: Resource, odd: Resource | None) -> None:
     if odd is not None:
-        raise RefusedError(ErrorCode.INVALID_REQUEST, f"resource type {odd.type} is not described here")
-    refusal = forbidden(node, context, resource, AclOperation.DESCRIBE_CONFIGS)
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"resource type {odd.type} is not described here")
+    refusal = check_permission(node, context, resource, AclOperation.DESCRIBE_CONFIGS)
     if refusal is not None:
-        raise RefusedError(*refusal)
+        raise ApiError(*refusal)
 
 
 def _result(request: DescribeConfigsRequest, entry: Entry) -> DescribeConfigsResourceResult:
@@ -118,7 +118,7 @@ def _identity(node: NodeState, resource: Resource) -> tuple[Resource, Configured
         return Resource(resource.type, str(node.node_id)) if itself else resource, ()
     if resource.type == ConfigResourceType.TOPIC and node.committed.topics.id_of(resource.name) is None:
         # Without a text, as from a real node.
-        raise RefusedError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "")
+        raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "")
     return Resource(resource.type, ""), tuple(node.committed.configs.get(resource, {}).items())
 
 
@@ -130,7 +130,7 @@ def _described(
     configured: Configured,
 ) -> list[DescribeConfigsResourceResult]:
     if resource.type == ConfigResourceType.BROKER_LOGGER:
-        return list(described_loggers(node, resource))
+        return list(describe_loggers(node, resource))
     return [_result(request, entry) for entry in _entries(node, itself, resource, dict(configured))]
 
 
@@ -158,12 +158,12 @@ def _entries(
     broker = image.brokers.get(broker_id)
     if broker is None or not node.config.configs.static_configs:
         text = f"node {node.node_id} describes itself and the default of all brokers, not broker {resource.name}"
-        raise RefusedError(ErrorCode.INVALID_REQUEST, text)
+        raise ApiError(ErrorCode.INVALID_REQUEST, text)
     told = {name: value for name, value in broker.static_configs if value is not None}
     return _node_configs(node, image.configs, broker.broker_id, told).entries()
 
 
-def configs_of_itself(node: NodeState, configs: Configs) -> NodeConfigs:
+def describe_own_configs(node: NodeState, configs: Configs) -> NodeConfigs:
     """The configs of the node itself. ``configs`` is what was set, from one of its images."""
     return _node_configs(node, configs, node.node_id, _own_static_configs(node))
 

@@ -9,20 +9,20 @@ from __future__ import annotations
 from kafkaproto.messages import DescribeDelegationTokenResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.delegation_tokens import refusal
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.delegation_tokens import reject_token_request
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 
 @reads(ApiKey.DESCRIBE_DELEGATION_TOKEN, listener="broker")
-def refuse_to_describe(node: NodeState, context: RequestContext) -> Answer:
+def refuse_to_describe(node: NodeState, context: RequestContext) -> ReadResult:
     """Refuse."""
-    return Answer(DescribeDelegationTokenResponse(error_code=refusal(context).error_code))
+    return ReadResult(DescribeDelegationTokenResponse(error_code=reject_token_request(context).error_code))
 
 
 @reads(ApiKey.DESCRIBE_DELEGATION_TOKEN)
-def describe_delegation_token(node: NodeState, context: RequestContext) -> Answer:
+def describe_delegation_token(node: NodeState, context: RequestContext) -> ReadResult:
     """Fail, as there."""
-    return Answer(DescribeDelegationTokenResponse(error_code=int(ErrorCode.UNKNOWN_SERVER_ERROR)))
+    return ReadResult(DescribeDelegationTokenResponse(error_code=int(ErrorCode.UNKNOWN_SERVER_ERROR)))

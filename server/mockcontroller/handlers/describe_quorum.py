@@ -25,7 +25,7 @@ from kafkaproto.messages.describe_quorum_response import Listener, PartitionData
 from kafkaproto.messages.describe_quorum_response import Node as QuorumNode
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -37,7 +37,7 @@ them.
 
 
 @reads(ApiKey.DESCRIBE_QUORUM, operation=AclOperation.DESCRIBE)
-def describe_quorum(node: NodeState, context: RequestContext) -> Answer:
+def describe_quorum(node: NodeState, context: RequestContext) -> ReadResult:
     """The state of the quorum as its leader sees it."""
     request = context.request.body
     assert isinstance(request, DescribeQuorumRequest)
@@ -70,7 +70,7 @@ def describe_quorum(node: NodeState, context: RequestContext) -> Answer:
             )
             for voter in node.live_voters()
         ]
-    return Answer(response)
+    return ReadResult(response)
 
 
 def _observers(node: NodeState) -> list[tuple[int, uuid.UUID]]:
@@ -101,7 +101,7 @@ def _replica(node: NodeState, replica_id: int, directory_id: uuid.UUID) -> Repli
     return found
 
 
-def _partition_errors(asked: Iterable[tuple[str, list[int]]], code: ErrorCode, text: str) -> Answer:
+def _partition_errors(asked: Iterable[tuple[str, list[int]]], code: ErrorCode, text: str) -> ReadResult:
     topics = [
         TopicData(
             topic_name=name,
@@ -112,4 +112,4 @@ def _partition_errors(asked: Iterable[tuple[str, list[int]]], code: ErrorCode, t
         )
         for name, partitions in asked
     ]
-    return Answer(DescribeQuorumResponse(error_message="", topics=topics))
+    return ReadResult(DescribeQuorumResponse(error_message="", topics=topics))

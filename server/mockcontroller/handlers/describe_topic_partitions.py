@@ -24,12 +24,17 @@ from kafkaproto.messages.describe_topic_partitions_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.metadata_cache import INTERNAL_TOPICS, BrokerView, authorized_operations, may_describe
-from mockcontroller.decisions.results import Answer
+from mockcontroller.broker_role.metadata_cache import (
+    INTERNAL_TOPICS,
+    MetadataCache,
+    authorized_operations,
+    may_describe,
+)
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.acls import AclPattern
-from mockcontroller.options.configs import topic_name_fault
+from mockcontroller.options.configs import check_topic_name
 from mockcontroller.state.node import NodeState
 
 MOST_PARTITIONS = 2_000
@@ -37,7 +42,7 @@ MOST_PARTITIONS = 2_000
 
 
 @reads(ApiKey.DESCRIBE_TOPIC_PARTITIONS, listener="broker")
-def describe_topic_partitions(node: NodeState, context: RequestContext) -> Answer:
+def describe_topic_partitions(node: NodeState, context: RequestContext) -> ReadResult:
     """Topics with their partitions, and who may lead these."""
     request = context.request.body
     assert isinstance(request, DescribeTopicPartitionsRequest)
@@ -50,7 +55,7 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> Answe
             return _refuse(request, ErrorCode.INVALID_REQUEST)
     if "" in asked and not first[0]:
         return _refuse(request, ErrorCode.UNKNOWN_SERVER_ERROR)
-    view, topics = BrokerView(node, context), node.committed.topics
+    view, topics = MetadataCache(node, context), node.committed.topics
     names = asked or {name for name in topics.names() if may_describe(node, context, name, quietly=True)}
     room = max(1, min(request.response_partition_limit, MOST_PARTITIONS))
     for name in sorted(name for name in names if name >= first[0]):
@@ -70,12 +75,12 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> Answe
             response.next_cursor = Cursor(topic_name=name, partition_index=partitions[room].partition_id)
             break
         room -= len(partitions)
-    return Answer(response)
+    return ReadResult(response)
 
 
-def _refuse(request: DescribeTopicPartitionsRequest, code: ErrorCode) -> Answer:
+def _refuse(request: DescribeTopicPartitionsRequest, code: ErrorCode) -> ReadResult:
     topics = [DescribeTopicPartitionsResponseTopic(name=topic.name, error_code=int(code)) for topic in request.topics]
-    return Answer(DescribeTopicPartitionsResponse(topics=topics))
+    return ReadResult(DescribeTopicPartitionsResponse(topics=topics))
 
 
 def _topic(node: NodeState, context: RequestContext, name: str) -> DescribeTopicPartitionsResponseTopic:
@@ -86,7 +91,7 @@ def _topic(node: NodeState, context: RequestContext, name: str) -> DescribeTopic
     topic_id = node.committed.topics.id_of(name)
     if topic_id is not None:
         topic.topic_id = topic_id
-    elif topic_name_fault(name) is not None:
+    elif check_topic_name(name) is not None:
         topic.error_code = int(ErrorCode.INVALID_TOPIC_EXCEPTION)
     else:
         topic.error_code = int(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
@@ -95,7 +100,7 @@ def _topic(node: NodeState, context: RequestContext, name: str) -> DescribeTopic
     return topic
 
 
-def _partition(view: BrokerView, partition: PartitionRecord) -> DescribeTopicPartitionsResponsePartition:
+def _partition(view: MetadataCache, partition: PartitionRecord) -> DescribeTopicPartitionsResponsePartition:
     leader = view.leader(partition)
     return DescribeTopicPartitionsResponsePartition(
         partition_index=partition.partition_id,

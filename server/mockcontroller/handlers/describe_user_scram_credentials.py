@@ -26,21 +26,21 @@ from kafkaproto.messages.describe_user_scram_credentials_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 
 @reads(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS)
-def describe_user_scram_credentials(node: NodeState, context: RequestContext) -> Answer:
+def describe_user_scram_credentials(node: NodeState, context: RequestContext) -> ReadResult:
     """Fail, as there."""
     code = int(ErrorCode.UNKNOWN_SERVER_ERROR)
-    return Answer(DescribeUserScramCredentialsResponse(error_code=code, error_message=None))
+    return ReadResult(DescribeUserScramCredentialsResponse(error_code=code, error_message=None))
 
 
 @reads(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, operation=AclOperation.DESCRIBE, listener="broker")
-def describe_users(node: NodeState, context: RequestContext) -> Answer:
+def describe_users(node: NodeState, context: RequestContext) -> ReadResult:
     """The mechanisms by which each user can log in."""
     request = context.request.body
     assert isinstance(request, DescribeUserScramCredentialsRequest)
@@ -59,4 +59,4 @@ def describe_users(node: NodeState, context: RequestContext) -> Answer:
         else:
             result.credential_infos = known[name]
         response.results.append(result)
-    return Answer(response)
+    return ReadResult(response)

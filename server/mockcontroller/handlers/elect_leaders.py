@@ -18,10 +18,10 @@ from kafkaproto.messages.elect_leaders_response import PartitionResult, ReplicaE
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, Wish
-from mockcontroller.decisions.partitions.events import PartitionChanges, partition_named
-from mockcontroller.decisions.results import Outcome
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, PartitionChange
+from mockcontroller.decisions.partitions.events import PartitionChanges, find_partition
+from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
@@ -35,12 +35,12 @@ NOT_AVAILABLE = {
 
 
 @writes(ApiKey.ELECT_LEADERS)
-def elect_leaders(node: NodeState, context: RequestContext) -> Outcome:
+def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult:
     """Elect the leaders that can be."""
     request = context.request.body
     assert isinstance(request, ElectLeadersRequest)
     if request.election_type not in range(len(ELECTIONS)):
-        return Outcome.refuses(ElectLeadersResponse(error_code=int(ErrorCode.INVALID_REQUEST)))
+        return ControllerResult.refuses(ElectLeadersResponse(error_code=int(ErrorCode.INVALID_REQUEST)))
     election = ELECTIONS[request.election_type]
     topics = node.pending.topics
     if request.topic_partitions is None:
@@ -56,20 +56,24 @@ def elect_leaders(node: NodeState, context: RequestContext) -> Outcome:
             result = PartitionResult(partition_id=index, error_message=None)
             try:
                 records.append(_elected(node, changes, election, name, index))
-            except RefusedError as error:
+            except ApiError as error:
                 result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
             if request.topic_partitions is not None or result.error_code != ErrorCode.ELECTION_NOT_NEEDED:
                 results.append(result)
         answer.replica_election_results.append(ReplicaElectionResult(topic=name, partition_result=results))
-    return Outcome.writes(answer, data_batch(node, *records)) if records else Outcome.nothing_to_write(answer)
+    return (
+        ControllerResult.writes(answer, data_batch(node, *records))
+        if records
+        else ControllerResult.nothing_to_write(answer)
+    )
 
 
 def _elected(node: NodeState, changes: PartitionChanges, election: Election, name: str, index: int) -> Message:
-    found = partition_named(node, name, index)
+    found = find_partition(node, name, index)
     leader, preferred = found.partition.leader, found.partition.replicas[:1]
     if [leader] == preferred if election is Election.PREFERRED else leader != NO_LEADER:
-        raise RefusedError(ErrorCode.ELECTION_NOT_NEEDED, f"broker {leader} leads")
-    record = changes.change(found, Wish(election=election))
+        raise ApiError(ErrorCode.ELECTION_NOT_NEEDED, f"broker {leader} leads")
+    record = changes.change(found, PartitionChange(election=election))
     if record is None:
-        raise RefusedError(NOT_AVAILABLE[election], "no replica that may lead is there")
+        raise ApiError(NOT_AVAILABLE[election], "no replica that may lead is there")
     return record

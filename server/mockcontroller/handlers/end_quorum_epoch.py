@@ -16,18 +16,18 @@ from kafkaproto.messages.end_quorum_epoch_request import PartitionData as Ended
 from kafkaproto.messages.end_quorum_epoch_response import PartitionData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.quorum.raft_responses import answer_as_voter, other_epoch
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.quorum.raft_responses import check_epoch, respond_as_voter
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
 
 
 @decides_itself(ApiKey.END_QUORUM_EPOCH)
-def end_quorum_epoch(node: NodeState, context: RequestContext) -> Outcome:
+def end_quorum_epoch(node: NodeState, context: RequestContext) -> ControllerResult:
     """Take note."""
 
     def decide(ended: Ended) -> PartitionData:
-        return PartitionData(error_code=int(other_epoch(node, ended.leader_epoch) or ErrorCode.NONE))
+        return PartitionData(error_code=int(check_epoch(node, ended.leader_epoch) or ErrorCode.NONE))
 
-    return answer_as_voter(node, context, EndQuorumEpochResponse, decide)
+    return respond_as_voter(node, context, EndQuorumEpochResponse, decide)

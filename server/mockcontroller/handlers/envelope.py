@@ -24,23 +24,23 @@ from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import LENGTH_BYTES, Request, peek, with_length
 from kafkaproto.protocol.prefixes import decode_versioned
 from mockcontroller.broker_role.forwarding import FORWARDED
-from mockcontroller.decisions.results import Forwarded, Outcome
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself, handler_of
 from mockcontroller.state.node import NodeState
 
 
 @decides_itself(ApiKey.ENVELOPE, left_out="principals in a form of their own")
-def envelope(node: NodeState, context: RequestContext) -> Outcome | Forwarded:
+def envelope(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
     """Take the request out, and put its answer in."""
     outer = context.request.body
     assert isinstance(outer, EnvelopeRequest)
     try:
         principal, host = _principal(node, outer.request_principal), _host(outer.client_host_address)
         request = _request(node, outer.request_data)
-    except RefusedError as error:
-        return Outcome.refuses(EnvelopeResponse(error_code=int(error.refusal[0])))
+    except ApiError as error:
+        return ControllerResult.refuses(EnvelopeResponse(error_code=int(error.refusal[0])))
 
     def wrap(body: Message, version: int) -> Message:
         if ErrorCode.NOT_CONTROLLER in errors_of(body):
@@ -49,14 +49,14 @@ def envelope(node: NodeState, context: RequestContext) -> Outcome | Forwarded:
         return EnvelopeResponse(response_data=frame[LENGTH_BYTES:])
 
     client = context.client._replace(principal=principal, host=host, forwarded=True)
-    return Forwarded(RequestContext(request, client), wrap)
+    return ForwardedRequest(RequestContext(request, client), wrap)
 
 
 def _principal(node: NodeState, data: bytes | None) -> str:
     try:
         found = decode_versioned(node.schema_set, DefaultPrincipalData, data or b"").message
     except KafkaProtoError as error:
-        raise RefusedError(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE) from error
+        raise ApiError(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE) from error
     assert isinstance(found, DefaultPrincipalData)
     return f"{found.type}:{found.name}"
 
@@ -65,7 +65,7 @@ def _host(data: bytes) -> str:
     try:
         return str(ipaddress.ip_address(data))
     except ValueError as error:
-        raise RefusedError(ErrorCode.INVALID_REQUEST) from error
+        raise ApiError(ErrorCode.INVALID_REQUEST) from error
 
 
 def _request(node: NodeState, data: bytes) -> Request:
@@ -77,14 +77,14 @@ def _request(node: NodeState, data: bytes) -> Request:
         known = version if api is None else max(version, api.min)
         node.schema_set.decode_request_header(frame, node.schema_set.request_header_version(key, known))
         if key not in FORWARDED:
-            raise RefusedError(ErrorCode.INVALID_REQUEST)
+            raise ApiError(ErrorCode.INVALID_REQUEST)
         lowest, highest = node.gates["controller"].get(key, (0, -1))
         if not lowest <= version <= highest:
-            raise RefusedError(ErrorCode.UNSUPPORTED_VERSION)
+            raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
         request = node.schema_set.decode_request(frame)
     except KafkaProtoError as error:
-        raise RefusedError(ErrorCode.UNSUPPORTED_VERSION) from error
+        raise ApiError(ErrorCode.UNSUPPORTED_VERSION) from error
     handler = handler_of(key)
     if handler is not None and handler.refuses_at_once is not None and handler.refuses_at_once(request.body):
-        raise RefusedError(ErrorCode.UNSUPPORTED_VERSION)
+        raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
     return request

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from kafkaproto.messages import ExpireDelegationTokenResponse
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.decisions.delegation_tokens import refusal
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.delegation_tokens import reject_token_request
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -16,7 +16,7 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.EXPIRE_DELEGATION_TOKEN, left_out="delegation.token.secret.key, without which there are no tokens")
 @reads(ApiKey.EXPIRE_DELEGATION_TOKEN, listener="broker")
-def expire_delegation_token(node: NodeState, context: RequestContext) -> Answer:
+def expire_delegation_token(node: NodeState, context: RequestContext) -> ReadResult:
     """Refuse."""
-    code, time_ms = refusal(context)
-    return Answer(ExpireDelegationTokenResponse(error_code=code, expiry_timestamp_ms=time_ms))
+    code, time_ms = reject_token_request(context)
+    return ReadResult(ExpireDelegationTokenResponse(error_code=code, expiry_timestamp_ms=time_ms))

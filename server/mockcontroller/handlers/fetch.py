@@ -44,8 +44,8 @@ from kafkaproto.messages.fetch_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.quorum.raft_responses import leader_endpoints, not_for_this_log, not_led_here
-from mockcontroller.decisions.results import Later, Outcome
+from mockcontroller.decisions.quorum.raft_responses import check_leader, check_metadata_partition, leader_endpoints
+from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
@@ -64,14 +64,14 @@ logger = logging.getLogger("mockcontroller.handlers")
 
 
 @decides_itself(ApiKey.FETCH)
-def fetch(node: NodeState, context: RequestContext) -> Outcome | Later:
+def fetch(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
     """Records of the metadata log."""
     request = context.request.body
     assert isinstance(request, FetchRequest)
     asked = [(topic.topic_id, [partition.partition for partition in topic.partitions]) for topic in request.topics]
-    refusal = not_for_this_log(node, request.cluster_id, asked)
+    refusal = check_metadata_partition(node, request.cluster_id, asked)
     if refusal is not None:
-        return Outcome.refuses(FetchResponse(error_code=int(refusal)))
+        return ControllerResult.refuses(FetchResponse(error_code=int(refusal)))
     wanted = request.topics[0].partitions[0]
     found = _find(node, request, wanted)
     if found is not None:
@@ -80,16 +80,16 @@ def fetch(node: NodeState, context: RequestContext) -> Outcome | Later:
     async def happened() -> None:
         await node.raft.replication.growth.wait(min(request.max_wait_ms / 1000, MOST_WAIT_S))
 
-    def then(node: NodeState, _: None) -> Outcome:
+    def then(node: NodeState, _: None) -> ControllerResult:
         found = _find(node, request, wanted, waited=True)
-        return found if isinstance(found, Outcome) else _answers(node)
+        return found if isinstance(found, ControllerResult) else _answers(node)
 
-    return Later(happened, then)
+    return DeferredResult(happened, then)
 
 
 def _find(
     node: NodeState, request: FetchRequest, wanted: FetchPartition, *, waited: bool = False
-) -> Outcome | Later | None:
+) -> ControllerResult | DeferredResult | None:
     """The answer, what has to be read for it, or ``None`` if there is nothing new."""
     offset, raft = wanted.fetch_offset, node.raft
     refusal = _refusal(node, request, wanted)
@@ -123,7 +123,7 @@ def _find(
     most_bytes = min(request.max_bytes, MOST_BYTES)
     records = raft.log.read(offset, raft.acknowledged_end, most_bytes, node.schema_set)
     if not isinstance(records, bytes):
-        return Later(
+        return DeferredResult(
             partial(trio.to_thread.run_sync, records, limiter=raft.replication.readers),
             lambda node, records: _answers(node, records=records),
         )
@@ -135,7 +135,7 @@ def _find(
 def _refusal(node: NodeState, request: FetchRequest, wanted: FetchPartition) -> ErrorCode | None:
     if min(request.max_wait_ms, wanted.fetch_offset, wanted.last_fetched_epoch, wanted.current_leader_epoch) < 0:
         return ErrorCode.INVALID_REQUEST
-    refusal = not_led_here(node, wanted.current_leader_epoch)
+    refusal = check_leader(node, wanted.current_leader_epoch)
     if refusal is None and wanted.last_fetched_epoch > node.epoch:
         return ErrorCode.INVALID_REQUEST
     return refusal
@@ -149,7 +149,7 @@ def _answers(
     records: bytes = b"",
     snapshot_id: SnapshotId | None = None,
     diverging_epoch: EpochEndOffset | None = None,
-) -> Outcome:
+) -> ControllerResult:
     found = PartitionData(
         error_code=error_code,
         high_watermark=node.committed.end_offset if high_watermark is None else high_watermark,
@@ -162,4 +162,6 @@ def _answers(
     if diverging_epoch is not None:
         found.diverging_epoch = diverging_epoch
     topic = FetchableTopicResponse(topic_id=METADATA_TOPIC_ID, partitions=[found])
-    return Outcome.at_once(FetchResponse(responses=[topic], node_endpoints=leader_endpoints(node, NodeEndpoint)))
+    return ControllerResult.at_once(
+        FetchResponse(responses=[topic], node_endpoints=leader_endpoints(node, NodeEndpoint))
+    )

@@ -26,27 +26,27 @@ from kafkaproto.messages.fetch_snapshot_response import (
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.snapshot import SnapshotId as WantedId
-from mockcontroller.decisions.quorum.raft_responses import leader_endpoints, not_for_this_log, not_led_here
-from mockcontroller.decisions.results import Later, Outcome
+from mockcontroller.decisions.quorum.raft_responses import check_leader, check_metadata_partition, leader_endpoints
+from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.fetch import MOST_BYTES
 from mockcontroller.handlers.registry import decides_itself
-from mockcontroller.replication.snapshots import Part
+from mockcontroller.replication.snapshots import SnapshotChunk
 from mockcontroller.state.node import NodeState
 
 
 @decides_itself(ApiKey.FETCH_SNAPSHOT)
-def fetch_snapshot(node: NodeState, context: RequestContext) -> Outcome | Later:
+def fetch_snapshot(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
     """Some bytes of a snapshot."""
     request = context.request.body
     assert isinstance(request, FetchSnapshotRequest)
     topics = [(topic.name, [partition.partition for partition in topic.partitions]) for topic in request.topics]
-    refusal = not_for_this_log(node, request.cluster_id, topics)
+    refusal = check_metadata_partition(node, request.cluster_id, topics)
     if refusal is not None:
         other_cluster = refusal is ErrorCode.INCONSISTENT_CLUSTER_ID
         return _refuses(refusal if other_cluster else ErrorCode.UNKNOWN_SERVER_ERROR)
     asked = request.topics[0].partitions[0]
-    if not_led_here(node, asked.current_leader_epoch) is not None:
+    if check_leader(node, asked.current_leader_epoch) is not None:
         return _refuses(ErrorCode.UNKNOWN_SERVER_ERROR)
     node.raft.met(request.replica_id, asked.replica_directory_id, node.live_voters())
     wanted = WantedId(asked.snapshot_id.end_offset, asked.snapshot_id.epoch)
@@ -55,7 +55,7 @@ def fetch_snapshot(node: NodeState, context: RequestContext) -> Outcome | Later:
         replication.snapshots.read, wanted, asked.position, max(1, min(request.max_bytes, MOST_BYTES)), node.schema_set
     )
 
-    def then(node: NodeState, part: Part | None) -> Outcome:
+    def then(node: NodeState, part: SnapshotChunk | None) -> ControllerResult:
         if part is None:
             return _refuses(ErrorCode.UNKNOWN_SERVER_ERROR)
         found = PartitionSnapshot(
@@ -68,10 +68,10 @@ def fetch_snapshot(node: NodeState, context: RequestContext) -> Outcome | Later:
         response = FetchSnapshotResponse(topics=[TopicSnapshot(name=METADATA_TOPIC, partitions=[found])])
         if context.request.api_version >= 1:
             response.node_endpoints = leader_endpoints(node, NodeEndpoint)
-        return Outcome.at_once(response)
+        return ControllerResult.at_once(response)
 
-    return Later(partial(trio.to_thread.run_sync, read, limiter=replication.readers), then)
+    return DeferredResult(partial(trio.to_thread.run_sync, read, limiter=replication.readers), then)
 
 
-def _refuses(code: ErrorCode) -> Outcome:
-    return Outcome.refuses(FetchSnapshotResponse(error_code=int(code)))
+def _refuses(code: ErrorCode) -> ControllerResult:
+    return ControllerResult.refuses(FetchSnapshotResponse(error_code=int(code)))

@@ -15,8 +15,8 @@ from kafkaproto.messages import FindCoordinatorRequest, FindCoordinatorResponse
 from kafkaproto.messages.find_coordinator_response import Coordinator
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.metadata_cache import BrokerView
-from mockcontroller.decisions.results import Answer
+from mockcontroller.broker_role.metadata_cache import MetadataCache
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.data_plane import point_to_real_brokers
 from mockcontroller.handlers.registry import reads
@@ -28,16 +28,16 @@ TOPICS = ("__consumer_offsets", "__transaction_state", "__share_group_state")
 
 
 @reads(ApiKey.FIND_COORDINATOR, listener="broker", left_out="the creation of internal topics")
-def find_coordinator(node: NodeState, context: RequestContext) -> Answer:
+def find_coordinator(node: NodeState, context: RequestContext) -> ReadResult:
     """Where the coordinators are."""
     request = context.request.body
     assert isinstance(request, FindCoordinatorRequest)
-    view = BrokerView(node, context)
+    view = MetadataCache(node, context)
     if context.request.api_version >= SEVERAL_FIRST_VERSION:
         found = [_coordinator(node, view, request.key_type, key) for key in request.coordinator_keys]
-        return Answer(FindCoordinatorResponse(coordinators=found))
+        return ReadResult(FindCoordinatorResponse(coordinators=found))
     coordinator = _coordinator(node, view, request.key_type, request.key)
-    return Answer(
+    return ReadResult(
         FindCoordinatorResponse(
             error_code=coordinator.error_code,
             error_message=coordinator.error_message,
@@ -48,7 +48,7 @@ def find_coordinator(node: NodeState, context: RequestContext) -> Answer:
     )
 
 
-def _coordinator(node: NodeState, view: BrokerView, key_type: int, key: str) -> Coordinator:
+def _coordinator(node: NodeState, view: MetadataCache, key_type: int, key: str) -> Coordinator:
     if key_type not in range(len(TOPICS)):
         return _nobody(key, ErrorCode.INVALID_REQUEST, f"there are no keys of type {key_type}")
     topic_id = node.committed.topics.id_of(TOPICS[key_type])

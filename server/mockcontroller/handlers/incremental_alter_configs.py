@@ -27,10 +27,10 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role import config_validation
 from mockcontroller.broker_role.config_validation import check_broker, check_names
-from mockcontroller.decisions.configs.changes import NewValues, Result, decide, outcome_of
+from mockcontroller.decisions.configs.changes import NewValues, Result, build_result, decide
 from mockcontroller.decisions.configs.loggers import alter_loggers
-from mockcontroller.decisions.results import Forwarded, Outcome
-from mockcontroller.exchange.api_error import Refusal, RefusedError
+from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
+from mockcontroller.exchange.api_error import ApiError, Refusal
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.configs import Resource
@@ -38,7 +38,7 @@ from mockcontroller.state.node import NodeState
 
 
 @decides_itself(ApiKey.INCREMENTAL_ALTER_CONFIGS, left_out="policies")
-def incremental_alter_configs(node: NodeState, context: RequestContext) -> Outcome:
+def incremental_alter_configs(node: NodeState, context: RequestContext) -> ControllerResult:
     """Write what changes of each resource."""
     request = context.request.body
     assert isinstance(request, IncrementalAlterConfigsRequest)
@@ -54,11 +54,11 @@ def incremental_alter_configs(node: NodeState, context: RequestContext) -> Outco
         return alter_loggers(node, context, resources[place], changes, dry_run=request.validate_only)
 
     decision = decide(node, context, resources, wanted, validate_only=request.validate_only, loggers=loggers)
-    return outcome_of(node, resources, decision, _response)
+    return build_result(node, resources, decision, _response)
 
 
 @decides_itself(ApiKey.INCREMENTAL_ALTER_CONFIGS, listener="broker")
-def check_and_forward(node: NodeState, context: RequestContext) -> Outcome | Forwarded:
+def check_and_forward(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
     """Do what a broker does. It alters the levels of its own loggers itself."""
     request = context.request.body
     assert isinstance(request, IncrementalAlterConfigsRequest)
@@ -84,7 +84,7 @@ def _values_for_a_broker(node: NodeState, resource: Resource, configs: Sequence[
 
             key = rules_of(node.config.configs).list_of(resource.type, config.name)
             if key is not None and not key.has_default and config.name not in node.committed.configs.get(resource, {}):
-                raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR)
+                raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
     return _values(node, resource, configs)
 
 
@@ -93,7 +93,7 @@ def _check_operations(resource: Resource, configs: Sequence[AlterableConfig]) ->
     if resource.type not in (ConfigResourceType.BROKER, ConfigResourceType.TOPIC):
         for change in {config.name: config for config in configs}.values():
             if change.config_operation in (ConfigOperation.APPEND, ConfigOperation.SUBTRACT):
-                raise RefusedError(ErrorCode.INVALID_CONFIG, f"{change.name} is not known to be a list")
+                raise ApiError(ErrorCode.INVALID_CONFIG, f"{change.name} is not known to be a list")
 
 
 def _response(results: Iterable[Result]) -> IncrementalAlterConfigsResponse:
@@ -127,16 +127,14 @@ def _value(node: NodeState, resource: Resource, change: AlterableConfig, current
 
             key = rules_of(node.config.configs).list_of(resource.type, change.name)
             if key is None:
-                raise RefusedError(
-                    ErrorCode.INVALID_CONFIG, f"{change.name} is no list, so nothing can be in it or not"
-                )
+                raise ApiError(ErrorCode.INVALID_CONFIG, f"{change.name} is no list, so nothing can be in it or not")
             if change.value is None:
-                raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR, f"no value for {change.name}")
+                raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, f"no value for {change.name}")
             before = key.default_text if current is None else current
             return _changed(
                 [part for part in (before or "").split(",") if part], change.value, ConfigOperation(operation)
             )
-    raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR, f"there is no operation {change.config_operation}")
+    raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, f"there is no operation {change.config_operation}")
 
 
 def _changed(parts: Sequence[str], text: str, operation: ConfigOperation) -> str:
@@ -162,9 +160,9 @@ def _split(text: str) -> list[str]:
 def _refuse_as_brokers_do(configs: Sequence[AlterableConfig]) -> None:
     twice = [name for name, count in Counter(config.name for config in configs).items() if count > 1]
     if twice:
-        raise RefusedError(ErrorCode.INVALID_REQUEST, f"{twice[0]} stands twice")
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"{twice[0]} stands twice")
     for config in configs:
         if config.config_operation not in set(ConfigOperation):
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"there is no operation {config.config_operation}")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"there is no operation {config.config_operation}")
         if config.value is None and config.config_operation != ConfigOperation.DELETE:
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")

@@ -16,15 +16,15 @@ from kafkaproto.messages import ListConfigResourcesRequest, ListConfigResourcesR
 from kafkaproto.messages.list_config_resources_response import ConfigResource
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.metadata_cache import BrokerView
-from mockcontroller.decisions.results import Answer
+from mockcontroller.broker_role.metadata_cache import MetadataCache
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 
 @reads(ApiKey.LIST_CONFIG_RESOURCES, operation=AclOperation.DESCRIBE_CONFIGS, listener="broker")
-def list_config_resources(node: NodeState, context: RequestContext) -> Answer:
+def list_config_resources(node: NodeState, context: RequestContext) -> ReadResult:
     """What has configs, or can have them."""
     request = context.request.body
     assert isinstance(request, ListConfigResourcesRequest)
@@ -33,8 +33,8 @@ def list_config_resources(node: NodeState, context: RequestContext) -> Answer:
     else:
         types = request.resource_types or ConfigResourceType
     if not set(types) <= set(ConfigResourceType):
-        return Answer(ListConfigResourcesResponse(error_code=int(ErrorCode.UNSUPPORTED_VERSION)))
-    brokers = [str(broker_id) for broker_id in BrokerView(node, context).alive]
+        return ReadResult(ListConfigResourcesResponse(error_code=int(ErrorCode.UNSUPPORTED_VERSION)))
+    brokers = [str(broker_id) for broker_id in MetadataCache(node, context).alive]
     there: dict[int, Iterable[str]] = {
         ConfigResourceType.TOPIC: node.committed.topics.names(),
         ConfigResourceType.BROKER: brokers,
@@ -45,4 +45,4 @@ def list_config_resources(node: NodeState, context: RequestContext) -> Answer:
         for kind in dict.fromkeys(types)
         for name in there.get(kind, (config.name for config in node.committed.configs if config.type == kind))
     ]
-    return Answer(ListConfigResourcesResponse(config_resources=found))
+    return ReadResult(ListConfigResourcesResponse(config_resources=found))

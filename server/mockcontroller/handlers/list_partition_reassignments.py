@@ -16,15 +16,15 @@ from kafkaproto.messages.list_partition_reassignments_response import (
     OngoingTopicReassignment,
 )
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.decisions.partitions.change_builder import is_reassigned
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.partitions.change_builder import is_reassigning
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 
 @reads(ApiKey.LIST_PARTITION_REASSIGNMENTS, left_out="the topics asked about, beside error 31")
-def list_partition_reassignments(node: NodeState, context: RequestContext) -> Answer:
+def list_partition_reassignments(node: NodeState, context: RequestContext) -> ReadResult:
     """What is on its way. A success has no message."""
     request = context.request.body
     assert isinstance(request, ListPartitionReassignmentsRequest)
@@ -36,7 +36,7 @@ def list_partition_reassignments(node: NodeState, context: RequestContext) -> An
         asked = ((topic.name, topic.partition_indexes) for topic in request.topics)
     ongoing = [_ongoing(node, name, indexes) for name, indexes in asked]
     moving = [topic for topic in ongoing if topic.partitions]
-    return Answer(ListPartitionReassignmentsResponse(error_message=None, topics=moving))
+    return ReadResult(ListPartitionReassignmentsResponse(error_message=None, topics=moving))
 
 
 def _ongoing(node: NodeState, name: str, indexes: Iterable[int]) -> OngoingTopicReassignment:
@@ -53,6 +53,6 @@ def _ongoing(node: NodeState, name: str, indexes: Iterable[int]) -> OngoingTopic
                 removing_replicas=partition.removing_replicas,
             )
             for partition in partitions
-            if is_reassigned(partition)
+            if is_reassigning(partition)
         ],
     )

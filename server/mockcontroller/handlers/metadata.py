@@ -32,14 +32,19 @@ from kafkaproto.messages.metadata_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.forwarding import for_leader
-from mockcontroller.broker_role.metadata_cache import INTERNAL_TOPICS, BrokerView, authorized_operations, may_describe
-from mockcontroller.decisions.results import Answer
+from mockcontroller.broker_role.forwarding import build_forwarded_request
+from mockcontroller.broker_role.metadata_cache import (
+    INTERNAL_TOPICS,
+    MetadataCache,
+    authorized_operations,
+    may_describe,
+)
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.acls import AclPattern
-from mockcontroller.options.configs import topic_name_fault
+from mockcontroller.options.configs import check_topic_name
 from mockcontroller.state.node import NodeState
 
 IDS_FIRST_VERSION, IDS_COUNT_FROM_VERSION = 10, 12
@@ -48,7 +53,7 @@ _DEFAULT = -1
 
 
 @reads(ApiKey.METADATA, listener="broker")
-def metadata(node: NodeState, context: RequestContext) -> Answer:
+def metadata(node: NodeState, context: RequestContext) -> ReadResult:
     """Where brokers and partitions are."""
     request, version = context.request.body, context.request.api_version
     assert isinstance(request, MetadataRequest)
@@ -57,8 +62,8 @@ def metadata(node: NodeState, context: RequestContext) -> Answer:
         topic.topic_id != ZERO_UUID for topic in asked or ()
     ):
         text = f"topics have ids from version {IDS_COUNT_FROM_VERSION} on"
-        return Answer(error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, text))
-    view = BrokerView(node, context)
+        return ReadResult(error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, text))
+    view = MetadataCache(node, context)
     found = _Topics(node, context, view, request)
     topics = list(found.all_of_them() if asked is None or (version == 0 and not asked) else found.named(asked))
     response = MetadataResponse(
@@ -74,19 +79,19 @@ def metadata(node: NodeState, context: RequestContext) -> Answer:
     )
     if request.include_cluster_authorized_operations:
         response.cluster_authorized_operations = authorized_operations(node, context)
-    return Answer(response, beside=_creation(context, found.missing) if found.missing else None)
+    return ReadResult(response, beside=_creation(context, found.missing) if found.missing else None)
 
 
 def _creation(context: RequestContext, names: list[str]) -> RequestContext:
     topics = [CreatableTopic(name=name, num_partitions=_DEFAULT, replication_factor=_DEFAULT) for name in names]
     request = CreateTopicsRequest(topics=topics, timeout_ms=_CREATION_TIMEOUT_MS)
-    return for_leader(context, request, _CREATION_VERSION)
+    return build_forwarded_request(context, request, _CREATION_VERSION)
 
 
 class _Topics:
     """What one request is told of topics. ``missing`` are those that have to be created for it."""
 
-    def __init__(self, node: NodeState, context: RequestContext, view: BrokerView, request: MetadataRequest) -> None:
+    def __init__(self, node: NodeState, context: RequestContext, view: MetadataCache, request: MetadataRequest) -> None:
         self.missing: list[str] = []
         self._node = node
         self._context = context
@@ -121,7 +126,7 @@ class _Topics:
         if topic_id is not None:
             topic.topic_id = topic_id
             return self._described(topic)
-        if topic_name_fault(name) is not None:
+        if check_topic_name(name) is not None:
             topic.error_code = int(ErrorCode.INVALID_TOPIC_EXCEPTION)
         elif not self._request.allow_auto_topic_creation or name in {METADATA_TOPIC, *INTERNAL_TOPICS}:
             topic.error_code = int(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)

@@ -19,16 +19,16 @@ A handler looks at the node and the request, and returns what is to be done.  It
 log nor the images: the controller does what the handler returned.  There are three decorators:
 
 * ``reads`` is for a handler that only looks.  It runs on every node and looks at ``node.committed``, the state up to
-  the last commit.  It returns an ``Answer``, which holds the body of the response.
+  the last commit.  It returns an ``ReadResult``, which holds the body of the response.
 * ``writes`` is for a handler that changes the cluster.  It runs on the active controller alone; every other node
   answers NOT_CONTROLLER (41) by itself.  It looks at ``node.pending``, which also has what is written but not yet
-  committed.  It returns an ``Outcome``, which holds the body of the response and the records to write:
+  committed.  It returns an ``ControllerResult``, which holds the body of the response and the records to write:
   ``Outcome.writes`` is answered once the records are committed. ``Outcome.nothing_to_write`` is for what is so already,
   and is answered once what it was decided on is committed. ``Outcome.refuses`` writes nothing and is answered at once.
 * ``decides_itself`` is for a handler that changes the cluster, and has an answer of its own for nodes that are not
-  active.  It runs on every node, looks at ``node.is_active`` or ``node.leader_id``, and returns an ``Outcome``.  If
-  another node has to be asked first, it returns a ``Later``, which says what to wait for and how to decide afterwards.
-  For a request inside another one it returns a ``Forwarded``.
+  active.  It runs on every node, looks at ``node.is_active`` or ``node.leader_id``, and returns an ``ControllerResult``.  If
+  another node has to be asked first, it returns a ``DeferredResult``, which says what to wait for and how to decide afterwards.
+  For a request inside another one it returns a ``ForwardedRequest``.
 
 Each decorator takes the api key, and four more things where they are needed:
 
@@ -58,8 +58,8 @@ from typing import Any, Generic, NamedTuple, TypeVar
 from kafkaproto.constants import AclOperation
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts
-from mockcontroller.broker_role.forwarding import FORWARDED, ask_leader
-from mockcontroller.decisions.results import Answer, Forwarded, Later, Outcome
+from mockcontroller.broker_role.forwarding import FORWARDED, forward_to_leader
+from mockcontroller.decisions.results import ControllerResult, DeferredResult, ForwardedRequest, ReadResult
 from mockcontroller.exchange.requests import RequestCheck, RequestContext
 from mockcontroller.options.listeners import ListenerKind
 from mockcontroller.state.node import NodeState
@@ -119,15 +119,17 @@ class Handler(NamedTuple, Generic[F]):
         return register
 
 
-class ReadHandler(Handler[Callable[[NodeState, RequestContext], Answer]]):
+class ReadHandler(Handler[Callable[[NodeState, RequestContext], ReadResult]]):
     """Runs on every node."""
 
 
-class WriteHandler(Handler[Callable[[NodeState, RequestContext], Outcome]]):
+class WriteHandler(Handler[Callable[[NodeState, RequestContext], ControllerResult]]):
     """Runs on the active controller alone."""
 
 
-class SelfDecidingHandler(Handler[Callable[[NodeState, RequestContext], Outcome | Later | Forwarded]]):
+class SelfDecidingHandler(
+    Handler[Callable[[NodeState, RequestContext], ControllerResult | DeferredResult | ForwardedRequest]]
+):
     """Runs on every node, and writes on the active controller."""
 
 
@@ -168,10 +170,10 @@ def _add(key: ApiKey, listener: ListenerKind, handler: Handler[Any]) -> None:
     if not any(api is not None and listener in api.listeners for api in listed):
         raise ValueError(f"{key.name} ({key}) can't have a handler for {listener} listeners: no release takes it there")
     known = HANDLERS[listener]
-    if key in known and known[key].function is not ask_leader:
+    if key in known and known[key].function is not forward_to_leader:
         raise ValueError(f"{key.name} ({key}) has a handler for {listener} listeners already")
     known[key] = handler
     if listener == "controller" and key in FORWARDED:
         # Both read the request in the same way, so that either closes the connection where it can't.
-        forwarding = SelfDecidingHandler(ask_leader, refuses_at_once=handler.refuses_at_once)
+        forwarding = SelfDecidingHandler(forward_to_leader, refuses_at_once=handler.refuses_at_once)
         HANDLERS["broker"].setdefault(key, forwarding)

@@ -14,38 +14,42 @@ from kafkaproto.messages import RemoveRaftVoterRequest, RemoveRaftVoterResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.quorum import voter_changes as changes
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
 
 
 @decides_itself(ApiKey.REMOVE_RAFT_VOTER, operation=AclOperation.ALTER)
-def remove_raft_voter(node: NodeState, context: RequestContext) -> Outcome:
+def remove_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult:
     """Write the voters without that one."""
     request = context.request.body
     assert isinstance(request, RemoveRaftVoterRequest)
-    refusal = changes.first_refusal(
-        changes.wrong_cluster(node, request.cluster_id),
-        changes.not_leader(node),
-        changes.no_voter(request.voter_id, request.voter_directory_id),
-        changes.not_now(node),
-        changes.static_quorum(node),
-        changes.uncommitted(node),
+    refusal = changes.find_first_error(
+        changes.check_cluster_id(node, request.cluster_id),
+        changes.check_leader(node),
+        changes.check_voter_key(request.voter_id, request.voter_directory_id),
+        changes.check_no_pending_change(node),
+        changes.check_dynamic_quorum(node),
+        changes.check_voters_committed(node),
     )
     if refusal is not None:
-        return Outcome.refuses(_response(*refusal))
+        return ControllerResult.refuses(_response(*refusal))
     voters, key = node.live_voters(), (request.voter_id, request.voter_directory_id)
     left = [voter for voter in voters if (voter.voter_id, voter.directory_id) != key]
     if not left or len(left) == len(voters):
-        why = "it is the only voter" if not left else f"the voters are {changes.shown(voters)}, and none has these ids"
-        return Outcome.refuses(
+        why = (
+            "it is the only voter"
+            if not left
+            else f"the voters are {changes.format_voters(voters)}, and none has these ids"
+        )
+        return ControllerResult.refuses(
             _response(ErrorCode.VOTER_NOT_FOUND, f"voter {request.voter_id} can't be removed: {why}")
         )
-    refusal = changes.never_committed(node, left)
+    refusal = changes.report_no_majority(node, left)
     if refusal is not None:
-        return Outcome.refuses(_response(*refusal))
-    return Outcome(
+        return ControllerResult.refuses(_response(*refusal))
+    return ControllerResult(
         RemoveRaftVoterResponse(error_message=None),
         (changes.voters_batch(left),),
         lost=_response(ErrorCode.NOT_LEADER_OR_FOLLOWER, ""),

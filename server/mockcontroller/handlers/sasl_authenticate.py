@@ -9,7 +9,7 @@ from __future__ import annotations
 from kafkaproto.messages import SaslAuthenticateResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -17,7 +17,7 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.SASL_AUTHENTICATE)
 @reads(ApiKey.SASL_AUTHENTICATE, listener="broker")
-def sasl_authenticate(node: NodeState, context: RequestContext) -> Answer:
+def sasl_authenticate(node: NodeState, context: RequestContext) -> ReadResult:
     """Refuse."""
     text = "this client has nothing to authenticate for"
-    return Answer(SaslAuthenticateResponse(error_code=int(ErrorCode.ILLEGAL_SASL_STATE), error_message=text))
+    return ReadResult(SaslAuthenticateResponse(error_code=int(ErrorCode.ILLEGAL_SASL_STATE), error_message=text))

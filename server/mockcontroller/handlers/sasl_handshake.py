@@ -9,7 +9,7 @@ from __future__ import annotations
 from kafkaproto.messages import SaslHandshakeResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -17,6 +17,6 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.SASL_HANDSHAKE)
 @reads(ApiKey.SASL_HANDSHAKE, listener="broker")
-def sasl_handshake(node: NodeState, context: RequestContext) -> Answer:
+def sasl_handshake(node: NodeState, context: RequestContext) -> ReadResult:
     """Refuse."""
-    return Answer(SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE))
+    return ReadResult(SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE))

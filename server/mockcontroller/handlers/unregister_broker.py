@@ -17,24 +17,24 @@ from kafkaproto.messages import UnregisterBrokerRecord, UnregisterBrokerRequest,
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.partitions.events import broker_leaves
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.partitions.events import handle_broker_fenced
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
 
 
 @writes(ApiKey.UNREGISTER_BROKER, operation=AclOperation.ALTER)
-def unregister_broker(node: NodeState, context: RequestContext) -> Outcome:
+def unregister_broker(node: NodeState, context: RequestContext) -> ControllerResult:
     """Delete the registration."""
     request = context.request.body
     assert isinstance(request, UnregisterBrokerRequest)
     broker = node.pending.brokers.get(request.broker_id)
     if broker is None:
         text = f"broker {request.broker_id} is not registered"
-        return Outcome.refuses(
+        return ControllerResult.refuses(
             UnregisterBrokerResponse(error_code=int(ErrorCode.BROKER_ID_NOT_REGISTERED), error_message=text)
         )
     record = UnregisterBrokerRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch)
-    batch = data_batch(node, *broker_leaves(node, broker.broker_id), record)
-    return Outcome.writes(UnregisterBrokerResponse(error_message=""), batch)
+    batch = data_batch(node, *handle_broker_fenced(node, broker.broker_id), record)
+    return ControllerResult.writes(UnregisterBrokerResponse(error_message=""), batch)

@@ -28,11 +28,11 @@ from kafkaproto.messages import UnregisterControllerResponse
 from kafkaproto.messages.decommission import DecommissionControllerResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.quorum.decommission import retirement
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.quorum.decommission import build_removal_record
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.options.behaviour import Behaviour
 from mockcontroller.state.node import NodeState
 from mockcontroller.upgrade import remedies
@@ -44,18 +44,22 @@ Response = UnregisterControllerResponse | DecommissionControllerResponse
 
 
 @writes(ApiKey.UNREGISTER_CONTROLLER, operation=AclOperation.ALTER)
-def unregister_controller(node: NodeState, context: RequestContext) -> Outcome:
+def unregister_controller(node: NodeState, context: RequestContext) -> ControllerResult:
     """Take one controller out of feature decisions, by marking or deleting its registration."""
     # Patched nodes below 4.4 have a DecommissionControllerRequest, which has the same fields.
     request: Any = context.request.body
     refusal = _refusal(node, request.controller_id)
     if refusal is not None:
-        return Outcome.refuses(_response(node, *refusal))
+        return ControllerResult.refuses(_response(node, *refusal))
     _warn_if_alive(node, request.controller_id)
     success = _response(node, ErrorCode.NONE, "")
     registration = node.pending.registrations[request.controller_id]
-    record = retirement(registration, node.config.behaviour, _metadata_version(node), node.facts)
-    return Outcome.nothing_to_write(success) if record is None else Outcome.writes(success, Draft.data(record))
+    record = build_removal_record(registration, node.config.behaviour, _metadata_version(node), node.facts)
+    return (
+        ControllerResult.nothing_to_write(success)
+        if record is None
+        else ControllerResult.writes(success, PendingBatch.data(record))
+    )
 
 
 def _refusal(node: NodeState, controller_id: int) -> tuple[ErrorCode, str] | None:

@@ -10,7 +10,7 @@ from __future__ import annotations
 import logging
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.results import Answer
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import USUAL_OPERATIONS, ReadHandler
@@ -24,7 +24,7 @@ def unserved(key: int) -> ReadHandler:
     return ReadHandler(_refuse, USUAL_OPERATIONS.get(key))
 
 
-def _refuse(node: NodeState, context: RequestContext) -> Answer:
+def _refuse(node: NodeState, context: RequestContext) -> ReadResult:
     request = context.request
     name = node.facts.apis[request.api_key].name if request.api_key in node.facts.apis else str(request.api_key)
     logger.warning(
@@ -35,4 +35,4 @@ def _refuse(node: NodeState, context: RequestContext) -> Answer:
         context.client.peer,
     )
     text = f"this mock controller does not serve {name}"
-    return Answer(error_response(node.schema_set, request, ErrorCode.UNSUPPORTED_VERSION, text))
+    return ReadResult(error_response(node.schema_set, request, ErrorCode.UNSUPPORTED_VERSION, text))

@@ -31,13 +31,13 @@ from kafkaproto.messages.update_features_response import UpdatableFeatureResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.features.records import update_batches
-from mockcontroller.decisions.features.validation import Situation, Update
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.features.validation import FeatureContext, Update
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
-from mockcontroller.upgrade.blockers import Report, Surroundings, why_blocked
+from mockcontroller.upgrade.blockers import Report, UpgradeContext, find_blockers
 
 RESULTS_LAST_VERSION = 1
 NO_ERROR_TEXT = "NONE"
@@ -49,20 +49,20 @@ logger = logging.getLogger("mockcontroller.features")
 
 
 @writes(ApiKey.UPDATE_FEATURES, operation=AclOperation.ALTER)
-def update_features(node: NodeState, context: RequestContext) -> Outcome:
+def update_features(node: NodeState, context: RequestContext) -> ControllerResult:
     """Finalize the wanted levels, or say what stands against it."""
     request = context.request.body
     assert isinstance(request, UpdateFeaturesRequest)
-    situation = situation_of(node)
+    situation = build_feature_context(node)
     updates = [
         Update(update.feature, update.max_version_level, update.upgrade_type) for update in request.feature_updates
     ]
     _log_skipped(situation, updates)
-    report = why_blocked(situation, updates, Surroundings.of(node))
+    report = find_blockers(situation, updates, UpgradeContext.of(node))
     if report.blocked:
         for line in report.lines():
             logger.warning("%s", line)
-        return Outcome.refuses(_refusal(_text(report, dry_run=request.validate_only)))
+        return ControllerResult.refuses(_refusal(_text(report, dry_run=request.validate_only)))
     for omission in report.omissions:
         logger.warning("%s", omission.text)
     response = UpdateFeaturesResponse(error_message=None)
@@ -71,13 +71,13 @@ def update_features(node: NodeState, context: RequestContext) -> Outcome:
             UpdatableFeatureResult(feature=update.feature, error_message=NO_ERROR_TEXT) for update in updates
         ]
     if request.validate_only:
-        return Outcome.nothing_to_write(response)
-    return Outcome.writes(response, *update_batches(situation, updates, _known_voters(node)))
+        return ControllerResult.nothing_to_write(response)
+    return ControllerResult.writes(response, *update_batches(situation, updates, _known_voters(node)))
 
 
-def situation_of(node: NodeState) -> Situation:
+def build_feature_context(node: NodeState) -> FeatureContext:
     """What the node's decisions are based on now."""
-    return Situation(
+    return FeatureContext(
         node.pending, node.facts, node.node_id, node.config.static_voters, patched=node.config.behaviour.patched
     )
 
@@ -130,7 +130,7 @@ def _refusal(text: str) -> UpdateFeaturesResponse:
     )
 
 
-def _log_skipped(situation: Situation, updates: list[Update]) -> None:
+def _log_skipped(situation: FeatureContext, updates: list[Update]) -> None:
     names = ", ".join(f"{update.feature}={update.level}" for update in updates)
     for controller_id in situation.skipped():
         logger.info("deciding on %s without controller %d: it is decommissioned", names or "nothing", controller_id)

@@ -30,8 +30,8 @@ from kafkaproto.messages.update_raft_voter_response import CurrentLeader
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.quorum import voter_changes as changes
-from mockcontroller.decisions.quorum.raft_responses import other_epoch
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.quorum.raft_responses import check_epoch
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.quorum import Voter
@@ -41,31 +41,31 @@ FIRST_RELEASE = "4.0"
 
 
 @decides_itself(ApiKey.UPDATE_RAFT_VOTER, operation=AclOperation.CLUSTER_ACTION)
-def update_raft_voter(node: NodeState, context: RequestContext) -> Outcome:
+def update_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult:
     """Write the voters with that one's new endpoints and range."""
     request = context.request.body
     assert isinstance(request, UpdateRaftVoterRequest)
-    refusal = changes.first_refusal(
-        changes.wrong_cluster(node, request.cluster_id),
+    refusal = changes.find_first_error(
+        changes.check_cluster_id(node, request.cluster_id),
         _other_epoch(node, request.current_leader_epoch),
-        changes.not_leader(node),
-        changes.no_voter(request.voter_id, request.voter_directory_id),
-        changes.no_endpoint(node, request.listeners),
+        changes.check_leader(node),
+        changes.check_voter_key(request.voter_id, request.voter_directory_id),
+        changes.check_endpoint(node, request.listeners),
         _no_range(request),
-        changes.not_now(node),
-        changes.static_quorum(node) if node.config.release == FIRST_RELEASE else None,
-        changes.uncommitted(node),
+        changes.check_no_pending_change(node),
+        changes.check_dynamic_quorum(node) if node.config.release == FIRST_RELEASE else None,
+        changes.check_voters_committed(node),
         _range_without_finalized(node, request),
     )
     if refusal is not None:
-        return Outcome.refuses(_response(node, refusal[0]))
+        return ControllerResult.refuses(_response(node, refusal[0]))
     static = node.pending.quorum.kraft_version == 0
     voters = [_updated(voter, request) if _is_meant(voter, request, static) else voter for voter in node.live_voters()]
     if not any(_is_meant(voter, request, static) for voter in voters):
-        return Outcome.refuses(_response(node, ErrorCode.VOTER_NOT_FOUND))
+        return ControllerResult.refuses(_response(node, ErrorCode.VOTER_NOT_FOUND))
     done = _response(node, ErrorCode.NONE)
     batches = () if static else (changes.voters_batch(voters),)
-    return Outcome(done, batches, waits=False)
+    return ControllerResult(done, batches, waits=False)
 
 
 def _is_meant(voter: Voter, request: UpdateRaftVoterRequest, static: bool) -> bool:
@@ -81,7 +81,7 @@ def _updated(voter: Voter, request: UpdateRaftVoterRequest) -> Voter:
 
 
 def _other_epoch(node: NodeState, epoch: int) -> changes.Refusal | None:
-    code = other_epoch(node, epoch)
+    code = check_epoch(node, epoch)
     return None if code is None else (code, "")
 
 

@@ -19,28 +19,28 @@ from kafkaproto.messages import VoteResponse
 from kafkaproto.messages.vote_request import PartitionData as Candidate
 from kafkaproto.messages.vote_response import PartitionData
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.decisions.quorum.raft_responses import answer_as_voter, cannot_begin
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.quorum.raft_responses import check_new_epoch, respond_as_voter
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
-from mockcontroller.state.raft import NO_LEADER, Heard
+from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 
 
 @decides_itself(ApiKey.VOTE)
-def vote(node: NodeState, context: RequestContext) -> Outcome:
+def vote(node: NodeState, context: RequestContext) -> ControllerResult:
     """Whether the candidate has this node's vote."""
 
     def decide(candidate: Candidate) -> PartitionData:
         node.raft.met(candidate.replica_id, candidate.replica_directory_id, node.live_voters())
-        refusal = cannot_begin(node, candidate.replica_epoch)
+        refusal = check_new_epoch(node, candidate.replica_epoch)
         if refusal is not None:
             return PartitionData(error_code=int(refusal))
         if not candidate.pre_vote:
-            node.raft.hear_of(Heard(candidate.replica_epoch))
+            node.raft.hear_of(LeaderAndEpoch(candidate.replica_epoch))
         return PartitionData(vote_granted=_grants(node, candidate))
 
-    return answer_as_voter(node, context, VoteResponse, decide)
+    return respond_as_voter(node, context, VoteResponse, decide)
 
 
 def _grants(node: NodeState, candidate: Candidate) -> bool:

@@ -31,7 +31,7 @@ from kafkaproto.errors import DecodeError, KafkaProtoError
 from kafkaproto.messages import ApiVersionsRequest
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request
-from mockcontroller.exchange.requests import api_text
+from mockcontroller.exchange.requests import format_api
 from mockcontroller.options.table import default_of
 
 if TYPE_CHECKING:
@@ -259,11 +259,11 @@ class Connection:
         key, version = _KIND.unpack(kind)
         versions = self._gate.get(key)
         if versions is None:
-            raise _RefusedError(f"{api_text(key)} is not served on this listener")
+            raise _RefusedError(f"{format_api(key)} is not served on this listener")
         lowest, highest = versions
         if not lowest <= version <= highest:
             if key != ApiKey.API_VERSIONS:
-                raise _RefusedError(f"{api_text(key)} version {version} is not supported ({lowest} to {highest} are)")
+                raise _RefusedError(f"{format_api(key)} version {version} is not supported ({lowest} to {highest} are)")
             # This isn't kept in `_readers`, since a client could fill the memory with versions that don't exist.
             return partial(self._unknown_api_versions, version)
         read, check = self._schema_set.request_decoder(frame), self._check_of(key)
@@ -307,18 +307,18 @@ class Connection:
             reason = f"frame length {length} is over the limit of {self.max_frame} bytes"
         else:
             reason = f"frame length {length} is not positive"
-        protocol = looks_like(start)
+        protocol = detect_protocol(start)
         return f"{reason}; it looks like {protocol}" if protocol else reason
 
 
-def looks_like(start: bytes) -> str | None:
+def detect_protocol(start: bytes) -> str | None:
     """The name of the other protocol that these first four bytes of a connection seem to belong to."""
     return next((name for prefix, name in _PROTOCOLS if start.startswith(prefix)), None)
 
 
 def _request(kind: bytes) -> str:
     key, version = _KIND.unpack(kind)
-    return f"{api_text(key)} version {version}"
+    return f"{format_api(key)} version {version}"
 
 
 def _read_and_check(read: Callable[[bytes], Request], check: RequestCheck, frame: bytes) -> Request:

@@ -18,23 +18,23 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from mockcontroller.exchange.errors import error_response
-from mockcontroller.exchange.requests import ANONYMOUS, Client, Reply, RequestContext, SpoiltReply
+from mockcontroller.exchange.requests import ANONYMOUS, Client, FaultyResponse, Reply, RequestContext
 from mockcontroller.listener.connection import NEED_DATA, Closed, Connection
 from mockcontroller.listener.tls import HandshakeError, with_tls
 from mockcontroller.security.principal_mapping import NoRuleError
-from mockcontroller.security.sasl_server import Login, LoginFailedError, NotLoggedInError, Session
+from mockcontroller.security.sasl_server import AuthenticationFailedError, NotAuthenticatedError, SaslServer, Session
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.frames import Request
     from mockcontroller.listener.session import AnswerFunction, RequestHandler
-    from mockcontroller.security.listener_security import Access
+    from mockcontroller.security.listener_security import ListenerSecurity
 
 _RECEIVE_BYTES = 65_536
 _LOGINS_APART_S = 1.0
 """So long after a client began to log in again, it may do so once more."""
 
 
-class NotAdmittedError(Exception):
+class HandshakeRejectedError(Exception):
     """The client may not come in. ``last_answer`` has to be sent before the connection is closed."""
 
     def __init__(self, reason: str, last_answer: bytes = b"", *, by_peer: bool = False) -> None:
@@ -43,8 +43,8 @@ class NotAdmittedError(Exception):
         self.last_answer = last_answer
 
 
-async def secure(access: Access, stream: trio.abc.Stream) -> tuple[trio.abc.Stream, str]:
-    """The stream with TLS, and the principal that the client's certificate names. Raises `NotAdmittedError`.
+async def negotiate_tls(access: ListenerSecurity, stream: trio.abc.Stream) -> tuple[trio.abc.Stream, str]:
+    """The stream with TLS, and the principal that the client's certificate names. Raises `HandshakeRejectedError`.
 
     Who has to log in is nobody until then, whatever the certificate says.
     """
@@ -53,20 +53,20 @@ async def secure(access: Access, stream: trio.abc.Stream) -> tuple[trio.abc.Stre
         secured = await with_tls(stream, access.tls)
         return secured, ANONYMOUS if access.wants_login else access.principal_of(secured.getpeercert(binary_form=True))
     except HandshakeError as error:
-        raise NotAdmittedError(str(error), by_peer=error.by_peer) from None
+        raise HandshakeRejectedError(str(error), by_peer=error.by_peer) from None
     except NoRuleError as error:
-        raise NotAdmittedError(str(error)) from None
+        raise HandshakeRejectedError(str(error)) from None
 
 
-async def log_in(
-    access: Access, stream: trio.abc.Stream, connection: Connection, client: Client, handler: RequestHandler
+async def authenticate(
+    access: ListenerSecurity, stream: trio.abc.Stream, connection: Connection, client: Client, handler: RequestHandler
 ) -> Session:
     """Who the client has logged in as. ``connection`` keeps the requests that it sends too early.
 
-    Raises `NotAdmittedError`, and what the stream raises if it breaks.
+    Raises `HandshakeRejectedError`, and what the stream raises if it breaks.
     """
     most_bytes, connection.max_frame = connection.max_frame, access.most_bytes
-    login = Login(access.mechanisms(handler.scram_keys), handler.schema_set, time.time)
+    login = SaslServer(access.mechanisms(handler.scram_keys), handler.schema_set, time.time)
     while login.session is None:
         found = await _next(login, stream, connection)
         try:
@@ -76,10 +76,10 @@ async def log_in(
                 context = RequestContext(found, client, connection.unsupported_version)
                 reply = await _reply_to(context, login, handler)
                 answer = connection.send_response(reply.body, reply.version)
-        except LoginFailedError as error:
+        except AuthenticationFailedError as error:
             await trio.sleep(access.delay)
             last = _reply_of(error, found)
-            raise NotAdmittedError(
+            raise HandshakeRejectedError(
                 str(error), b"" if last is None else connection.send_response(last.body, last.version)
             ) from None
         await stream.send_all(answer)
@@ -87,23 +87,23 @@ async def log_in(
     return login.session
 
 
-async def _next(login: Login, stream: trio.abc.Stream, connection: Connection) -> Request | bytes:
+async def _next(login: SaslServer, stream: trio.abc.Stream, connection: Connection) -> Request | bytes:
     """What the client sends next: a request, or a frame that has only bytes for the mechanism."""
     while True:
         if connection.next_key is not None and not login.takes_token:
             try:
                 login.check(connection.next_key)
-            except NotLoggedInError as error:
-                raise NotAdmittedError(str(error)) from None
+            except NotAuthenticatedError as error:
+                raise HandshakeRejectedError(str(error)) from None
         found = connection.next_token() if login.takes_token else connection.next_request()
         if isinstance(found, Closed):
-            raise NotAdmittedError(found.reason, by_peer=found.by_peer)
+            raise HandshakeRejectedError(found.reason, by_peer=found.by_peer)
         if found is not NEED_DATA:
             return found
         connection.receive(bytes(await stream.receive_some(_RECEIVE_BYTES)))
 
 
-async def _reply_to(context: RequestContext, login: Login, handler: RequestHandler) -> Reply:
+async def _reply_to(context: RequestContext, login: SaslServer, handler: RequestHandler) -> Reply:
     request = context.request
     if login.has_begun or request.api_key != ApiKey.API_VERSIONS:
         return Reply(login.answer(request), request.api_version)
@@ -114,7 +114,7 @@ async def _reply_to(context: RequestContext, login: Login, handler: RequestHandl
     return reply
 
 
-def _reply_of(error: LoginFailedError, request: Request | bytes) -> Reply | None:
+def _reply_of(error: AuthenticationFailedError, request: Request | bytes) -> Reply | None:
     if error.answer is None or isinstance(request, bytes):
         return None
     return Reply(error.answer, request.api_version)
@@ -123,12 +123,12 @@ def _reply_of(error: LoginFailedError, request: Request | bytes) -> Reply | None
 class LimitedSession:
     """Answers the requests of a client that has to log in again in time (KIP-368)."""
 
-    def __init__(self, access: Access, handler: RequestHandler, session: Session) -> None:
+    def __init__(self, access: ListenerSecurity, handler: RequestHandler, session: Session) -> None:
         self._access = access
         self._handler = handler
         self._session = session
         self._expires = _end_of(session)
-        self._login: Login | None = None
+        self._login: SaslServer | None = None
         self._latest_login = -math.inf
 
     def answer(self, otherwise: AnswerFunction, context: RequestContext) -> Reply | Awaitable[Reply]:
@@ -137,29 +137,29 @@ class LimitedSession:
         if self._login is None:
             if request.api_key == ApiKey.SASL_HANDSHAKE and now >= self._latest_login + _LOGINS_APART_S:
                 mechanisms, self._latest_login = self._access.mechanisms(self._handler.scram_keys), now
-                self._login = Login(mechanisms, self._handler.schema_set, time.time, before=self._session)
+                self._login = SaslServer(mechanisms, self._handler.schema_set, time.time, before=self._session)
             elif now < self._expires:
                 return otherwise(context)
             else:
                 reason = f"{self._session.principal} had to log in again, and didn't"
-                return self._refuse(LoginFailedError(reason), request, 0)
+                return self._refuse(AuthenticationFailedError(reason), request, 0)
         try:
             reply = Reply(self._login.answer(request), request.api_version)
-        except LoginFailedError as error:
+        except AuthenticationFailedError as error:
             return self._refuse(error, request, self._access.delay)
         if self._login.session is not None:
             self._session, self._login = self._login.session, None
             self._expires = _end_of(self._session)
         return reply
 
-    async def _refuse(self, error: LoginFailedError, request: Request, delay: float) -> Reply:
+    async def _refuse(self, error: AuthenticationFailedError, request: Request, delay: float) -> Reply:
         await trio.sleep(delay)
         last = _reply_of(error, request)
         if last is not None:
-            return SpoiltReply(last.body, last.version, reason=str(error))
+            return FaultyResponse(last.body, last.version, reason=str(error))
         # This is only for the log.
         body = error_response(self._handler.schema_set, request, ErrorCode.SASL_AUTHENTICATION_FAILED)
-        return SpoiltReply(body, request.api_version, spoil=lambda _: b"", reason=str(error))
+        return FaultyResponse(body, request.api_version, spoil=lambda _: b"", reason=str(error))
 
 
 def _end_of(session: Session) -> float:

@@ -38,7 +38,7 @@ class PeerGoneError(Exception):
     """The connection broke. The text says when that was noticed."""
 
 
-class Answers:
+class ResponseQueue:
     """Gathers the answers of one connection, and sends them over its stream.
 
     Whoever makes the answers appends them to ``gathered`` and takes their sizes off ``room``. There is no method for

@@ -22,10 +22,10 @@ from mockcontroller.listener.limits import Limits, is_reserved
 from mockcontroller.options.listeners import for_lookup
 
 if TYPE_CHECKING:
-    from mockcontroller.listener.session import AnswerFunction, Conversation, RequestHandler, RequestObserver
+    from mockcontroller.listener.session import AnswerFunction, ClientSession, RequestHandler, RequestObserver
     from mockcontroller.listener.sockets import SocketWatch
     from mockcontroller.options.listeners import ListenerConfig, ListenerKind
-    from mockcontroller.security.listener_security import Access
+    from mockcontroller.security.listener_security import ListenerSecurity
 
 logger = logging.getLogger("mockcontroller.server")
 
@@ -48,8 +48,8 @@ class OpenListener(NamedTuple):
 
     def again(self) -> OpenListener:
         """The same listener, which stays open when this one is closed. What comes meanwhile waits for it."""
-        sockets = [socket.socket for socket in self.sockets if isinstance(socket, trio.SocketListener)]
-        return self._replace(sockets=[trio.SocketListener(socket.dup()) for socket in sockets])
+        sockets = [listener.socket for listener in self.sockets if isinstance(listener, trio.SocketListener)]
+        return self._replace(sockets=[trio.SocketListener(listener.dup()) for listener in sockets])
 
 
 class Server:
@@ -60,7 +60,7 @@ class Server:
         controller: RequestHandler,
         *,
         limits: Limits | None = None,
-        access: Mapping[str, Access] = MappingProxyType({}),
+        access: Mapping[str, ListenerSecurity] = MappingProxyType({}),
         on_request: RequestObserver | None = None,
     ) -> None:
         """``access`` says how clients get in at a listener, by its name. Those of others need to do nothing for it.
@@ -71,8 +71,8 @@ class Server:
         self._answer: AnswerFunction = controller.answer
         self._access = access
         self._on_request = on_request
-        self._conversations: set[Conversation] = set()
-        self._perhaps_new: dict[Conversation, None] = {}
+        self._conversations: set[ClientSession] = set()
+        self._perhaps_new: dict[ClientSession, None] = {}
         """Those that may have to make room, the oldest first."""
         self._waiting_for_ends = trio.lowlevel.ParkingLot()
         self._accepting = trio.CancelScope()
@@ -129,8 +129,8 @@ class Server:
                     with self._accepting:
                         async with trio.open_nursery() as acceptors:
                             for config, sockets in listeners:
-                                for socket in sockets:
-                                    acceptors.start_soon(self._accept, socket, config, connections, beside)
+                                for listener in sockets:
+                                    acceptors.start_soon(self._accept, listener, config, connections, beside)
                             task_status.started()
                 finally:
                     with trio.CancelScope(shield=True):
@@ -163,7 +163,7 @@ class Server:
 
     async def _admit(
         self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, beside: trio.Nursery | None = None
-    ) -> Conversation | None:
+    ) -> ClientSession | None:
         """Begin a conversation, or return ``None`` if the limits don't allow one more.
 
         With ``beside``, a nursery, one watch may serve this and other streams.
@@ -175,9 +175,9 @@ class Server:
         if full and isinstance(stream, trio.SocketStream):
             stream = _with_lowest_number(stream)
         # This is imported with the first client, since it imports all that reads and answers requests.
-        from mockcontroller.listener.session import Conversation
+        from mockcontroller.listener.session import ClientSession
 
-        conversation = Conversation(
+        conversation = ClientSession(
             self._controller,
             stream,
             peer,
@@ -210,7 +210,7 @@ class Server:
                 return True
         return False
 
-    async def _converse(self, conversation: Conversation) -> None:
+    async def _converse(self, conversation: ClientSession) -> None:
         try:
             await conversation.run()
         finally:

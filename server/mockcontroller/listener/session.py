@@ -39,10 +39,10 @@ from typing import TYPE_CHECKING, Final, Protocol
 import trio
 
 from kafkaproto.protocol.frames import Request
-from mockcontroller.exchange.requests import ANONYMOUS, Client, Reply, RequestCheck, RequestContext, SpoiltReply
+from mockcontroller.exchange.requests import ANONYMOUS, Client, FaultyResponse, Reply, RequestCheck, RequestContext
 from mockcontroller.listener.connection import NEED_DATA, Closed, Connection
 from mockcontroller.listener.limits import Limits
-from mockcontroller.listener.response_queue import Answers, PeerGoneError, close_stream
+from mockcontroller.listener.response_queue import PeerGoneError, ResponseQueue, close_stream
 from mockcontroller.listener.sockets import TURN_S
 from mockcontroller.logs.formatters import request_log
 from mockcontroller.security.hosts import client_host
@@ -52,7 +52,7 @@ if TYPE_CHECKING:
     from mockcontroller.listener.handshake import LimitedSession
     from mockcontroller.listener.sockets import SocketWatch
     from mockcontroller.options.listeners import ListenerConfig, ListenerKind
-    from mockcontroller.security.listener_security import Access
+    from mockcontroller.security.listener_security import ListenerSecurity
     from mockcontroller.security.scram import ScramKeys
 
 logger = logging.getLogger("mockcontroller.server")
@@ -102,7 +102,7 @@ over, or the client has to send more (`NEED_DATA`).
 """
 
 
-class Conversation:
+class ClientSession:
     """Serves one stream from its first byte to its end. `run` may be called once."""
 
     def __init__(
@@ -113,7 +113,7 @@ class Conversation:
         *,
         limits: Limits,
         listener: ListenerConfig,
-        access: Access | None = None,
+        access: ListenerSecurity | None = None,
         on_request: RequestObserver | None = None,
         watch: SocketWatch | None = None,
     ) -> None:
@@ -136,7 +136,7 @@ class Conversation:
             check_of=lambda key: controller.check_of(key, listener.kind),
             max_frame=limits.max_frame_bytes,
         )
-        self._answers = Answers(stream)
+        self._answers = ResponseQueue(stream)
         self._scope = trio.CancelScope()
         self._idle_since = trio.current_time()
         self._session: LimitedSession | None = None
@@ -226,26 +226,31 @@ class Conversation:
                 return
             pause = await self._listen()
 
-    async def _let_in(self, access: Access) -> _Pause:
+    async def _let_in(self, access: ListenerSecurity) -> _Pause:
         """Let the client in, or return why it may not come in."""
-        from mockcontroller.listener.handshake import LimitedSession, NotAdmittedError, log_in, secure
+        from mockcontroller.listener.handshake import (
+            HandshakeRejectedError,
+            LimitedSession,
+            authenticate,
+            negotiate_tls,
+        )
 
         refused = Closed(f"it took more than {self._admission_timeout:g} s for the TLS handshake or its login")
         self._listening = True
         try:
             with trio.move_on_after(self._admission_timeout):
                 if access.tls is not None:
-                    self._stream, principal = await secure(access, self._stream)
-                    self._answers, self._watch = Answers(self._stream), None
+                    self._stream, principal = await negotiate_tls(access, self._stream)
+                    self._answers, self._watch = ResponseQueue(self._stream), None
                     self._client = self._client._replace(principal=principal)
                 if access.wants_login:
-                    session = await log_in(access, self._stream, self._connection, self._client, self._controller)
+                    session = await authenticate(access, self._stream, self._connection, self._client, self._controller)
                     self._client = self._client._replace(principal=session.principal)
                     if session.seconds is not None:
                         self._session = LimitedSession(access, self._controller, session)
                 # Requests may have come with the end of the login.
                 return _TURN_OVER
-        except NotAdmittedError as error:
+        except HandshakeRejectedError as error:
             refused = error.closed
             self._answers.gathered.append(error.last_answer)
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
@@ -286,12 +291,12 @@ class Conversation:
             return self._log_failure(error)
         finally:
             context, self._awaited = self._awaited, None
-        if isinstance(reply, SpoiltReply):
+        if isinstance(reply, FaultyResponse):
             assert context is not None
             return await self._spoil(context, reply)
         return self._handle_requests(context, reply)
 
-    async def _spoil(self, context: RequestContext, reply: SpoiltReply) -> _Pause:
+    async def _spoil(self, context: RequestContext, reply: FaultyResponse) -> _Pause:
         """Answer as a fault wants it, and go on unless it ends the connection."""
         log = request_log()
         if log is not None:

@@ -24,7 +24,7 @@ TURN_S = 0.002
 """For so long one client's requests are handled before others have their turn. No request is interrupted."""
 
 
-class Watched(Protocol):
+class WatchedSocket(Protocol):
     """Reads from a socket and writes to it while the connection's own task sleeps.
 
     The methods must not raise. They are called only while the socket is watched.
@@ -44,14 +44,14 @@ class SocketWatch:
 
     def __init__(self) -> None:
         self._epoll = select.epoll()
-        self._watched: dict[int, Watched] = {}
+        self._watched: dict[int, WatchedSocket] = {}
 
     @classmethod
     def made(cls) -> Self | None:
         """A new watch, or ``None`` if the system has no epoll."""
         return cls() if sys.platform == "linux" else None
 
-    def watch(self, descriptor: int, watched: Watched) -> None:
+    def watch(self, descriptor: int, watched: WatchedSocket) -> None:
         """Have ``watched`` read when there are bytes."""
         self._epoll.register(descriptor, select.EPOLLIN)
         self._watched[descriptor] = watched
@@ -71,7 +71,7 @@ class SocketWatch:
                 await trio.lowlevel.wait_readable(epoll)
                 # Every socket with bytes has one turn. If that takes long, the first answers are sent before the last
                 # sockets are read.
-                read: list[Watched] = []
+                read: list[WatchedSocket] = []
                 answers_leave = math.inf
                 for descriptor, _ in epoll.poll(0):
                     now = current_time()
@@ -86,7 +86,7 @@ class SocketWatch:
                 _answer(read)
 
 
-def _answer(read: list[Watched]) -> None:
+def _answer(read: list[WatchedSocket]) -> None:
     # The log is written first, so that whoever has an answer finds its request there.
     flush_requests()
     for watched in read:

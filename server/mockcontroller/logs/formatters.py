@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, TextIO
 
 from kafkaproto.messages.base import Struct
 from kafkaproto.uuids import uuid_to_text
-from mockcontroller.logs.stdio import Output, without_waiting
+from mockcontroller.logs.stdio import Output, open_nonblocking
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.requests import Reply, RequestContext
@@ -97,7 +97,7 @@ def _request_text(context: RequestContext, reply: Reply, outcome: str) -> str:
     asked = _asked(client.peer, client.principal, header.client_id, name, version)
     if not reply.records:
         return f"{asked} {outcome}"
-    return " ".join([asked, outcome, *map(record_text, reply.records)])
+    return " ".join([asked, outcome, *map(format_record, reply.records)])
 
 
 @lru_cache(maxsize=256)
@@ -105,8 +105,8 @@ def _asked(peer: str, principal: str, client_id: str | None, name: str, version:
     # This is most of the work of a line, and the same for all requests of one kind on a connection.
     from mockcontroller.exchange.requests import ANONYMOUS
 
-    who = escape(peer) if principal == ANONYMOUS else word(f"{principal}@{peer}")
-    shown = "-" if client_id is None else word(client_id)
+    who = escape(peer) if principal == ANONYMOUS else quote(f"{principal}@{peer}")
+    shown = "-" if client_id is None else quote(client_id)
     return f"{who} {shown} {name.removesuffix('Request')} v{version}"
 
 
@@ -117,7 +117,7 @@ def escape(text: str) -> str:
     return "".join(sign if sign.isprintable() else sign.encode("unicode_escape").decode("ascii") for sign in text)
 
 
-def word(text: str) -> str:
+def quote(text: str) -> str:
     """The text as one word of a line. It is quoted if it is empty, has blanks or quotes, or looks like the sign for
     null.
     """
@@ -127,7 +127,7 @@ def word(text: str) -> str:
     return shown
 
 
-def record_text(record: Struct) -> str:
+def format_record(record: Struct) -> str:
     """The record on one line. Features are ``name: min-max``, and uuids as Kafka writes them. Bytes are only
     counted.
     """
@@ -248,7 +248,7 @@ class JsonFormatter(_Formatter):
                 "api_key": request.api_key,
                 "api_version": request.api_version,
                 "outcome": reply.outcome,
-                "records": [record_text(record) for record in reply.records],
+                "records": [format_record(record) for record in reply.records],
             }
         )
 
@@ -323,7 +323,7 @@ def configure(
         record = _package.makeRecord(__name__, logging.WARNING, __file__, 0, text, (count,), None)
         return formatter.format(record) + "\n"
 
-    _root.handlers[:] = [_Lines(without_waiting(stream, left_out), formatter)]
+    _root.handlers[:] = [_Lines(open_nonblocking(stream, left_out), formatter)]
     _root.setLevel(logging.WARNING)
     _package.setLevel(level)
     # Otherwise the logging library prints a traceback when nobody reads the log any more.

@@ -42,7 +42,7 @@ def open_missing() -> None:
 def print_line(line: str) -> None:
     """Print a line on stdout. Nobody has to listen there."""
     try:
-        stream = without_waiting(sys.stdout)
+        stream = open_nonblocking(sys.stdout)
         stream.write(line + "\n")
         stream.flush()
     except OSError:
@@ -50,7 +50,7 @@ def print_line(line: str) -> None:
         sys.stdout = None
 
 
-def without_waiting(stream: TextIO, left_out: Callable[[int], str] = lambda _: "") -> TextIO | Output:
+def open_nonblocking(stream: TextIO, left_out: Callable[[int], str] = lambda _: "") -> TextIO | Output:
     """An `Output` that writes to the stream and never waits for a reader. A file has no reader, and is returned itself.
 
     ``left_out`` makes the line that says how many lines are missing.
@@ -68,7 +68,7 @@ class Output:
     """Lines for whoever reads a pipe, a terminal or a socket."""
 
     def __init__(self, stream: TextIO, left_out: Callable[[int], str], *, most_waiting: int = _MOST_WAITING) -> None:
-        """`without_waiting` explains ``left_out``. At most ``most_waiting`` bytes wait for the reader."""
+        """`open_nonblocking` explains ``left_out``. At most ``most_waiting`` bytes wait for the reader."""
         self._descriptor = stream.fileno()
         self._write_at_once = _without_waiting_by(self._descriptor)
         self._encoding = stream.encoding

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, ClassVar, NamedTuple, TypeVar
 
 from kafkaproto import messages
 from kafkaproto.constants import AclResourceType, PatternType
-from mockcontroller.metadata.section import Part
+from mockcontroller.metadata.section import ImageSection
 
 if TYPE_CHECKING:
     from kafkaproto.messages import AccessControlEntryRecord, RemoveAccessControlEntryRecord
@@ -97,7 +97,7 @@ AclsByCaller = dict[Caller, Counter[Acl]]
 """The ACLs of one pattern, and under how many ids there is each."""
 
 
-class Acls(Part, Mapping[uuid.UUID, Acl]):
+class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
     """ACLs by id, in ascending order of the ids."""
 
     def __init__(self, by_id: Mapping[uuid.UUID, Acl] | None = None) -> None:

@@ -23,7 +23,7 @@ from kafkaproto.messages.leader_change_message import Voter as LeaderChangeVoter
 from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels, feature_level_records
 from kafkaproto.protocol.levels import METADATA_TRANSACTIONS_LEVEL
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, ReleaseFacts
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 
@@ -48,21 +48,21 @@ def voters_record(voters: Iterable[Voter]) -> VotersRecord:
     return VotersRecord(voters=[voter.entry() for voter in voters])
 
 
-def first_control_batch(leader_id: int, voters: tuple[Voter, ...], *, dynamic: bool) -> Draft:
+def first_control_batch(leader_id: int, voters: tuple[Voter, ...], *, dynamic: bool) -> PendingBatch:
     """The first batch of a log. In a dynamic quorum it also has kraft.version and the voters."""
     records: list[Message] = [leader_change(leader_id, voters)]
     if dynamic:
         records.append(KRaftVersionRecord(kraft_version=FIRST_DYNAMIC_KRAFT_VERSION))
         records.append(voters_record(voters))
-    return Draft.control_batch(*records)
+    return PendingBatch.control_batch(*records)
 
 
-def bootstrap_batch(facts: ReleaseFacts, metadata_version: int) -> Draft:
+def bootstrap_batch(facts: ReleaseFacts, metadata_version: int) -> PendingBatch:
     """The first data batch, with the finalized features. It is a transaction if metadata.version has those."""
     records: list[Message] = list(_bootstrap_records(facts, metadata_version))
     if metadata_version >= METADATA_TRANSACTIONS_LEVEL:
         records = [BeginTransactionRecord(name=TRANSACTION_NAME), *records, EndTransactionRecord()]
-    return Draft.data(*records)
+    return PendingBatch.data(*records)
 
 
 def _bootstrap_records(facts: ReleaseFacts, metadata_version: int) -> Iterator[Message]:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL, DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.metadata.registrations import Endpoint, FeatureRange
-from mockcontroller.metadata.section import Part
+from mockcontroller.metadata.section import ImageSection
 
 if TYPE_CHECKING:
     from kafkaproto.messages import (
@@ -137,7 +137,7 @@ def _structs(with_static_configs: bool) -> Any:
     return register_broker_record
 
 
-class Brokers(Part, Mapping[int, BrokerRegistration]):
+class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
     """Registrations by broker id; iterates in ascending order of the ids."""
 
     def __init__(

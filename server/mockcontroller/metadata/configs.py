@@ -7,7 +7,7 @@ from typing import ClassVar, NamedTuple
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord
-from mockcontroller.metadata.section import Part
+from mockcontroller.metadata.section import ImageSection
 
 
 class Resource(NamedTuple):
@@ -20,7 +20,7 @@ class Resource(NamedTuple):
 ALL_BROKERS = Resource(ConfigResourceType.BROKER, "")
 
 
-class Configs(Part, Mapping[Resource, Mapping[str, str]]):
+class Configs(ImageSection, Mapping[Resource, Mapping[str, str]]):
     """Values by resource and config name. A resource without any value is not there."""
 
     def __init__(self, values: Mapping[Resource, Mapping[str, str]] | None = None) -> None:

@@ -6,10 +6,10 @@ from collections.abc import Iterator, Mapping
 
 from kafkaproto.messages import FeatureLevelRecord
 from kafkaproto.protocol.releases import METADATA_VERSION
-from mockcontroller.metadata.section import Part
+from mockcontroller.metadata.section import ImageSection
 
 
-class FinalizedFeatures(Part, Mapping[str, int]):
+class FinalizedFeatures(ImageSection, Mapping[str, int]):
     """Levels by name. A feature at level 0 is not finalized. kraft.version is not here, but in the quorum state.
 
     ``epoch`` is the offset of the last record of the batch that last changed a feature, or -1 before the first. On a

@@ -21,7 +21,7 @@ from mockcontroller.metadata.log import Batch
 from mockcontroller.metadata.producer_ids import ProducerIds
 from mockcontroller.metadata.quorum import QuorumState
 from mockcontroller.metadata.registrations import Registrations
-from mockcontroller.metadata.section import Part
+from mockcontroller.metadata.section import ImageSection
 from mockcontroller.metadata.topics import Topics
 
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ class Image:
     credentials: ScramCredentials
     tokens: DelegationTokens
 
-    def __init__(self, parts: Mapping[str, Part] | None = None) -> None:
+    def __init__(self, parts: Mapping[str, ImageSection] | None = None) -> None:
         self.end_offset = 0
         self._before_transaction: Image | None = None
         for name, part in (parts or {name: make() for name, make in _PARTS.items()}).items():
@@ -146,7 +146,7 @@ class Image:
             self.configs.drop(Resource(ConfigResourceType.TOPIC, name))
 
 
-_PARTS: Mapping[str, type[Part]] = get_type_hints(Image)
+_PARTS: Mapping[str, type[ImageSection]] = get_type_hints(Image)
 _OF_DATA_RECORDS = tuple(name for name in _PARTS if name != "quorum")
 """The parts that data records make. Control records stand apart in a snapshot, and no transaction takes them back."""
 

@@ -11,7 +11,7 @@ from collections.abc import Hashable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 from kafkaproto.messages.base import Message, Struct
-from mockcontroller.metadata.section import Part
+from mockcontroller.metadata.section import ImageSection
 
 if TYPE_CHECKING:
     from kafkaproto.messages import (
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 R = TypeVar("R", bound=Struct)
 
 
-def declared(record: R) -> R:
+def drop_unknown_tags(record: R) -> R:
     """The record without fields that its definition doesn't declare. The image has none of these, as in Kafka (K1)."""
     if not record.unknown_tagged_fields and isinstance(record, Message) and not record.STRUCTS:
         # Most records of a snapshot are such plain ones.
@@ -36,7 +36,7 @@ def declared(record: R) -> R:
     made = copy.copy(record)
     made.unknown_tagged_fields = ()
     for name in nested:
-        setattr(made, name, [declared(element) for element in getattr(record, name)])
+        setattr(made, name, [drop_unknown_tags(element) for element in getattr(record, name)])
     return made
 
 
@@ -44,7 +44,7 @@ def _holds_structs(value: object) -> bool:
     return isinstance(value, list) and bool(value) and isinstance(value[0], Struct)
 
 
-class KeptRecords(Part, Mapping[Hashable, Message]):
+class LatestRecordByKey(ImageSection, Mapping[Hashable, Message]):
     """Records by key, in the order in which the keys came."""
 
     def __init__(self, by_key: Mapping[Hashable, Message] | None = None) -> None:
@@ -66,7 +66,7 @@ class KeptRecords(Part, Mapping[Hashable, Message]):
 
     def keep(self, record: Message) -> None:
         """Replay the record, which replaces the one before."""
-        self._by_key[self.key(record)] = declared(record)
+        self._by_key[self.key(record)] = drop_unknown_tags(record)
 
     def drop(self, record: Message) -> None:
         """Replay the record, which takes away the one before, if there is one."""
@@ -79,7 +79,7 @@ class KeptRecords(Part, Mapping[Hashable, Message]):
         return iter(self._by_key.values())
 
 
-class ClientQuotas(KeptRecords):
+class ClientQuotas(LatestRecordByKey):
     """Quotas by the entity, whatever the order of its parts, and by what is limited."""
 
     @staticmethod
@@ -96,7 +96,7 @@ class ClientQuotas(KeptRecords):
     REPLAYS: ClassVar = {"ClientQuotaRecord": change}
 
 
-class ScramCredentials(KeptRecords):
+class ScramCredentials(LatestRecordByKey):
     """Credentials by user and mechanism."""
 
     @staticmethod
@@ -104,16 +104,19 @@ class ScramCredentials(KeptRecords):
         return record.name, record.mechanism
 
     REPLAYS: ClassVar = {
-        "UserScramCredentialRecord": KeptRecords.keep,
-        "RemoveUserScramCredentialRecord": KeptRecords.drop,
+        "UserScramCredentialRecord": LatestRecordByKey.keep,
+        "RemoveUserScramCredentialRecord": LatestRecordByKey.drop,
     }
 
 
-class DelegationTokens(KeptRecords):
+class DelegationTokens(LatestRecordByKey):
     """Tokens by their ids."""
 
     @staticmethod
     def key(record: DelegationTokenRecord | RemoveDelegationTokenRecord) -> Hashable:
         return record.token_id
 
-    REPLAYS: ClassVar = {"DelegationTokenRecord": KeptRecords.keep, "RemoveDelegationTokenRecord": KeptRecords.drop}
+    REPLAYS: ClassVar = {
+        "DelegationTokenRecord": LatestRecordByKey.keep,
+        "RemoveDelegationTokenRecord": LatestRecordByKey.drop,
+    }

@@ -25,7 +25,7 @@ class Record(NamedTuple):
     version: int = 0
 
 
-class Draft(NamedTuple):
+class PendingBatch(NamedTuple):
     """Records to append as one batch. Control records never share a batch with others (Kafka's batch attribute
     0x20).
     """
@@ -34,12 +34,12 @@ class Draft(NamedTuple):
     control: bool = False
 
     @classmethod
-    def data(cls, *messages: Message) -> Draft:
+    def data(cls, *messages: Message) -> PendingBatch:
         """A batch of metadata records, all in version 0."""
         return cls(tuple(Record(message) for message in messages))
 
     @classmethod
-    def control_batch(cls, *messages: Message) -> Draft:
+    def control_batch(cls, *messages: Message) -> PendingBatch:
         """A batch of control records, all in version 0."""
         return cls(tuple(Record(message) for message in messages), control=True)
 
@@ -118,7 +118,7 @@ class InMemoryLog:
         """The number of batches."""
         return len(self._batches)
 
-    def append(self, draft: Draft, *, epoch: int, timestamp: int) -> Batch:
+    def append(self, draft: PendingBatch, *, epoch: int, timestamp: int) -> Batch:
         """Add one batch at the end. Raises ``ValueError`` if it is empty, since no reader could tell its offsets."""
         if not draft.records:
             raise ValueError("a batch must hold a record")

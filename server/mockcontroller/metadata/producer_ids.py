@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, ClassVar
 
 from kafkaproto import messages
-from mockcontroller.metadata.section import PlainPart
+from mockcontroller.metadata.section import PlainSection
 
 if TYPE_CHECKING:
     from kafkaproto.messages import ProducerIdsRecord
 
 
-class ProducerIds(PlainPart):
+class ProducerIds(PlainSection):
     """``next_id`` is the first id of the next block that a broker gets, -1 before the first block."""
 
     def __init__(self) -> None:

@@ -14,7 +14,7 @@ from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.voters_record import Endpoint, KRaftVersionFeature
 from kafkaproto.messages.voters_record import Voter as RecordVoter
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST, LEFT_OUT_PORT
-from mockcontroller.metadata.section import PlainPart
+from mockcontroller.metadata.section import PlainSection
 
 
 class Voter(NamedTuple):
@@ -47,7 +47,7 @@ class Voter(NamedTuple):
         )
 
 
-class QuorumState(PlainPart):
+class QuorumState(PlainSection):
     """``recorded_voters`` is empty before the first VotersRecord.
 
     Until then only the node's configuration has the voters.

@@ -14,7 +14,7 @@ from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.messages.register_controller_record import ControllerEndpoint, ControllerFeature
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST, LEFT_OUT_PORT
-from mockcontroller.metadata.section import Part
+from mockcontroller.metadata.section import ImageSection
 
 if TYPE_CHECKING:
     from kafkaproto.messages import UnregisterControllerRecord
@@ -97,7 +97,7 @@ class ControllerRegistration(NamedTuple):
         return next((endpoint for endpoint in self.endpoints if endpoint.name == listener), None)
 
 
-class Registrations(Part, Mapping[int, ControllerRegistration]):
+class Registrations(ImageSection, Mapping[int, ControllerRegistration]):
     """Registrations by controller id; iterates in ascending order of the ids."""
 
     def __init__(self, by_id: Mapping[int, ControllerRegistration] | None = None) -> None:

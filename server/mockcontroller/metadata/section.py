@@ -10,7 +10,7 @@ from typing import Any, ClassVar, Self
 from kafkaproto.messages.base import Message
 
 
-class Part(ABC):
+class ImageSection(ABC):
     """What the log says about one subject. Two parts are equal if they say the same, wherever their logs say it."""
 
     __slots__ = ()
@@ -21,7 +21,7 @@ class Part(ABC):
     """
 
     @abstractmethod
-    def clone(self) -> Part:
+    def clone(self) -> ImageSection:
         """An equal part. Later changes of one don't affect the other."""
 
     @abstractmethod
@@ -29,7 +29,7 @@ class Part(ABC):
         """The records that a snapshot has for this part at that metadata.version."""
 
 
-class PlainPart(Part):
+class PlainSection(ImageSection):
     """A part whose attributes are all it has. Their values never change; they are only replaced."""
 
     def __eq__(self, other: object) -> bool:

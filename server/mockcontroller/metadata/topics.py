@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, ClassVar
 from kafkaproto import messages
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL, ELIGIBLE_LEADER_REPLICAS_LEVEL
-from mockcontroller.metadata.keyed_records import declared
-from mockcontroller.metadata.section import Part
+from mockcontroller.metadata.keyed_records import drop_unknown_tags
+from mockcontroller.metadata.section import ImageSection
 
 if TYPE_CHECKING:
     from kafkaproto.messages import (
@@ -29,7 +29,7 @@ NO_LEADER_CHANGE = -2
 NO_RECOVERY_STATE_CHANGE = -1
 
 
-class Topics(Part, Mapping[uuid.UUID, str]):
+class Topics(ImageSection, Mapping[uuid.UUID, str]):
     """Names by topic id, in the order of creation. The record of a partition may be replaced, but never changes."""
 
     def __init__(self) -> None:
@@ -82,14 +82,14 @@ class Topics(Part, Mapping[uuid.UUID, str]):
 
     def set_partition(self, record: PartitionRecord) -> None:
         """Replay the record."""
-        self._partitions.setdefault(record.topic_id.int, {})[record.partition_id] = declared(record)
+        self._partitions.setdefault(record.topic_id.int, {})[record.partition_id] = drop_unknown_tags(record)
 
     def change_partition(self, record: PartitionChangeRecord) -> None:
         """Replay the record, if its partition is there."""
         partitions = self._partitions.get(record.topic_id.int)
         old = None if partitions is None else partitions.get(record.partition_id)
         if partitions is not None and old is not None:
-            partitions[record.partition_id] = changed(old, record)
+            partitions[record.partition_id] = apply_change(old, record)
 
     def clear_eligible_leader_replicas(self, record: ClearElrRecord) -> None:
         """Replay the record, for one topic, or for all if the name is empty."""
@@ -122,7 +122,7 @@ class Topics(Part, Mapping[uuid.UUID, str]):
     }
 
 
-def changed(old: PartitionRecord, change: PartitionChangeRecord) -> PartitionRecord:
+def apply_change(old: PartitionRecord, change: PartitionChangeRecord) -> PartitionRecord:
     """The partition after the change. Its epoch goes up, and the leader's too if the change names a leader.
 
     Most records of an old log are such changes. So each field is set by a line of its own, which takes a fifth of the

@@ -56,7 +56,7 @@ class RegistrationError(Exception):
     """The broker is not registered and gives up; the text says why."""
 
 
-class End(Enum):
+class ShutdownResult(Enum):
     """How the broker ended after `MockBroker.stop`."""
 
     LET_GO = "the controller let it go"
@@ -66,7 +66,7 @@ class End(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Ready:
+class ReadyInfo:
     """What is known of a broker that is ready.
 
     ``state`` is ``unfenced``, or ``registered`` if the broker is to stay fenced. ``static_configs`` is how many it
@@ -91,7 +91,7 @@ class MockBroker:
         self,
         settings: BrokerSettings,
         *,
-        on_ready: Callable[[Ready], None] = lambda _: None,
+        on_ready: Callable[[ReadyInfo], None] = lambda _: None,
         connect: Connector = open_stream,
     ) -> None:
         self._settings = settings
@@ -126,24 +126,24 @@ class MockBroker:
         self._registering.cancel()
         self._scope.deadline = min(self._scope.deadline, trio.current_time() + timeout_s)
 
-    async def run(self) -> End:
+    async def run(self) -> ShutdownResult:
         """Register and heartbeat until `stop`. Returns how that ended. Raises ``RegistrationError``."""
-        registered: Ready | None = None
+        registered: ReadyInfo | None = None
         try:
             with self._scope:
                 with self._registering:
                     registered = await self._register()
                 if registered is None:
-                    return End.NEVER_REGISTERED
+                    return ShutdownResult.NEVER_REGISTERED
                 return await self._live(registered)
-            return End.NOT_LET_GO
+            return ShutdownResult.NOT_LET_GO
         finally:
             with trio.CancelScope(shield=True):
                 await self._controller.leave()
 
     # -- registering
 
-    async def _register(self) -> Ready:
+    async def _register(self) -> ReadyInfo:
         seconds = self._settings.registration_timeout_ms / 1000
         last = ""
 
@@ -176,7 +176,7 @@ class MockBroker:
             f"not registered within {seconds:g} s: {last or self._controller.trouble or 'no answer'}"
         )
 
-    def _note(self, connection: BrokerConnection, epoch: int) -> Ready:
+    def _note(self, connection: BrokerConnection, epoch: int) -> ReadyInfo:
         version = connection.version_of(BrokerRegistrationRequest)
         static_configs = len(self._settings.static_configs) if version >= STATIC_CONFIGS_VERSION else None
         logger.info(
@@ -188,25 +188,25 @@ class MockBroker:
             "without static configs" if static_configs is None else f"{static_configs} static configs",
         )
         assert self._controller.cluster_id is not None
-        return Ready(
+        return ReadyInfo(
             "registered", self._settings.broker_id, epoch, self._controller.cluster_id, version, static_configs
         )
 
     # -- heartbeats
 
-    async def _live(self, registered: Ready) -> End:
+    async def _live(self, registered: ReadyInfo) -> ShutdownResult:
         interval = self._settings.heartbeat_interval_ms / 1000
         stay_fenced = self._settings.stay_fenced
         caught_up = unfenced = False
         while True:
             stopping = self._stopping.is_set()
             if stopping and self._stale:
-                return End.UNREGISTERED
+                return ShutdownResult.UNREGISTERED
             answer = await self._heartbeat(registered, want_fence=stay_fenced or not caught_up, leave=stopping)
             at_once = self._stopping.is_set() and (self._stale or not stopping)
             if answer is not None:
                 if stopping and answer.should_shut_down:
-                    return End.LET_GO
+                    return ShutdownResult.LET_GO
                 # Like a real broker, it asks to be unfenced as soon as it has caught up.
                 at_once = at_once or (answer.is_caught_up and not caught_up and not stay_fenced)
                 caught_up = caught_up or answer.is_caught_up
@@ -220,12 +220,12 @@ class MockBroker:
                     if stopping:
                         await trio.sleep_forever()
 
-    def _tell(self, registered: Ready, unfenced: bool) -> None:
+    def _tell(self, registered: ReadyInfo, unfenced: bool) -> None:
         if not self._was_ready and (unfenced or self._settings.stay_fenced):
             self._was_ready = True
             self._on_ready(replace(registered, state="unfenced") if unfenced else registered)
 
-    async def _heartbeat(self, ready: Ready, *, want_fence: bool, leave: bool) -> BrokerHeartbeatResponse | None:
+    async def _heartbeat(self, ready: ReadyInfo, *, want_fence: bool, leave: bool) -> BrokerHeartbeatResponse | None:
         """The answer. ``None`` if the heartbeat was refused, which is logged."""
 
         async def request(connection: BrokerConnection) -> BrokerHeartbeatRequest:

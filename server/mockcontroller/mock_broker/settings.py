@@ -27,7 +27,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.node_settings import read
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.config.definitions import ConfigDef
@@ -113,9 +113,9 @@ class BrokerSettings:
             # Read here only so that an error names the option.
             addresses({"--listener": properties[ADVERTISED]}, "--listener")
         if release_of(release) not in RELEASES:
-            raise ConfigError(f"--release: {release!r} is not one of {', '.join(RELEASES)}")
+            raise OptionError(f"--release: {release!r} is not one of {', '.join(RELEASES)}")
         if not 0 <= max_version <= NEWEST_REGISTRATION:
-            raise ConfigError(f"--max-version: from 0 to {NEWEST_REGISTRATION}, not {max_version}")
+            raise OptionError(f"--max-version: from 0 to {NEWEST_REGISTRATION}, not {max_version}")
         facts = release_facts(release)
         identity = _broker_id(properties)
         directories = tuple(_directories(properties, identity))
@@ -166,9 +166,9 @@ def _definitions(constraints: str | Path) -> ConfigDef:
     try:
         return load_constraints(constraints).broker(broker_configs())
     except OSError as error:
-        raise ConfigError(f"--config-constraints: {constraints}: {error.strerror or error}") from None
+        raise OptionError(f"--config-constraints: {constraints}: {error.strerror or error}") from None
     except ValueError as error:
-        raise ConfigError(f"--config-constraints: {constraints}: {error}") from None
+        raise OptionError(f"--config-constraints: {constraints}: {error}") from None
 
 
 def _number(properties: Mapping[str, str], name: str, default: int, lowest: int = 1) -> int:
@@ -176,25 +176,25 @@ def _number(properties: Mapping[str, str], name: str, default: int, lowest: int 
     if text is None:
         return default
     if not re.fullmatch(r"[0-9]{1,10}", text.strip()) or not lowest <= int(text) <= _INT32_MAX:
-        raise ConfigError(f"{name}: not a whole number from {lowest} to {_INT32_MAX}")
+        raise OptionError(f"{name}: not a whole number from {lowest} to {_INT32_MAX}")
     return int(text)
 
 
 def _broker_id(properties: Mapping[str, str]) -> int:
     name = next((key for key in ("node.id", "broker.id") if key in properties), None)
     if name is None:
-        raise ConfigError("which broker it is: give --id, or node.id in --config")
+        raise OptionError("which broker it is: give --id, or node.id in --config")
     return _number(properties, name, 0, lowest=0)
 
 
 def _controllers(given: str | None) -> tuple[Address, ...]:
     # Never taken from the properties. They may name a real cluster, which a mock joins only if it is told to.
     if not given:
-        raise ConfigError("where the controllers are: give --bootstrap-controller; those in --config are not used")
+        raise OptionError("where the controllers are: give --bootstrap-controller; those in --config are not used")
     try:
         return parse_addresses(given)
     except ValueError as error:
-        raise ConfigError(f"--bootstrap-controller: {error}") from None
+        raise OptionError(f"--bootstrap-controller: {error}") from None
 
 
 def _with_name(text: str) -> str:
@@ -238,14 +238,14 @@ def _directories(properties: Mapping[str, str], broker_id: int) -> Iterator[_Dir
         try:
             found = read_meta_properties(path)
         except OSError as error:
-            raise ConfigError(f"{path}: {error.strerror or error}") from None
+            raise OptionError(f"{path}: {error.strerror or error}") from None
         except FileError as error:
-            raise ConfigError(str(error)) from None
+            raise OptionError(str(error)) from None
         if found.node_id != broker_id:
-            raise ConfigError(f"{path}: node.id is {found.node_id}, and not {broker_id}")
+            raise OptionError(f"{path}: node.id is {found.node_id}, and not {broker_id}")
         cluster_id = cluster_id or found.cluster_id
         if found.cluster_id != cluster_id:
-            raise ConfigError(f"{path}: cluster.id is {found.cluster_id}, and {cluster_id} in another of log.dirs")
+            raise OptionError(f"{path}: cluster.id is {found.cluster_id}, and {cluster_id} in another of log.dirs")
         yield _Directory(folder, found.cluster_id, found.directory_id or uuid.uuid4())
 
 
@@ -260,5 +260,5 @@ def _cordoned(properties: Mapping[str, str], directories: Iterable[_Directory]) 
         named = dict.fromkeys(ids)
     for folder in named:
         if folder not in ids:
-            raise ConfigError(f"{CORDONED_LOG_DIRS}: an entry is not among log.dirs, as each must be, or * alone")
+            raise OptionError(f"{CORDONED_LOG_DIRS}: an entry is not among log.dirs, as each must be, or * alone")
         yield ids[folder]

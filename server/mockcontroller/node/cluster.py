@@ -24,8 +24,8 @@ from mockcontroller.options.listeners import ListenerConfig, loopback_of
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
-    from mockcontroller.faults.registry import Faults
-    from mockcontroller.node.notifier import Changes
+    from mockcontroller.faults.registry import FaultRegistry
+    from mockcontroller.node.notifier import Notifier
     from mockcontroller.node.plan import Plan
     from mockcontroller.options.listeners import ListenerKind
     from mockcontroller.options.node import NodeConfig
@@ -66,7 +66,7 @@ class Cluster:
     ) -> None:
         """``on_request`` gets each request before the controller does, with the id of the node that was asked."""
         self.plan = plan
-        self._changes: Changes | None = None
+        self._changes: Notifier | None = None
         self.raft = self._first_quorum()
         self.listeners: dict[int, tuple[ListenerConfig, ...]] = {}
         """The listeners of each node, also of one that was killed, with the ports that they have."""
@@ -75,7 +75,7 @@ class Cluster:
         self._files = contextlib.ExitStack()
         self._committers: dict[int, HeldCommitter] = {}
         self._on_request = on_request
-        self._faults: Faults | None = None
+        self._faults: FaultRegistry | None = None
         self._running: dict[int, _Running] = {}
         self._starts = 0
         self._latest: Node | None = None
@@ -141,12 +141,12 @@ class Cluster:
         }
 
     @property
-    def changes(self) -> Changes:
+    def changes(self) -> Notifier:
         """Happen after each commit and election, and when a fault met a request."""
         if self._changes is None:
-            from mockcontroller.node.notifier import Changes
+            from mockcontroller.node.notifier import Notifier
 
-            self._changes = Changes()
+            self._changes = Notifier()
         return self._changes
 
     def _changed(self) -> None:
@@ -154,13 +154,15 @@ class Cluster:
             self._changes.happened()
 
     @property
-    def faults(self) -> Faults:
+    def faults(self) -> FaultRegistry:
         """The faults that requests to any node may meet."""
         if self._faults is None:
             # Imported only here, because most mocks have none.
-            from mockcontroller.faults.registry import Faults
+            from mockcontroller.faults.registry import FaultRegistry
 
-            self._faults = Faults([node.node_id for node in self.plan.nodes], changed=self._route, hit=self._changed)
+            self._faults = FaultRegistry(
+                [node.node_id for node in self.plan.nodes], changed=self._route, hit=self._changed
+            )
         return self._faults
 
     def take_unmet_faults(self) -> list[str]:
@@ -211,17 +213,17 @@ class Cluster:
                     task_status.started()
                     await self._stopping.wait()
                     if self.raft.brokers:
-                        from mockcontroller.controller.combined_nodes import leave
+                        from mockcontroller.controller.combined_nodes import unregister_brokers
 
-                        await leave(self.raft)
+                        await unregister_brokers(self.raft)
                     for node in self.nodes.values():
                         node.stop()
                 beside.cancel_scope.cancel()
         finally:
             if self.raft.brokers and self.plan.store is not None and self.plan.store.disk_log is not None:
-                from mockcontroller.controller.combined_nodes import leave_at_once
+                from mockcontroller.controller.combined_nodes import unregister_brokers_now
 
-                leave_at_once(self._any_node.controller.state)
+                unregister_brokers_now(self._any_node.controller.state)
             self._close_files()
             with trio.CancelScope(shield=True):
                 for opened in [listener for several in listeners.values() for listener in several]:
@@ -344,9 +346,9 @@ class Cluster:
         """Have requests pass by the faults, as long as there are any."""
         for node in self.nodes.values():
             if self._faults:
-                from mockcontroller.faults.injector import MeetingPoint
+                from mockcontroller.faults.injector import FaultInjector
 
-                node.server.answer_by(MeetingPoint(node.handler, self._faults, self).answer)
+                node.server.answer_by(FaultInjector(node.handler, self._faults, self).answer)
             else:
                 node.server.answer_by(node.handler.answer)
 

@@ -12,27 +12,27 @@ from typing import TYPE_CHECKING, Any
 
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.security.jaas import SETTING as JAAS
-from kafkaproto.security.jaas import password_login
+from kafkaproto.security.jaas import build_sasl_properties
 from mockcontroller.node.plan import Security
 from mockcontroller.options.node_settings import CLIENT_AUTH, ENABLED_MECHANISMS, Settings
-from mockcontroller.options.table import ConfigError
-from mockcontroller.security.listener_security import Access
+from mockcontroller.options.table import OptionError
+from mockcontroller.security.listener_security import ListenerSecurity
 
 if TYPE_CHECKING:
     from mockcontroller.options.listeners import ListenerConfig
-    from mockcontroller.security.auto_tls import Authority, ClientFiles
+    from mockcontroller.security.auto_tls import CertificateAuthority, ClientFiles
 
 
-def secured(listeners: Sequence[ListenerConfig], said: Mapping[str, Any]) -> Security:
+def build_security(listeners: Sequence[ListenerConfig], said: Mapping[str, Any]) -> Security:
     """How clients get in at these listeners. Raises ValueError with one line of text."""
     users, files = dict(_users(said.get("sasl_user", ()))), None
     if "tls" in said:
         listeners, files = _with_keys(listeners, users, said.get("tls_dir"))
     elif "tls_dir" in said:
-        raise ConfigError("--tls-dir: there are files to keep only with --tls auto")
-    found = {listener.name: Access(listener, users) for listener in listeners}
+        raise OptionError("--tls-dir: there are files to keep only with --tls auto")
+    found = {listener.name: ListenerSecurity(listener, users) for listener in listeners}
     if users and not any(access.wants_login for access in found.values()):
-        raise ConfigError("--sasl-user: no listener has logins; listener.security.protocol.map says otherwise")
+        raise OptionError("--sasl-user: no listener has logins; listener.security.protocol.map says otherwise")
     return Security(
         {name: access for name, access in found.items() if access.tls is not None or access.wants_login},
         files,
@@ -57,7 +57,7 @@ def _users(given: str | Iterable[str]) -> Iterable[tuple[str, str]]:
     for entry in [given] if isinstance(given, str) else given:
         name, _, password = entry.partition("=")
         if not name or not password:
-            raise ConfigError("--sasl-user: expected NAME=PASSWORD")
+            raise OptionError("--sasl-user: expected NAME=PASSWORD")
         yield name, password
 
 
@@ -65,15 +65,15 @@ def _with_keys(
     listeners: Sequence[ListenerConfig], users: Mapping[str, str], folder: str | PathLike[str] | None
 ) -> tuple[Sequence[ListenerConfig], ClientFiles]:
     """The listeners with a key that is made now, where they have TLS and no key of their own."""
-    from mockcontroller.security.auto_tls import Authority, ClientFiles
+    from mockcontroller.security.auto_tls import CertificateAuthority, ClientFiles
 
     without_key = [
         listener for listener in listeners if listener.protocol.endswith("SSL") and not _has(listener, "keystore")
     ]
     if not without_key:
-        raise ConfigError("--tls: no listener needs a key; each is in plain text, or has an ssl.keystore of its own")
+        raise OptionError("--tls: no listener needs a key; each is in plain text, or has an ssl.keystore of its own")
     path = None if folder is None else Path(folder)
-    authority = Authority(path)
+    authority = CertificateAuthority(path)
     key = authority.key_store("mock-controller", [listener.advertised.host for listener in listeners])
 
     def with_key(listener: ListenerConfig) -> ListenerConfig:
@@ -88,11 +88,13 @@ def _has(listener: ListenerConfig, store: str) -> bool:
     return any(name.startswith(f"ssl.{store}.") for name in listener.settings)
 
 
-def _client_settings(listener: ListenerConfig, authority: Authority, users: Mapping[str, str]) -> Mapping[str, str]:
+def _client_settings(
+    listener: ListenerConfig, authority: CertificateAuthority, users: Mapping[str, str]
+) -> Mapping[str, str]:
     """How a client gets in at that listener, as the first of the users."""
     found = {"security.protocol": listener.protocol, **authority.trust_store()}
     if listener.settings.get(CLIENT_AUTH, "none") != "none" and not _has(listener, "truststore"):
         found |= authority.key_store("client")
     if users and listener.protocol.startswith("SASL_"):
-        found |= password_login(*next(iter(users.items())), split_list(listener.settings[ENABLED_MECHANISMS]))
+        found |= build_sasl_properties(*next(iter(users.items())), split_list(listener.settings[ENABLED_MECHANISMS]))
     return found

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from mockcontroller.listener.limits import Limits
     from mockcontroller.listener.server import OpenListener
     from mockcontroller.listener.session import RequestObserver
-    from mockcontroller.node.overlay_adapter import Proposal
+    from mockcontroller.node.overlay_adapter import OverlayAdapter
     from mockcontroller.options.listeners import ListenerConfig
     from mockcontroller.options.node import NodeConfig
     from mockcontroller.state.committer import Committer
@@ -70,12 +70,12 @@ class Node:
             ask=self._ask,
             raft=raft,
         )
-        self.handler: Controller | Proposal = self.controller
+        self.handler: Controller | OverlayAdapter = self.controller
         """What the listeners give requests to."""
         if config.values["overlay"] is not None:
-            from mockcontroller.node.overlay_adapter import Proposal
+            from mockcontroller.node.overlay_adapter import OverlayAdapter
 
-            self.handler = Proposal(self.controller, config.values["overlay"])
+            self.handler = OverlayAdapter(self.controller, config.values["overlay"])
         self.server = Server(self.handler, limits=limits, access=security.access, on_request=on_request)
 
     @property
@@ -125,14 +125,14 @@ class Node:
 
     async def _dial(self, host: str, port: int, seconds: float) -> ApiVersionsResponse | None:
         # Imported only here, because the client takes time to import, and few quorums are ever changed.
-        from mockcontroller.node.peer_client import dial
+        from mockcontroller.node.peer_client import probe_api_versions
 
-        return await dial(self._to_others, host, port, seconds)
+        return await probe_api_versions(self._to_others, host, port, seconds)
 
     async def _ask(self, host: str, port: int, seconds: float, request: Message, answer: type[M]) -> M | None:
-        from mockcontroller.node.peer_client import ask
+        from mockcontroller.node.peer_client import send_request
 
-        return await ask(self._to_others, host, port, seconds, request, answer)
+        return await send_request(self._to_others, host, port, seconds, request, answer)
 
 
 def endpoint_of(listener: ListenerConfig) -> Endpoint:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 
-class Changes:
+class Notifier:
     """What nobody waits for costs next to nothing."""
 
     def __init__(self) -> None:

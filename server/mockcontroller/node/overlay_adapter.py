@@ -18,7 +18,7 @@ from kafkaproto.messages.classes import class_of
 from kafkaproto.schema.model import MessageKind
 from mockcontroller.exchange.requests import Reply, RequestCheck, RequestContext
 from mockcontroller.handlers.registry import handler_of
-from mockcontroller.options.overlay import overlaid
+from mockcontroller.options.overlay import load_overlay
 
 if TYPE_CHECKING:
     from kafkaproto.sets import SchemaSet
@@ -29,13 +29,13 @@ if TYPE_CHECKING:
 M = TypeVar("M", bound=Message)
 
 
-class Proposal:
+class OverlayAdapter:
     """What the server needs of a controller, with the messages of that one's overlay."""
 
     def __init__(self, controller: Controller, overlay: str | Path) -> None:
         self._controller = controller
         self._known = controller.schema_set
-        self.schema_set: SchemaSet = overlaid(Path(overlay), *controller.config.overlays)
+        self.schema_set: SchemaSet = load_overlay(Path(overlay), *controller.config.overlays)
         """The messages that clients are understood in."""
 
     @property

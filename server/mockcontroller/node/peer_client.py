@@ -23,7 +23,7 @@ M = TypeVar("M", bound=Message)
 logger = logging.getLogger("mockcontroller.server")
 
 
-async def ask(
+async def send_request(
     settings: Mapping[str, str], host: str, port: int, seconds: float, request: Message, answer: type[M]
 ) -> M | None:
     """Send a request to the node at that address, as a client with these settings of Kafka's.
@@ -48,8 +48,10 @@ async def ask(
     return None
 
 
-async def dial(settings: Mapping[str, str], host: str, port: int, seconds: float) -> ApiVersionsResponse | None:
+async def probe_api_versions(
+    settings: Mapping[str, str], host: str, port: int, seconds: float
+) -> ApiVersionsResponse | None:
     """Ask the node at that address for its api versions."""
     # Every connection begins with ApiVersions. The leader asks once more, and uses that answer.
     question = ApiVersionsRequest(client_software_name=SOFTWARE_NAME, client_software_version=software_version())
-    return await ask(settings, host, port, seconds, question, ApiVersionsResponse)
+    return await send_request(settings, host, port, seconds, question, ApiVersionsResponse)

@@ -16,13 +16,13 @@ from mockcontroller.listener.limits import Limits
 from mockcontroller.options.listeners import OF_SECURITY, listeners_of
 from mockcontroller.options.node import NodeConfig, ids_of
 from mockcontroller.options.scenario import with_scenario
-from mockcontroller.options.table import OF_ONE_NODE, ConfigError, check, default_of
+from mockcontroller.options.table import OF_ONE_NODE, OptionError, check, default_of
 from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
     from mockcontroller.options.listeners import ListenerConfig
     from mockcontroller.security.auto_tls import ClientFiles
-    from mockcontroller.security.listener_security import Access
+    from mockcontroller.security.listener_security import ListenerSecurity
     from mockcontroller.storage.startup import StorageOptions
     from mockcontroller.storage.store import Store
 
@@ -37,7 +37,7 @@ class Security(NamedTuple):
     nodes connect to controllers that run elsewhere.
     """
 
-    access: Mapping[str, Access] = MappingProxyType({})
+    access: Mapping[str, ListenerSecurity] = MappingProxyType({})
     client_files: ClientFiles | None = None
     to_others: Mapping[str, str] = MappingProxyType({})
 
@@ -88,7 +88,7 @@ class Plan(NamedTuple):
     def of(cls, options: Mapping[str, Any]) -> Plan:
         """Make a plan from options, by the names that they have in a program.
 
-        ``None`` stands for an option that wasn't given. Raises ``ConfigError`` or another ValueError, with one line of
+        ``None`` stands for an option that wasn't given. Raises ``OptionError`` or another ValueError, with one line of
         text, if no mock can be made from the options, and ``DirectoryError`` if a directory can't be used. If there is
         a directory, this blocks until it is read. For ``--from-controller`` it runs trio, so it must not be called in a
         trio run, and raises ``ClientError`` if that cluster can't be read.
@@ -105,15 +105,15 @@ class Plan(NamedTuple):
         faults = _faults(said["fault"]) if "fault" in said else ()
         security = OPEN_TO_ALL
         if not said.keys().isdisjoint(OF_SECURITY):
-            from mockcontroller.node.listener_security import secured
+            from mockcontroller.node.listener_security import build_security
 
-            security = secured(listeners, said)
+            security = build_security(listeners, said)
         first, *others = listeners
         nodes, store = _stored(said, first.name) if STORED & said.keys() else (_nodes(said, first.name), None)
         killed = ids_of(said.get("killed", ()), "--killed")
         try:
             _check_nodes(faults, killed, [node.node_id for node in nodes])
-        except ConfigError:
+        except OptionError:
             if store is not None:
                 store.close()
             raise
@@ -139,16 +139,16 @@ class Plan(NamedTuple):
 
 
 def _faults(given: Any) -> tuple[Mapping[str, Any], ...]:
-    from mockcontroller.options.faults import fault_words
+    from mockcontroller.options.faults import parse_fault
 
-    return tuple(map(fault_words, [given] if isinstance(given, str | Mapping) else given))
+    return tuple(map(parse_fault, [given] if isinstance(given, str | Mapping) else given))
 
 
 def _check_nodes(faults: Iterable[Mapping[str, Any]], killed: Iterable[int], node_ids: Sequence[int]) -> None:
-    """Raise `ConfigError` if one of them names a node that isn't there."""
+    """Raise `OptionError` if one of them names a node that isn't there."""
     for node_id in killed:
         if node_id not in node_ids:
-            raise ConfigError(f"--killed {node_id}: the nodes are {', '.join(map(str, node_ids))}")
+            raise OptionError(f"--killed {node_id}: the nodes are {', '.join(map(str, node_ids))}")
     if faults:
         from mockcontroller.options.faults import check_nodes
 
@@ -173,7 +173,7 @@ def _stored(said: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConf
         store = _open_store(said, {**of_the_node, "listener_name": listener_name})
         return (store.config,), store
     if "data_dir" in said:
-        raise ConfigError("--data-dir: a directory is one node's; with --nodes only --from is possible")
+        raise OptionError("--data-dir: a directory is one node's; with --nodes only --from is possible")
     from mockcontroller.storage.effective_options import FIRST_START_OPTIONS
 
     store = _open_store(said, {name: said.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)})
@@ -205,12 +205,12 @@ def _storage_options(said: Mapping[str, Any]) -> StorageOptions:
         return said.get(name, default_of(name))
 
     if {"from_", "from_controller"} <= said.keys():
-        raise ConfigError("--from-controller: only one cluster can be copied; leave out --from")
+        raise OptionError("--from-controller: only one cluster can be copied; leave out --from")
     if "from_controller" in said:
         try:
             parse_addresses(said["from_controller"])
         except ValueError as error:
-            raise ConfigError(f"--from-controller: {error}") from None
+            raise OptionError(f"--from-controller: {error}") from None
     data_dir, source = said.get("data_dir"), said.get("from_")
     return StorageOptions(
         None if data_dir is None else Path(data_dir),

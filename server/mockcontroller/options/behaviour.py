@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL, CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import ReleaseFacts
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 ENCODINGS = ("A+G", "A")
 GUARDS = ("static", "live")
@@ -41,20 +41,20 @@ VANILLA = Behaviour(patched=False)
 
 
 def behaviour_of(facts: ReleaseFacts, options: Mapping[str, Any]) -> Behaviour:
-    """How a node of that release behaves by these options. Raises ``ConfigError``."""
+    """How a node of that release behaves by these options. Raises ``OptionError``."""
     name, encoding, escalate = (options[name] for name in ("behaviour", "encoding", "escalate"))
     guards = frozenset(GUARDS) if options["guards"] is None else _guards(options["guards"])
     if encoding not in (None, *ENCODINGS):
-        raise ConfigError(f"--encoding {encoding}: must be A+G or A")
+        raise OptionError(f"--encoding {encoding}: must be A+G or A")
     if name == "vanilla":
         if encoding not in (None, ENCODINGS[0]) or guards != frozenset(GUARDS) or escalate is not None:
-            raise ConfigError("--encoding, --guards and --escalate say how a patched node behaves; this one is vanilla")
+            raise OptionError("--encoding, --guards and --escalate say how a patched node behaves; this one is vanilla")
         return VANILLA
     if name != "patched":
-        raise ConfigError(f"--behaviour {name}: must be patched or vanilla")
+        raise OptionError(f"--behaviour {name}: must be patched or vanilla")
     can_delete = facts.latest_production_metadata_version.level >= CONTROLLER_UNREGISTRATION_LEVEL
     if escalate and not can_delete:
-        raise ConfigError(f"--escalate: release {facts.release} can't delete a registration; that came with 4.4")
+        raise OptionError(f"--escalate: release {facts.release} can't delete a registration; that came with 4.4")
     return Behaviour(True, encoding or ENCODINGS[0], guards, can_delete if escalate is None else escalate)
 
 
@@ -64,5 +64,5 @@ def _guards(guards: str | Iterable[str]) -> frozenset[str]:
         return frozenset()
     for name in names:
         if name not in GUARDS:
-            raise ConfigError(f"--guards {','.join(names)}: must be static, live, both, or none alone")
+            raise OptionError(f"--guards {','.join(names)}: must be static, live, both, or none alone")
     return frozenset(names)

@@ -15,7 +15,7 @@ from typing import Any
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
 from kafkaproto.uuids import random_uuid, uuid_to_text
 from mockcontroller.options.node import NodeConfig, StaleRegistration
-from mockcontroller.options.table import OPTIONS, ConfigError, Option, default_of
+from mockcontroller.options.table import OPTIONS, Option, OptionError, default_of
 
 _FORM = "expected ID=RELEASE[/patched|vanilla][/SETTING=VALUE]..., for example 3000=4.2/patched"
 _SETTINGS = {option.flag.removeprefix("--"): option for option in OPTIONS.values() if option.in_nodes}
@@ -39,17 +39,17 @@ def node_configs(
     latest that every node knows, and all nodes are voters. In a static quorum a node may have a list of voters of its
     own.
 
-    ``shared`` are options that every node has, unless its entry in ``nodes`` has another value. Raises ``ConfigError``
+    ``shared`` are options that every node has, unless its entry in ``nodes`` has another value. Raises ``OptionError``
     with one line of text.
     """
     parsed = [_Node.parse(entry) for entry in (nodes.split(",") if isinstance(nodes, str) else nodes)]
     ids = [spec.node_id for spec in parsed]
     if len(set(ids)) != len(ids):
-        raise ConfigError(f"--nodes: an id stands twice among {', '.join(ids)}")
+        raise OptionError(f"--nodes: an id stands twice among {', '.join(ids)}")
     stale = StaleRegistration.parse_all(register)
     for registration in stale:
         if str(registration.node_id) in ids:
-            raise ConfigError(
+            raise OptionError(
                 f"--register {registration.node_id}={registration.release}: one of --nodes; it registers itself"
             )
     if metadata_version is None:
@@ -66,7 +66,7 @@ def node_configs(
     leader = next((config for config in made if config.node_id in config.voters), None)
     if leader is None:
         voter_ids = ",".join(map(str, made[0].voters))
-        raise ConfigError(f"--voters {voter_ids}: one of --nodes must lead, and none is a voter")
+        raise OptionError(f"--voters {voter_ids}: one of --nodes must lead, and none is a voter")
     return (leader, *(config._replace(registrations=()) for config in made if config is not leader))
 
 
@@ -82,16 +82,16 @@ class _Node:
         node_id, equals, rest = text.strip().partition("=")
         release, *more = rest.split("/")
         if not equals or not release:
-            raise ConfigError(f"--nodes {text}: {_FORM}")
+            raise OptionError(f"--nodes {text}: {_FORM}")
         release = release_of(release)
         if release not in RELEASES:
-            raise ConfigError(f"--nodes {text}: no release {release!r}; there are {', '.join(RELEASES)}")
+            raise OptionError(f"--nodes {text}: no release {release!r}; there are {', '.join(RELEASES)}")
         behaviour = more.pop(0) if more and "=" not in more[0] else "patched"
         settings: dict[str, str] = {}
         for entry in more:
             name, equals, value = entry.partition("=")
             if not equals or name not in _SETTINGS:
-                raise ConfigError(
+                raise OptionError(
                     f"--nodes {text}: {entry!r} is no setting of a node; there are {', '.join(_SETTINGS)}"
                 )
             settings[name] = value
@@ -106,14 +106,14 @@ class _Node:
             options[_SETTINGS[name].name] = _value(_SETTINGS[name], value)
         try:
             return NodeConfig.of(**options, observer=True)
-        except ConfigError as error:
-            raise ConfigError(f"node {self.node_id} of --nodes: {error}") from None
+        except OptionError as error:
+            raise OptionError(f"node {self.node_id} of --nodes: {error}") from None
 
 
 def _value(option: Option, text: str) -> str | bool:
     if option.type.form == "yes or no":
         if text not in ("on", "off"):
-            raise ConfigError(f"--nodes: {option.name}={text}: must be on or off")
+            raise OptionError(f"--nodes: {option.name}={text}: must be on or off")
         return text == "on"
     # A comma would end the node's entry, so a list has + in its place.
     return text.replace("+", ",") if option.type.form == "list" else text

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.protocol.releases import RELEASES, release_of
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.config.constraints import Constraints
@@ -18,7 +18,7 @@ TOPIC_NAME_MAX = 249
 _NAME = r"[a-zA-Z0-9._-]+"
 
 
-class FirstTopic(NamedTuple):
+class InitialTopic(NamedTuple):
     """A topic that the log begins with."""
 
     name: str
@@ -39,22 +39,22 @@ class ConfigSettings(NamedTuple):
     static_configs: bool = False
     validation: bool = False
     constraints: Constraints | None = None
-    topics: tuple[FirstTopic, ...] = ()
+    topics: tuple[InitialTopic, ...] = ()
     release: str = RELEASES[-1]
 
     @classmethod
     def of(cls, options: Mapping[str, Any]) -> ConfigSettings:
-        """From options of the table. Raises ``ConfigError``.
+        """From options of the table. Raises ``OptionError``.
 
         The file of constraints is read only now. So errors in it are known before the node runs, and later changes of
         it count at the next start.
         """
         validation, constraints = options.get("config_validation"), options.get("config_constraints")
         if validation not in (None, True, False, "on", "off"):
-            raise ConfigError(f"--config-validation {validation}: must be on or off")
+            raise OptionError(f"--config-validation {validation}: must be on or off")
         checks = constraints is not None if validation is None else validation in (True, "on")
         if constraints is not None and not checks:
-            raise ConfigError("--config-constraints: with --config-validation off nothing looks at them")
+            raise OptionError("--config-constraints: with --config-validation off nothing looks at them")
         topic = options.get("topic") or ()
         return cls(
             static_configs=bool(options.get("static_configs")),
@@ -72,25 +72,25 @@ def _constraints(path: str) -> Constraints:
     try:
         return load_constraints(path)
     except (OSError, ValueError) as error:
-        raise ConfigError(f"--config-constraints {path}: {error}") from None
+        raise OptionError(f"--config-constraints {path}: {error}") from None
 
 
-def _topics(texts: Iterable[str]) -> tuple[FirstTopic, ...]:
-    found: dict[str, FirstTopic] = {}
+def _topics(texts: Iterable[str]) -> tuple[InitialTopic, ...]:
+    found: dict[str, InitialTopic] = {}
     for text in texts:
         name, colon, count = text.partition(":")
-        fault = topic_name_fault(name)
+        fault = check_topic_name(name)
         if fault is not None:
-            raise ConfigError(f"--topic {text}: {fault}")
+            raise OptionError(f"--topic {text}: {fault}")
         if colon and not (count.isascii() and count.isdigit() and 1 <= int(count) <= PARTITIONS_MAX):
-            raise ConfigError(f"--topic {text}: partitions must be a number from 1 to {PARTITIONS_MAX}")
+            raise OptionError(f"--topic {text}: partitions must be a number from 1 to {PARTITIONS_MAX}")
         if name in found:
-            raise ConfigError(f"--topic {text}: {name} stands twice")
-        found[name] = FirstTopic(name, int(count) if colon else 1)
+            raise OptionError(f"--topic {text}: {name} stands twice")
+        found[name] = InitialTopic(name, int(count) if colon else 1)
     return tuple(found.values())
 
 
-def topic_name_fault(name: str) -> str | None:
+def check_topic_name(name: str) -> str | None:
     """Why a topic can't have this name. ``None`` if it can (Kafka's ``Topic.validate``)."""
     if not name:
         return "the name of a topic may not be empty"

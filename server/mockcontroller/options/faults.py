@@ -17,10 +17,10 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cache
 from typing import Any, NamedTuple
 
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 
-class Word(NamedTuple):
+class FaultParameter(NamedTuple):
     """One word of a fault.
 
     * ``name`` and ``metavar`` are what is written, and ``help`` says what it does, for people.
@@ -91,7 +91,7 @@ def _node(given: object) -> int | bool:
 def _one_of(*choices: str) -> Callable[[object], str]:
     def read(given: object) -> str:
         if given not in choices:
-            raise ValueError(f"it is one of {', '.join(choices)}{nearest(given, choices)}")
+            raise ValueError(f"it is one of {', '.join(choices)}{suggest_name(given, choices)}")
         return str(given)
 
     return read
@@ -104,7 +104,7 @@ def _api(given: object) -> str:
     key = int(given) if isinstance(given, str) and given.isdecimal() else given
     found = next((name for name in keys if not isinstance(key, (str, bool)) and keys[name] == key), None)
     if found is None:
-        raise ValueError(f"Kafka has no such api{nearest(given, keys)}")
+        raise ValueError(f"Kafka has no such api{suggest_name(given, keys)}")
     return found
 
 
@@ -117,7 +117,7 @@ def _error(given: object) -> str:
     code = int(given) if isinstance(given, str) and re.fullmatch(r"-?\d{1,5}", given) else given
     found = next((name for name in names if not isinstance(code, (str, bool)) and names[name] == code), None)
     if found is None:
-        raise ValueError(f"Kafka has no such error{nearest(given, names)}")
+        raise ValueError(f"Kafka has no such error{suggest_name(given, names)}")
     return found
 
 
@@ -127,78 +127,109 @@ def _where(given: object) -> object:
     raise ValueError('fields of the request\'s JSON form are needed, as {"controllerId": 9990}')
 
 
-WORDS: Mapping[str, Word] = {
+PARAMETERS: Mapping[str, FaultParameter] = {
     parameter.name: parameter
     for parameter in (
-        Word(
-            "api", "NAME",
+        FaultParameter(
+            "api",
+            "NAME",
             "only requests of this api: its name in Kafka, or its key. 94 is UnregisterController and "
             "DecommissionController. A first word alone is the api",
-            _api, "str | int", otherwise="any",
+            _api,
+            "str | int",
+            otherwise="any",
         ),
-        Word("version", "N", "only requests of this version", _number(0), "int", otherwise="any"),
-        Word("client_id", "TEXT", "only requests with this client id", _text, "str", otherwise="any"),
-        Word("principal", "TEXT", "only requests of this principal, as User:alice", _text, "str", otherwise="any"),
-        Word("node", "ID", "only requests to this node", _number(0), "int", otherwise="any"),
-        Word(
-            "where", "JSON",
+        FaultParameter("version", "N", "only requests of this version", _number(0), "int", otherwise="any"),
+        FaultParameter("client_id", "TEXT", "only requests with this client id", _text, "str", otherwise="any"),
+        FaultParameter(
+            "principal", "TEXT", "only requests of this principal, as User:alice", _text, "str", otherwise="any"
+        ),
+        FaultParameter("node", "ID", "only requests to this node", _number(0), "int", otherwise="any"),
+        FaultParameter(
+            "where",
+            "JSON",
             'only requests that have these fields in their JSON form, as {"controllerId": 9990}; in Python also a '
             "function that gets the request as received has it",
-            _where, "Mapping[str, object] | Callable[[ReceivedRequest], object]", otherwise="any",
+            _where,
+            "Mapping[str, object] | Callable[[ReceivedRequest], object]",
+            otherwise="any",
         ),
-        Word("skip", "N", "let so many such requests pass first", _number(0), "int", default=0, otherwise="0"),
-        Word(
-            "times", "N",
+        FaultParameter(
+            "skip", "N", "let so many such requests pass first", _number(0), "int", default=0, otherwise="0"
+        ),
+        FaultParameter(
+            "times",
+            "N",
             "meet so many requests; always (None in Python) is no end",
-            _times, "int | None", default=1, otherwise="1",
+            _times,
+            "int | None",
+            default=1,
+            otherwise="1",
         ),
-        Word(
-            "optional", "",
+        FaultParameter(
+            "optional",
+            "",
             "it may go without meeting any request; else that fails the test that set it",
-            _yes, "bool", default=False,
+            _yes,
+            "bool",
+            default=False,
         ),
-        Word("delay", "SECONDS", "handle the request only after so long", _seconds, "float", default=0),
-        Word("hold", "", "handle the request only after the fault's release()", _yes, "bool", default=False),
-        Word(
-            "elect", "[ID]",
+        FaultParameter("delay", "SECONDS", "handle the request only after so long", _seconds, "float", default=0),
+        FaultParameter("hold", "", "handle the request only after the fault's release()", _yes, "bool", default=False),
+        FaultParameter(
+            "elect",
+            "[ID]",
             "let that node lead, or without an id the next voter, before the request is handled",
-            _node, "int | bool",
+            _node,
+            "int | bool",
         ),
-        Word(
-            "kill", "[ID]",
+        FaultParameter(
+            "kill",
+            "[ID]",
             "let that node crash, or without an id the one that leads, before the request is handled",
-            _node, "int | bool",
+            _node,
+            "int | bool",
         ),
-        Word(
-            "commit", "hold|fail",
+        FaultParameter(
+            "commit",
+            "hold|fail",
             "hold: commit the changes of the request only after the fault's release(); fail: never, so that they are "
             "undone and the answer is NOT_CONTROLLER",
-            _one_of("hold", "fail"), "str",
+            _one_of("hold", "fail"),
+            "str",
         ),
-        Word(
-            "error", "NAME",
+        FaultParameter(
+            "error",
+            "NAME",
             "refuse the request with this error, in the form that its api has for that; nothing changes",
-            _error, "str | int",
+            _error,
+            "str | int",
         ),
-        Word(
-            "drop", "before|after|within",
+        FaultParameter(
+            "drop",
+            "before|after|within",
             "close the connection: before the request is handled; after it was, with its changes committed, but "
             "without an answer; or within the answer, of which one half is sent",
-            _one_of("before", "after", "within"), "str",
+            _one_of("before", "after", "within"),
+            "str",
         ),
-        Word(
-            "throttle_time_ms", "N",
+        FaultParameter(
+            "throttle_time_ms",
+            "N",
             "tell the client in the answer that it is throttled for so long, and read nothing from it meanwhile, as a "
             "broker over quota does",
-            _number(1), "int",
+            _number(1),
+            "int",
         ),
-        Word("corrupt", "N", "damage so many bytes of the answer, from its correlation id on", _number(1), "int"),
-        Word("truncate", "N", "leave out so many bytes at the end of the answer", _number(1), "int"),
+        FaultParameter(
+            "corrupt", "N", "damage so many bytes of the answer, from its correlation id on", _number(1), "int"
+        ),
+        FaultParameter("truncate", "N", "leave out so many bytes at the end of the answer", _number(1), "int"),
     )
-}  # fmt: skip
+}
 """By name, in the order in which they take effect."""
 
-ACTIONS = frozenset(list(WORDS)[list(WORDS).index("optional") + 1 :])
+ACTIONS = frozenset(list(PARAMETERS)[list(PARAMETERS).index("optional") + 1 :])
 """The words that say what happens."""
 
 _WORD = re.compile(r"\s*([^\s=]+)(?:(=)(\S*))?")
@@ -212,45 +243,47 @@ _WITHOUT_EFFECT: Mapping[str, tuple[str, ...]] = {
 """Words that change nothing beside another one."""
 
 
-def fault_words(said: str | Mapping[str, object]) -> dict[str, Any]:
+def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
     """Check the words of a fault, given as a text or a mapping. Returns them as their table reads them.
 
-    Raises `ConfigError`, with the nearest right word where one is wrong.
+    Raises `OptionError`, with the nearest right word where one is wrong.
     """
-    given = words_of_text(said) if isinstance(said, str) else said
+    given = split_parameters(said) if isinstance(said, str) else said
     words = {}
     for name, value in given.items():
-        word = WORDS.get(name)
+        word = PARAMETERS.get(name)
         if word is None:
-            raise ConfigError(f"a fault has no word {name!r}{nearest(name, WORDS)}; it has {', '.join(WORDS)}")
+            raise OptionError(
+                f"a fault has no word {name!r}{suggest_name(name, PARAMETERS)}; it has {', '.join(PARAMETERS)}"
+            )
         if value is None and word.default is None:
             continue
         try:
             words[name] = word.read(value)
         except ValueError as error:
             shown = "" if name == "where" else f"={value}"
-            raise ConfigError(f"fault: {name}{shown}: {error}") from None
+            raise OptionError(f"fault: {name}{shown}: {error}") from None
     if not ACTIONS & words.keys():
-        raise ConfigError(
-            f"a fault has to say what happens: {', '.join(candidate for candidate in WORDS if candidate in ACTIONS)}"
+        raise OptionError(
+            f"a fault has to say what happens: {', '.join(candidate for candidate in PARAMETERS if candidate in ACTIONS)}"
         )
     drop = f"drop={words.get('drop')}"
     for name in _WITHOUT_EFFECT.keys() & {drop, *words}:
         vain = [candidate for candidate in _WITHOUT_EFFECT[name] if candidate in words]
         if vain:
-            raise ConfigError(f"fault: {', '.join(vain)}: without effect beside {name}")
+            raise OptionError(f"fault: {', '.join(vain)}: without effect beside {name}")
     return words
 
 
 def check_nodes(words: Mapping[str, Any], node_ids: Collection[int]) -> None:
-    """`ConfigError` if the words of a fault name a node that isn't there."""
+    """`OptionError` if the words of a fault name a node that isn't there."""
     for name in ("node", "elect", "kill"):
         node_id = words.get(name)
         if node_id is not None and node_id is not True and node_id not in node_ids:
-            raise ConfigError(f"fault: {name}={node_id}: the nodes are {', '.join(map(str, node_ids))}")
+            raise OptionError(f"fault: {name}={node_id}: the nodes are {', '.join(map(str, node_ids))}")
 
 
-def fault_text(words: Mapping[str, Any]) -> str:
+def format_fault(words: Mapping[str, Any]) -> str:
     """The text that says the same as these words."""
 
     def text(name: str, value: object) -> str:
@@ -264,15 +297,15 @@ def fault_text(words: Mapping[str, Any]) -> str:
         shown = plain if re.fullmatch(r"[^\s{\"][^\s]*", plain) else json.dumps(value)
         return f"{name}={shown}"
 
-    return " ".join(text(name, words[name]) for name in WORDS if name in words and words[name] is not False)
+    return " ".join(text(name, words[name]) for name in PARAMETERS if name in words and words[name] is not False)
 
 
-def help_on_words() -> str:
+def format_parameter_help() -> str:
     """All words, for the help of a command."""
     import textwrap
 
     lines = ["the words of a fault, as in --fault 'UnregisterController error=NOT_CONTROLLER':"]
-    for word in WORDS.values():
+    for word in PARAMETERS.values():
         form = f"  {word.form}"
         space = " " * 24
         text = textwrap.fill(word.help, 100, initial_indent=space, subsequent_indent=space)
@@ -280,7 +313,7 @@ def help_on_words() -> str:
     return "\n".join([*lines, ""])
 
 
-def words_of_text(text: str) -> dict[str, object]:
+def split_parameters(text: str) -> dict[str, object]:
     """The words of a text, unchecked. A value is JSON if it begins with a brace or a quote, else it ends at a blank."""
     words: dict[str, object] = {}
     at = 0
@@ -290,14 +323,14 @@ def words_of_text(text: str) -> dict[str, object]:
         value: object = plain
         if not equals:
             # A word alone says yes, but the first one may be the api.
-            name, value = (name, True) if words or name in WORDS else ("api", name)
+            name, value = (name, True) if words or name in PARAMETERS else ("api", name)
         elif plain[:1] in ("{", '"'):
             try:
                 value, at = json.JSONDecoder().raw_decode(text, found.start(3))
             except ValueError:
-                raise ConfigError(f"fault: {name}: this is no JSON") from None
+                raise OptionError(f"fault: {name}: this is no JSON") from None
         if name in words:
-            raise ConfigError(f"fault: {name} is said twice")
+            raise OptionError(f"fault: {name} is said twice")
         words[name] = value
     return words
 
@@ -316,7 +349,7 @@ def api_keys() -> Mapping[str, int]:
     return names
 
 
-def nearest(given: object, known: Iterable[str]) -> str:
+def suggest_name(given: object, known: Iterable[str]) -> str:
     """What is added to an error about a name that isn't known: the one that was probably meant, if there is any."""
     from difflib import get_close_matches
 

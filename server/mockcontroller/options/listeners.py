@@ -8,7 +8,7 @@ from types import MappingProxyType
 from typing import Any, Literal, NamedTuple, get_args
 
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.options.table import ConfigError, default_of, flag
+from mockcontroller.options.table import OptionError, default_of, flag
 
 ListenerKind = Literal["controller", "broker"]
 """The kinds of listeners, by their names in the release facts."""
@@ -57,7 +57,7 @@ OF_SECURITY = ("config", "override", "tls", "tls_dir", "sasl_user")
 """Without any of these options, all listeners are in plain text."""
 
 
-class Place(NamedTuple):
+class ListenerAddresses(NamedTuple):
     """The addresses of a listener, and the options or settings that said them."""
 
     name: str
@@ -66,15 +66,15 @@ class Place(NamedTuple):
     said_by: tuple[str, str]
 
     def config(self, kind: ListenerKind, *, several_nodes: bool) -> ListenerConfig:
-        """The listener, in plain text. Raises ``ConfigError`` if clients can't be told such an address."""
+        """The listener, in plain text. Raises ``OptionError`` if clients can't be told such an address."""
         found = ListenerConfig(self.name, kind, self.listen, self.advertise)
         by, advertise_by = self.said_by
         if is_wildcard(found.advertised.host):
             by = by if self.advertise is None else advertise_by
-            raise ConfigError(f"{by}: clients can't connect to {found.advertised}; name an address by {advertise_by}")
+            raise OptionError(f"{by}: clients can't connect to {found.advertised}; name an address by {advertise_by}")
         if several_nodes and self.advertise is not None and self.advertise.port:
             host = self.advertise.host
-            raise ConfigError(f"{advertise_by}: each of --nodes is told its own port; name the host alone, as {host}:0")
+            raise OptionError(f"{advertise_by}: each of --nodes is told its own port; name the host alone, as {host}:0")
         return found
 
 
@@ -92,10 +92,10 @@ def listeners_of(said: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
         options = flag(listen), flag(advertise)
         if listen in said or (not places and default_of(listen) is not None):
             name = _NAMES[kind] if settings is None else settings.name(kind)
-            places[:1] = [Place(name, _address(said, listen), None, options)]
+            places[:1] = [ListenerAddresses(name, _address(said, listen), None, options)]
         if advertise in said:
             if not places:
-                raise ConfigError(f"{flag(advertise)}: there is no such listener without {flag(listen)} HOST:PORT")
+                raise OptionError(f"{flag(advertise)}: there is no such listener without {flag(listen)} HOST:PORT")
             by = places[0].said_by[0], flag(advertise)
             places[0] = places[0]._replace(advertise=_address(said, advertise), said_by=by)
         found += [place.config(kind, several_nodes="nodes" in said) for place in places]
@@ -106,7 +106,7 @@ def _address(said: Mapping[str, Any], option: str) -> Address:
     try:
         return Address.parse(said.get(option, default_of(option)))
     except ValueError as error:
-        raise ConfigError(f"{flag(option)}: {error}") from None
+        raise OptionError(f"{flag(option)}: {error}") from None
 
 
 def for_lookup(host: str) -> str | bytes | None:

@@ -21,7 +21,7 @@ from kafkaproto.protocol.releases import (
 )
 from mockcontroller.options.behaviour import Behaviour, behaviour_of
 from mockcontroller.options.configs import ConfigSettings
-from mockcontroller.options.table import ConfigError, node_values
+from mockcontroller.options.table import OptionError, node_values
 
 if TYPE_CHECKING:
     from mockcontroller.options.typed import NodeOptions
@@ -43,11 +43,11 @@ class StaleRegistration(NamedTuple):
 
     @classmethod
     def parse(cls, text: str) -> StaleRegistration:
-        """Read ``ID=RELEASE[@HOST:PORT]``; ``ConfigError`` says what is wrong."""
+        """Read ``ID=RELEASE[@HOST:PORT]``; ``OptionError`` says what is wrong."""
         option = f"--register {text}"
         node, separator, rest = text.partition("=")
         if not separator:
-            raise ConfigError(f"{option}: expected ID=RELEASE[@HOST:PORT], for example 9990=4.0")
+            raise OptionError(f"{option}: expected ID=RELEASE[@HOST:PORT], for example 9990=4.0")
         release, at, address = rest.partition("@")
         found = cls(_node_id(node, option), _release(release, option, REGISTERING_RELEASES))
         if not at:
@@ -55,7 +55,7 @@ class StaleRegistration(NamedTuple):
         try:
             host, port = Address.parse(address, remote=True)
         except ValueError as error:
-            raise ConfigError(f"{option}: {error}") from None
+            raise OptionError(f"{option}: {error}") from None
         return found._replace(host=host, port=port)
 
     @classmethod
@@ -126,7 +126,7 @@ class NodeConfig(NamedTuple):
         """A node from options of the table; lists may be comma-separated text.
 
         ``observer`` lets it be none of the voters, as a node of a cluster may be.
-        ``ConfigError`` (one line) for anything out of range, unknown or contradictory.
+        ``OptionError`` (one line) for anything out of range, unknown or contradictory.
 
         A dynamic quorum below metadata.version 21, where kraft.version 1 appeared, is allowed: ``kafka-storage``
         of 4.x formats one, and it is how an old log that was moved to a dynamic quorum looks.
@@ -140,22 +140,22 @@ class NodeConfig(NamedTuple):
         facts = release_facts(_release(found["release"], "--release"))
         level = _metadata_version(facts, found["metadata_version"])
         if quorum not in ("dynamic", "static"):
-            raise ConfigError(f"--quorum {quorum}: must be dynamic or static")
+            raise OptionError(f"--quorum {quorum}: must be dynamic or static")
         voter_ids, option = ids_of(voters, "--voters") if voters is not None else (node,), "--voters"
         if quorum == "static":
             if static_voters is not None:
                 if not static_ids:
-                    raise ConfigError("--static-voters: may not be empty in a static quorum, where it is the voter set")
+                    raise OptionError("--static-voters: may not be empty in a static quorum, where it is the voter set")
                 voter_ids, option = static_ids, "--static-voters"
             static_ids = voter_ids
         if found["absent_voters"] not in ("up", "down"):
-            raise ConfigError(f"--absent-voters {found['absent_voters']}: must be up or down")
+            raise OptionError(f"--absent-voters {found['absent_voters']}: must be up or down")
         if node not in voter_ids and not observer:
-            raise ConfigError(f"{option} {_text(voter_ids)}: this node ({node}) leads, so it must be one of the voters")
+            raise OptionError(f"{option} {_text(voter_ids)}: this node ({node}) leads, so it must be one of the voters")
         if cluster_id is not None and not 1 <= len(cluster_id.encode()) <= 2**15 - 1:
-            raise ConfigError("--cluster-id: may not be empty or longer than 32767 bytes")
+            raise OptionError("--cluster-id: may not be empty or longer than 32767 bytes")
         if not listener_name:
-            raise ConfigError("--listener-name: may not be empty")
+            raise OptionError("--listener-name: may not be empty")
         made = cls(
             node_id=node,
             cluster_id=cluster_id,
@@ -187,13 +187,13 @@ def _authorizer(options: Mapping[str, Any]) -> AuthorizerConfig | None:
     principals = [entry.strip() for entry in named if entry.strip()]
     for principal in principals:
         if ":" not in principal:
-            raise ConfigError(f"--super-users {principal}: expected principals with their type, as User:alice;User:bob")
+            raise OptionError(f"--super-users {principal}: expected principals with their type, as User:alice;User:bob")
     if name == "standard":
         return AuthorizerConfig(frozenset(principals), allow_everyone)
     if name != "none":
-        raise ConfigError(f"--authorizer {name}: must be standard or none")
+        raise OptionError(f"--authorizer {name}: must be standard or none")
     if principals or allow_everyone:
-        raise ConfigError("--super-users and --allow-everyone-if-no-acl-found are for --authorizer standard")
+        raise OptionError("--super-users and --allow-everyone-if-no-acl-found are for --authorizer standard")
     return None
 
 
@@ -204,9 +204,9 @@ def _metadata_version(facts: ReleaseFacts, asked: int | str | None) -> int:
     try:
         found: MetadataVersionFacts = facts.metadata_version(str(asked))
     except ValueError as error:
-        raise ConfigError(f"--metadata-version {asked}: {error}") from None
+        raise OptionError(f"--metadata-version {asked}: {error}") from None
     if not found.production:
-        raise ConfigError(
+        raise OptionError(
             f"--metadata-version {asked}: level {found.level} is not for production in release {facts.release}, "
             f"whose latest is {latest.level} ({latest.version})"
         )
@@ -219,16 +219,16 @@ def _registrations(
     found: dict[int, StaleRegistration] = {}
     for stale in StaleRegistration.parse_all(register):
         if metadata_version < CONTROLLER_REGISTRATION_LEVEL:
-            raise ConfigError(
+            raise OptionError(
                 f"--register {stale.node_id}={stale.release}: there are no registrations below metadata.version "
                 f"{CONTROLLER_REGISTRATION_LEVEL} (3.7-IV0), and this one is {metadata_version}"
             )
         if stale.node_id == node_id:
-            raise ConfigError(
+            raise OptionError(
                 f"--register {stale.node_id}={stale.release}: this is the node's own id; it registers itself"
             )
         if stale.node_id in found:
-            raise ConfigError(f"--register {stale.node_id}={stale.release}: {stale.node_id} is registered already")
+            raise OptionError(f"--register {stale.node_id}={stale.release}: {stale.node_id} is registered already")
         found[stale.node_id] = stale
     return tuple(found.values())
 
@@ -236,28 +236,28 @@ def _registrations(
 def _release(text: str, option: str, known: tuple[str, ...] = RELEASES) -> str:
     release = release_of(str(text))
     if release not in known:
-        raise ConfigError(f"{option}: no release {text!r}; there are {', '.join(known)}")
+        raise OptionError(f"{option}: no release {text!r}; there are {', '.join(known)}")
     return release
 
 
 def _node_id(value: int | str, option: str) -> int:
     text = str(value).strip()
     if not text.isascii() or not text.removeprefix("-").isdigit():
-        raise ConfigError(f"{option}: {value!r} is no node id")
+        raise OptionError(f"{option}: {value!r} is no node id")
     number = int(text)
     if not 0 <= number <= NODE_ID_MAX:
-        raise ConfigError(f"{option}: node ids lie between 0 and {NODE_ID_MAX}")
+        raise OptionError(f"{option}: node ids lie between 0 and {NODE_ID_MAX}")
     return number
 
 
 def ids_of(values: str | Iterable[int], option: str) -> tuple[int, ...]:
-    """The ids of nodes that an option names. Raises `ConfigError`."""
+    """The ids of nodes that an option names. Raises `OptionError`."""
     parts: list[int | str] = list(values.split(",") if isinstance(values, str) else values)
     if parts == [""]:
         return ()
     ids = tuple(_node_id(part, f"{option} {_text(parts)}") for part in parts)
     if len(set(ids)) != len(ids):
-        raise ConfigError(f"{option} {_text(ids)}: an id stands twice")
+        raise OptionError(f"{option} {_text(ids)}: an id stands twice")
     return ids
 
 

@@ -21,8 +21,8 @@ from kafkaproto.config.node_listeners import (
 from kafkaproto.config.values import ConfigError as WrongSetting
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.schema.config_facts import config_facts, listener_suffix
-from mockcontroller.options.listeners import ListenerConfig, Place
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.listeners import ListenerAddresses, ListenerConfig
+from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from mockcontroller.options.listeners import ListenerKind
@@ -61,13 +61,13 @@ def _file(path: str | PathLike[str]) -> Settings:
     try:
         return Settings(read_properties(Path(path)))
     except OSError as error:
-        raise ConfigError(f"--config: {path}: {error.strerror or error}") from None
+        raise OptionError(f"--config: {path}: {error.strerror or error}") from None
 
 
 def _entry(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not equals or not name.strip():
-        raise ConfigError("--override: expected NAME=VALUE")
+        raise OptionError("--override: expected NAME=VALUE")
     return name.strip(), value.strip()
 
 
@@ -82,7 +82,7 @@ class NodeSettings:
         self._controllers = controller_listeners(self._settings) or ["CONTROLLER"]
         self._protocols = protocols(self._settings, self._controllers, self._by_options)
 
-    def places(self, kind: ListenerKind) -> list[Place]:
+    def places(self, kind: ListenerKind) -> list[ListenerAddresses]:
         """The listeners of a kind that ``listeners`` names."""
         found, told = [], addresses(self._settings, ADVERTISED)
         for name, listen in addresses(self._settings, LISTENERS).items():
@@ -91,7 +91,7 @@ class NodeSettings:
                 # With several nodes, each listens on another port, and tells that.
                 advertise = advertise._replace(port=0)
             if (name in self._controllers) == (kind == "controller"):
-                found.append(Place(name, listen, advertise, (LISTENERS, ADVERTISED)))
+                found.append(ListenerAddresses(name, listen, advertise, (LISTENERS, ADVERTISED)))
         return found
 
     def name(self, kind: ListenerKind) -> str:

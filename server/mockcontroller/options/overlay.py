@@ -8,31 +8,31 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kafkaproto.errors import SchemaError
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.sets import SchemaSet
 
 
 def check_overlay(overlay: str | Path, others: Iterable[str]) -> None:
-    """Raise `ConfigError` if the definitions are wrong, or if one of the bundled ``others`` has such a message too."""
+    """Raise `OptionError` if the definitions are wrong, or if one of the bundled ``others`` has such a message too."""
     from kafkaproto.schema.definitions import overlay_entries
 
     try:
         names = {entry.name: entry.file for entry in overlay_entries(Path(overlay))}
         for entry in (entry for other in others for entry in overlay_entries(other)):
             if entry.name in names:
-                raise ConfigError(
+                raise OptionError(
                     f"--overlay {overlay}: {entry.name} is defined in {names[entry.name]} and in {entry.file}, which "
                     "this node needs too"
                 )
-        overlaid(Path(overlay), *others)
+        load_overlay(Path(overlay), *others)
     except (SchemaError, OSError) as error:
-        raise ConfigError(f"--overlay {overlay}: {error}") from None
+        raise OptionError(f"--overlay {overlay}: {error}") from None
 
 
 @cache
-def overlaid(overlay: Path, *others: str) -> SchemaSet:
+def load_overlay(overlay: Path, *others: str) -> SchemaSet:
     """Kafka's messages with these definitions. All nodes of a process share them."""
     from kafkaproto.sets import SchemaSet
 

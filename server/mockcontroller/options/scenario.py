@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 FOLDER = Path(__file__).with_name("scenarios")
 
@@ -21,7 +21,7 @@ SCHEMA = FOLDER / "schema.json"
 
 
 def with_scenario(said: Mapping[str, Any]) -> Mapping[str, Any]:
-    """The options together with those of the scenario that they name, if they name one. Raises `ConfigError`."""
+    """The options together with those of the scenario that they name, if they name one. Raises `OptionError`."""
     name = said.get("scenario")
     if name is None:
         return said
@@ -29,7 +29,7 @@ def with_scenario(said: Mapping[str, Any]) -> Mapping[str, Any]:
     return {**read_scenario(name), **own}
 
 
-def shipped() -> Mapping[str, str]:
+def list_scenarios() -> Mapping[str, str]:
     """What the shipped scenarios are about, by name."""
     return {path.stem: _read(path)["about"] for path in sorted(FOLDER.glob("*.toml"))}
 
@@ -42,17 +42,17 @@ def read_scenario(name: str) -> dict[str, Any]:
     try:
         found = _read(path)
     except FileNotFoundError:
-        from mockcontroller.options.faults import nearest
+        from mockcontroller.options.faults import suggest_name
 
         known = [path.stem for path in sorted(FOLDER.glob("*.toml"))]
-        hint = nearest(name, known) or f"; there are {', '.join(known)}, and files"
-        raise ConfigError(f"--scenario {name}: there is none of that name{hint}") from None
+        hint = suggest_name(name, known) or f"; there are {', '.join(known)}, and files"
+        raise OptionError(f"--scenario {name}: there is none of that name{hint}") from None
     except (OSError, ValueError) as error:
-        raise ConfigError(f"--scenario {name}: {error}") from None
+        raise OptionError(f"--scenario {name}: {error}") from None
     unknown = found.keys() - {"about", "options"}
     options = found.get("options", {})
     if unknown or not isinstance(options, dict) or "scenario" in options:
-        raise ConfigError(f"--scenario {name}: it has 'about', and the table [options] without another scenario")
+        raise OptionError(f"--scenario {name}: it has 'about', and the table [options] without another scenario")
     return options
 
 

@@ -474,11 +474,11 @@ OPTIONS: Mapping[str, Option] = {option.name: option for group in GROUPS.values(
 """By the names in a program."""
 
 
-class ConfigError(ValueError):
+class OptionError(ValueError):
     """Options that make no mock; the text is one line that names the option."""
 
 
-class UnknownOptionError(ConfigError, TypeError):
+class UnknownOptionError(OptionError, TypeError):
     """There is no option of that name; a TypeError too, as for any function."""
 
 
@@ -502,24 +502,24 @@ def node_values(said: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def check(said: Mapping[str, Any]) -> None:
-    """``ConfigError`` for an option that is unknown, that is out of its scope and so without effect, or that has a
+    """``OptionError`` for an option that is unknown, that is out of its scope and so without effect, or that has a
     value which can't be.
     """
     check_names(said, OPTIONS)
     for name, value in said.items():
         option = OPTIONS[name]
         if option.scope is Scope.NODE and "nodes" in said:
-            raise ConfigError(f"{option.flag}: with --nodes each node says its own, as 3000=4.2/patched")
+            raise OptionError(f"{option.flag}: with --nodes each node says its own, as 3000=4.2/patched")
         if option.scope is Scope.STORAGE and option.type is NUMBER and "data_dir" not in said:
-            raise ConfigError(f"{option.flag}: without --data-dir there is no log on a disk that it could be about")
+            raise OptionError(f"{option.flag}: without --data-dir there is no log on a disk that it could be about")
         misfit = option.type.misfit(value)
         if misfit is not None:
             # The value itself may be a secret.
-            raise ConfigError(f"{option.flag}: must be of type {option.type.annotation}, not {misfit.__name__}")
+            raise OptionError(f"{option.flag}: must be of type {option.type.annotation}, not {misfit.__name__}")
         if option.lowest is not None and value < option.lowest:
-            raise ConfigError(f"{option.flag}: at least {option.lowest}, not {value}")
+            raise OptionError(f"{option.flag}: at least {option.lowest}, not {value}")
         if option.choices and value not in option.choices:
-            raise ConfigError(f"{option.flag}: must be {' or '.join(option.choices)}")
+            raise OptionError(f"{option.flag}: must be {' or '.join(option.choices)}")
 
 
 def check_names(said: Iterable[str], known: Iterable[str]) -> None:

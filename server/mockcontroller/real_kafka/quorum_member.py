@@ -97,12 +97,12 @@ def find_quorum(bootstrap_controller: str) -> Quorum:
 
 
 def _quorum_at(address: Address, bootstrap: str) -> Quorum:
-    versions = ask(address, ApiVersionsRequest(), 0, ApiVersionsResponse)
+    versions = send_request(address, ApiVersionsRequest(), 0, ApiVersionsResponse)
     newest = max((key.max_version for key in versions.api_keys if key.api_key == 18), default=0)
     question = ApiVersionsRequest(client_software_name="real-kafka", client_software_version="1")
-    versions = ask(address, question, min(newest, 4), ApiVersionsResponse)
+    versions = send_request(address, question, min(newest, 4), ApiVersionsResponse)
     levels = {feature.name: feature.max_version_level for feature in versions.finalized_features}
-    cluster = ask(address, DescribeClusterRequest(endpoint_type=2), 1, DescribeClusterResponse)
+    cluster = send_request(address, DescribeClusterRequest(endpoint_type=2), 1, DescribeClusterResponse)
     if cluster.error_code:
         raise NodeFailedError(f"{address} doesn't say which cluster it belongs to: {_name(cluster.error_code)}")
     leader = next((broker for broker in cluster.brokers if broker.broker_id == cluster.controller_id), None)
@@ -110,7 +110,7 @@ def _quorum_at(address: Address, bootstrap: str) -> Quorum:
         raise NodeFailedError(f"{address} knows no active controller")
     topics = [TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData()])]
     at_leader = Address(leader.host, leader.port)
-    quorum = ask(at_leader, DescribeQuorumRequest(topics=topics), 2, DescribeQuorumResponse)
+    quorum = send_request(at_leader, DescribeQuorumRequest(topics=topics), 2, DescribeQuorumResponse)
     if quorum.error_code or not quorum.nodes:
         raise NodeFailedError(f"{at_leader} doesn't lead, and nobody else does")
     voters = {node.node_id: node.listeners[0] for node in quorum.nodes if node.listeners}
@@ -123,7 +123,7 @@ def _quorum_at(address: Address, bootstrap: str) -> Quorum:
     return Quorum(cluster.cluster_id, frozenset(voters), at_leader, listener, found_by)
 
 
-def ask(address: Address, request: Message, version: int, answer: type[M]) -> M:
+def send_request(address: Address, request: Message, version: int, answer: type[M]) -> M:
     """Send one request on a connection of its own. Raises ``OSError`` or ``EOFError`` if no answer comes."""
     key = request.schema().api_key
     assert key is not None
@@ -238,9 +238,9 @@ class JoiningNode(RealNode):
         own = Address(self.host, self.port)
         if self.role == "controller":
             # Until it has read the log, it would answer DescribeCluster with an error, and log that as its own.
-            ask(own, ApiVersionsRequest(), 0, ApiVersionsResponse)
+            send_request(own, ApiVersionsRequest(), 0, ApiVersionsResponse)
         at, endpoint_type = (own, 1) if self.role == "broker" else (self.quorum.active, 2)
-        answer = ask(at, DescribeClusterRequest(endpoint_type=endpoint_type), 1, DescribeClusterResponse)
+        answer = send_request(at, DescribeClusterRequest(endpoint_type=endpoint_type), 1, DescribeClusterResponse)
         if answer.error_code:
             return f"DescribeCluster answers {_name(answer.error_code)}"
         return "" if self.node_id in [broker.broker_id for broker in answer.brokers] else "it is not listed yet"

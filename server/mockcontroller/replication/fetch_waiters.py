@@ -5,7 +5,7 @@ from __future__ import annotations
 import trio
 
 
-class Growth:
+class FetchWaiters:
     """Any number of tasks may wait. One that nobody waits for costs nothing."""
 
     def __init__(self) -> None:

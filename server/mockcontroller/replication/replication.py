@@ -6,9 +6,9 @@ from pathlib import Path
 
 import trio
 
-from mockcontroller.replication.fetch_waiters import Growth
+from mockcontroller.replication.fetch_waiters import FetchWaiters
 from mockcontroller.replication.followers import Followers
-from mockcontroller.replication.snapshots import Copied, Snapshots
+from mockcontroller.replication.snapshots import InitialImage, Snapshots
 
 MOST_READERS = 2
 
@@ -19,9 +19,9 @@ class Replication:
     ``readers`` limits how many threads read old parts of the log for them, so that commits always have threads.
     """
 
-    def __init__(self, snapshots: Path | Copied | None) -> None:
+    def __init__(self, snapshots: Path | InitialImage | None) -> None:
         self.followers = Followers()
-        self.growth = Growth()
+        self.growth = FetchWaiters()
         self.snapshots = Snapshots(snapshots)
         self.readers = trio.CapacityLimiter(MOST_READERS)
 

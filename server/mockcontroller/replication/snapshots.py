@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 _MOST_OPEN = 4
 
 
-class Copied(NamedTuple):
+class InitialImage(NamedTuple):
     """The image that a log in memory began with, and the epoch and the time in ms of its last record."""
 
     image: Image
@@ -26,7 +26,7 @@ class Copied(NamedTuple):
     timestamp: int
 
 
-class Part(NamedTuple):
+class SnapshotChunk(NamedTuple):
     """Some bytes of a snapshot, and the size of the whole."""
 
     data: bytes
@@ -36,7 +36,7 @@ class Part(NamedTuple):
 class Snapshots:
     """``newest`` is quick. ``read`` blocks, and may be called from any thread."""
 
-    def __init__(self, source: Path | Copied | None = None) -> None:
+    def __init__(self, source: Path | InitialImage | None = None) -> None:
         """``source`` is the folder that has them, or the image that there is one of."""
         self._source = source
         self._one_at_a_time = threading.Lock()
@@ -47,7 +47,7 @@ class Snapshots:
         """The id of the latest snapshot, if there is one."""
         from kafkaproto.records.snapshot import SnapshotId, snapshot_id, snapshots
 
-        if isinstance(self._source, Copied):
+        if isinstance(self._source, InitialImage):
             return SnapshotId(self._source.image.end_offset, self._source.epoch)
         if self._source is None:
             return None
@@ -63,10 +63,10 @@ class Snapshots:
 
         found = SnapshotId(image.end_offset, epoch)
         if self.newest() != found:
-            self._source = Copied(image.clone(), epoch, timestamp)
+            self._source = InitialImage(image.clone(), epoch, timestamp)
         return found
 
-    def read(self, wanted: SnapshotId, position: int, most_bytes: int, codec: SchemaSet) -> Part | None:
+    def read(self, wanted: SnapshotId, position: int, most_bytes: int, codec: SchemaSet) -> SnapshotChunk | None:
         """The bytes from ``position`` on; ``None`` if there is no such snapshot, or no such position in it."""
         with self._one_at_a_time:
             file = self._open.get(wanted) or self._find(wanted, codec)
@@ -79,7 +79,7 @@ class Snapshots:
             if not 0 <= position < size:
                 return None
             file.seek(position)
-            return Part(file.read(most_bytes), size)
+            return SnapshotChunk(file.read(most_bytes), size)
 
     def close(self) -> None:
         """Close the files."""
@@ -91,7 +91,7 @@ class Snapshots:
         source = self._source
         if wanted.end_offset <= 0 or wanted.epoch < 0 or source is None:
             return None
-        if not isinstance(source, Copied):
+        if not isinstance(source, InitialImage):
             try:
                 return (source / wanted.file_name).open("rb")
             except FileNotFoundError:

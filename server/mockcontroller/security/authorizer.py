@@ -88,7 +88,7 @@ class StandardAuthorizer:
         for permission in (AclPermission.DENY, AclPermission.ALLOW):
             for acl in counting:
                 if acl.permission == permission:
-                    return Decision(permission == AclPermission.ALLOW, described(acl))
+                    return Decision(permission == AclPermission.ALLOW, format_acl(acl))
         return Decision(False, "no ACL allows it")
 
 
@@ -110,15 +110,15 @@ def authorizer_of(config: NodeConfig) -> Authorizer | None:
     )
 
 
-def described(acl: Acl) -> str:
+def format_acl(acl: Acl) -> str:
     """One ACL on one line: ``DENY ALTER on TOPIC orders for User:alice from *``."""
     return (
-        f"{_name(AclPermission, acl.permission)} {_name(AclOperation, acl.operation)} on {pattern_text(acl.pattern)} "
+        f"{_name(AclPermission, acl.permission)} {_name(AclOperation, acl.operation)} on {format_pattern(acl.pattern)} "
         f"for {acl.principal} from {acl.host}"
     )
 
 
-def pattern_text(pattern: AclPattern) -> str:
+def format_pattern(pattern: AclPattern) -> str:
     """``TOPIC orders``, ``TOPIC PREFIXED ord``."""
     prefixed = "" if pattern.type == PatternType.LITERAL else f"{_name(PatternType, pattern.type)} "
     return f"{_name(AclResourceType, pattern.resource_type)} {prefixed}{pattern.name}"

@@ -16,7 +16,7 @@ from pathlib import Path
 import trustme
 from javaproperties import join_key_value
 
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 
 _AUTHORITY = "authority.pem"
 _FOR_ALL = 0o644
@@ -24,11 +24,11 @@ _ORGANIZATION = "mock-controller"
 _LOCAL = ("localhost", "127.0.0.1", "::1")
 
 
-class Authority:
+class CertificateAuthority:
     """Signs certificates. Clients that have its own certificate trust them."""
 
     def __init__(self, folder: Path | None = None) -> None:
-        """Take the authority that the folder has, or make one. Raises ``ConfigError`` if the folder can't be used."""
+        """Take the authority that the folder has, or make one. Raises ``OptionError`` if the folder can't be used."""
         self._made = trustme.CA() if folder is None else _kept(folder)
 
     @property
@@ -43,7 +43,7 @@ class Authority:
     def key_store(self, owner: str, hosts: Iterable[str] = ()) -> Mapping[str, str]:
         """Kafka's settings for a new key. Its certificate names the owner, and the hosts beside those of this machine.
 
-        Raises ``ConfigError`` if a certificate can't name one of them.
+        Raises ``OptionError`` if a certificate can't name one of them.
         """
         from cryptography.hazmat.primitives.serialization import (
             Encoding,
@@ -60,7 +60,7 @@ class Authority:
                 organization_name=_ORGANIZATION,
             )
         except ValueError as error:
-            raise ConfigError(f"--tls: a certificate can't name one of the hosts: {error}") from None
+            raise OptionError(f"--tls: a certificate can't name one of the hosts: {error}") from None
         # Java reads keys in no other form.
         key = load_pem_private_key(signed.private_key_pem.bytes(), None)
         text = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
@@ -77,11 +77,11 @@ def _kept(folder: Path) -> trustme.CA:
             _write_once(path, made.private_key_pem.bytes() + made.cert_pem.bytes())
         data = path.read_bytes()
     except OSError as error:
-        raise ConfigError(f"--tls-dir: {error.filename or path}: {error.strerror or error}") from None
+        raise OptionError(f"--tls-dir: {error.filename or path}: {error.strerror or error}") from None
     try:
         return trustme.CA.from_pem(data, data)
     except ValueError:
-        raise ConfigError(f"--tls-dir: {path} is damaged; without it a new authority is made") from None
+        raise OptionError(f"--tls-dir: {path} is damaged; without it a new authority is made") from None
 
 
 def _write_once(path: Path, data: bytes) -> None:

@@ -63,7 +63,7 @@ _WITHOUT_EFFECT = re.compile(
 _OF_A_MECHANISM = re.compile(r"(?:plain|scram-sha-256|scram-sha-512|oauthbearer|gssapi)\.((?:sasl|connections)\..*)")
 
 
-class Access:
+class ListenerSecurity:
     """``tls`` is there if the listener has TLS.
 
     * ``most_bytes`` is the size of the largest frame before a login.

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from urllib.parse import unquote, urlsplit
 
 from kafkaproto.config.values import ConfigError
-from mockcontroller.security.sasl_mechanisms import NotProvedError, Proved
+from mockcontroller.security.sasl_mechanisms import Authenticated, InvalidCredentialsError
 
 HANDLER = "sasl.server.callback.handler.class"
 _PREFIX = "org.apache.kafka.common.security.oauthbearer."
@@ -76,22 +76,22 @@ class TokenRules:
             int(leeway),
         )
 
-    def verify(self, token: str) -> Proved:
-        """Who has this token. Raises `NotProvedError`."""
+    def verify(self, token: str) -> Authenticated:
+        """Who has this token. Raises `InvalidCredentialsError`."""
         # Imported with the first login.
         import jwt
 
         try:
             claims = self._claims(token)
         except (jwt.ExpiredSignatureError, jwt.ImmatureSignatureError, jwt.MissingRequiredClaimError) as error:
-            raise NotProvedError(f"its token is refused: {error}") from None
+            raise InvalidCredentialsError(f"its token is refused: {error}") from None
         except jwt.PyJWTError as error:
             # The text may have parts of the token (C8).
-            raise NotProvedError(f"its token is refused: {type(error).__name__}") from None
+            raise InvalidCredentialsError(f"its token is refused: {type(error).__name__}") from None
         user = claims.get(self.user_claim)
         if not isinstance(user, str) or not user:
-            raise NotProvedError(f"its token has no text as its claim {self.user_claim}")
-        return Proved(user, float(claims["exp"]))
+            raise InvalidCredentialsError(f"its token has no text as its claim {self.user_claim}")
+        return Authenticated(user, float(claims["exp"]))
 
     def _claims(self, token: str) -> dict[str, Any]:
         import jwt
@@ -105,7 +105,7 @@ class TokenRules:
         header = jwt.get_unverified_header(token)
         if not self.keys:
             if header.get("alg") != "none" or not token.endswith("."):
-                raise NotProvedError("its token is signed, and this listener takes unsecured ones")
+                raise InvalidCredentialsError("its token is signed, and this listener takes unsecured ones")
             timely = {"verify_exp": True, "verify_iat": True, "verify_nbf": True}
             options.update(timely, verify_signature=False)
             return jwt.decode(token, options=options, **checks)
@@ -114,7 +114,7 @@ class TokenRules:
             if algorithm in key.algorithms and (key.key_id is None or key_id in (None, key.key_id)):
                 with suppress(jwt.InvalidSignatureError):
                     return jwt.decode(token, key.key, algorithms=[algorithm], options=options, **checks)
-        raise NotProvedError(f"none of the keys signed its token ({algorithm})")
+        raise InvalidCredentialsError(f"none of the keys signed its token ({algorithm})")
 
 
 def _expected(settings: Mapping[str, str], what: str) -> str:

@@ -23,7 +23,7 @@ _BAD_TOKEN = '{"status":"invalid_token"}'
 """What RFC 7628 has a server say. The client acknowledges it, and only then is refused."""
 
 
-class NotProvedError(Exception):
+class InvalidCredentialsError(Exception):
     """The client did not prove who it is. The text is for the log, and ``told`` for the client.
 
     The client never hears whether the user exists.
@@ -34,7 +34,7 @@ class NotProvedError(Exception):
         self.told = told
 
 
-class Proved(NamedTuple):
+class Authenticated(NamedTuple):
     """Who the client is. ``expires`` is in seconds since 1970, if the proof doesn't hold for ever."""
 
     user: str
@@ -44,10 +44,10 @@ class Proved(NamedTuple):
 class Exchange(Protocol):
     """One login."""
 
-    proved: Proved | None
+    proved: Authenticated | None
 
     def take(self, data: bytes) -> bytes:
-        """The answer to what the client sent. Raises `NotProvedError`."""
+        """The answer to what the client sent. Raises `InvalidCredentialsError`."""
         ...
 
 
@@ -55,7 +55,7 @@ class PlainExchange:
     """The client sends its password."""
 
     def __init__(self, passwords: Mapping[str, str]) -> None:
-        self.proved: Proved | None = None
+        self.proved: Authenticated | None = None
         self._passwords = passwords
 
     def take(self, data: bytes) -> bytes:
@@ -67,11 +67,13 @@ class PlainExchange:
         # Compared in any case, so that the time doesn't tell whether there is such a user.
         is_right = hmac.compare_digest(password.encode(), (known or "").encode())
         if known is None or not password:
-            raise NotProvedError(f"there is no user {user!r}" if known is None else f"{user!r} gave no password")
+            raise InvalidCredentialsError(
+                f"there is no user {user!r}" if known is None else f"{user!r} gave no password"
+            )
         if not is_right:
-            raise NotProvedError(f"{user!r} gave a wrong password")
+            raise InvalidCredentialsError(f"{user!r} gave a wrong password")
         _check_wanted(wanted, user)
-        self.proved = Proved(user)
+        self.proved = Authenticated(user)
         return b""
 
 
@@ -82,7 +84,7 @@ class ScramExchange:
         # Imported with the first login.
         from scramp import ScramMechanism
 
-        self.proved: Proved | None = None
+        self.proved: Authenticated | None = None
         self._keys_of = keys_of
         self._server = ScramMechanism(mechanism).make_server(self._find)
         self._user = ""
@@ -102,32 +104,32 @@ class ScramExchange:
             raise self._refusal(error) from None
         except UnicodeDecodeError:
             raise _malformed() from None
-        self.proved = Proved(self._user)
+        self.proved = Authenticated(self._user)
         return final.encode()
 
     def _find(self, user: str) -> ScramKeys | None:
         self._user = user
         return self._keys_of(user)
 
-    def _refusal(self, error: Exception) -> NotProvedError:
+    def _refusal(self, error: Exception) -> InvalidCredentialsError:
         from scramp.core import ServerError
 
         code = getattr(error, "server_error", None)
         if code is ServerError.UNKNOWN_USER:
-            return NotProvedError(f"there is no user {self._user!r} with a password for this mechanism")
+            return InvalidCredentialsError(f"there is no user {self._user!r} with a password for this mechanism")
         if code is ServerError.INVALID_PROOF:
-            return NotProvedError(f"{self._user!r} gave a wrong password")
-        return NotProvedError(f"its SCRAM message is refused: {error}")
+            return InvalidCredentialsError(f"{self._user!r} gave a wrong password")
+        return InvalidCredentialsError(f"its SCRAM message is refused: {error}")
 
 
 class BearerExchange:
     """The client sends a token, which says who it is (RFC 7628)."""
 
-    def __init__(self, verify: Callable[[str], Proved]) -> None:
-        """``verify`` says who has this token, or raises `NotProvedError`."""
-        self.proved: Proved | None = None
+    def __init__(self, verify: Callable[[str], Authenticated]) -> None:
+        """``verify`` says who has this token, or raises `InvalidCredentialsError`."""
+        self.proved: Authenticated | None = None
         self._verify = verify
-        self._refusal: NotProvedError | None = None
+        self._refusal: InvalidCredentialsError | None = None
 
     def take(self, data: bytes) -> bytes:
         if self._refusal is not None:
@@ -137,7 +139,7 @@ class BearerExchange:
             raise _malformed()
         try:
             proved = self._verify(found["token"])
-        except NotProvedError as refusal:
+        except InvalidCredentialsError as refusal:
             refusal.told = _BAD_TOKEN
             self._refusal = refusal
             return _BAD_TOKEN.encode()
@@ -150,9 +152,9 @@ def _check_wanted(wanted: str, user: str) -> None:
     """SASL lets a user act as another one. Kafka doesn't."""
     if wanted and wanted != user:
         text = "wants to act as another user"
-        raise NotProvedError(f"{user!r} {text}", f"the client {text}")
+        raise InvalidCredentialsError(f"{user!r} {text}", f"the client {text}")
 
 
-def _malformed() -> NotProvedError:
+def _malformed() -> InvalidCredentialsError:
     text = "what the client sent is not of the form that the mechanism has"
-    return NotProvedError(text, text)
+    return InvalidCredentialsError(text, text)

@@ -23,8 +23,8 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.exchange.errors import error_response
-from mockcontroller.exchange.requests import api_text
-from mockcontroller.security.sasl_mechanisms import Exchange, NotProvedError
+from mockcontroller.exchange.requests import format_api
+from mockcontroller.security.sasl_mechanisms import Exchange, InvalidCredentialsError
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -47,7 +47,7 @@ class Session(NamedTuple):
     seconds: float | None = None
 
 
-class LoginFailedError(Exception):
+class AuthenticationFailedError(Exception):
     """The connection has to be closed, after ``answer`` if there is one. The text is for the log."""
 
     def __init__(self, reason: str, answer: Message | None = None) -> None:
@@ -55,11 +55,11 @@ class LoginFailedError(Exception):
         self.answer = answer
 
 
-class NotLoggedInError(Exception):
+class NotAuthenticatedError(Exception):
     """The client sent a request that nobody gets answered without a login."""
 
 
-class Login:
+class SaslServer:
     """`session` is there as soon as the client is logged in. Nothing more may be asked of this object then."""
 
     def __init__(
@@ -93,36 +93,36 @@ class Login:
         return self._exchange is not None and not self._in_requests
 
     def check(self, api_key: int) -> None:
-        """Raise `NotLoggedInError` if any request of that api ends the connection. Then it needn't be read."""
+        """Raise `NotAuthenticatedError` if any request of that api ends the connection. Then it needn't be read."""
         if self._exchange is not None or api_key == ApiKey.SASL_HANDSHAKE:
             return
         if api_key != ApiKey.API_VERSIONS:
-            raise NotLoggedInError(f"it sent {api_text(api_key)} without logging in")
+            raise NotAuthenticatedError(f"it sent {format_api(api_key)} without logging in")
         if self._knows_versions:
-            raise NotLoggedInError("it asked for ApiVersions twice without logging in")
+            raise NotAuthenticatedError("it asked for ApiVersions twice without logging in")
 
     def versions_told(self) -> None:
         """Say that ApiVersions was answered without an error."""
         self._knows_versions = True
 
     def answer(self, request: Request) -> Message:
-        """The answer to any request but the ApiVersions that `check` allows. Raises `LoginFailedError`."""
+        """The answer to any request but the ApiVersions that `check` allows. Raises `AuthenticationFailedError`."""
         body = request.body
         if self._exchange is None:
             assert isinstance(body, SaslHandshakeRequest)
             return self._begin(body.mechanism, request.api_version)
         if not self._in_requests:
-            raise LoginFailedError("it began to log in again by another mechanism")
+            raise AuthenticationFailedError("it began to log in again by another mechanism")
         if not isinstance(body, SaslAuthenticateRequest):
-            text = f"{api_text(request.api_key)} came in the middle of a login"
+            text = f"{format_api(request.api_key)} came in the middle of a login"
             refusal = error_response(self._schema_set, request, ErrorCode.ILLEGAL_SASL_STATE, text)
-            raise LoginFailedError(text, refusal)
+            raise AuthenticationFailedError(text, refusal)
         try:
             data = self._take(self._exchange, body.auth_bytes)
-        except NotProvedError as error:
+        except InvalidCredentialsError as error:
             code = int(ErrorCode.SASL_AUTHENTICATION_FAILED)
             answer = SaslAuthenticateResponse(error_code=code, error_message=error.told)
-            raise LoginFailedError(self._failure(error), answer) from None
+            raise AuthenticationFailedError(self._failure(error), answer) from None
         seconds = None if self.session is None else self.session.seconds
         return SaslAuthenticateResponse(auth_bytes=data, session_lifetime_ms=int((seconds or 0) * 1000))
 
@@ -131,8 +131,8 @@ class Login:
         assert self._exchange is not None
         try:
             return self._take(self._exchange, token)
-        except NotProvedError as error:
-            raise LoginFailedError(self._failure(error)) from None
+        except InvalidCredentialsError as error:
+            raise AuthenticationFailedError(self._failure(error)) from None
 
     def _begin(self, name: str, version: int) -> Message:
         answer = SaslHandshakeResponse(mechanisms=list(self._mechanisms))
@@ -140,7 +140,7 @@ class Login:
         if mechanism is None:
             answer.error_code = int(ErrorCode.UNSUPPORTED_SASL_MECHANISM)
             reason = f"it wants to log in by {name!r}, and there are {', '.join(self._mechanisms)}"
-            raise LoginFailedError(reason, None if self._before else answer)
+            raise AuthenticationFailedError(reason, None if self._before else answer)
         self._name, self._exchange = name, mechanism.start()
         # A client can't change its mechanism. It hears of that only afterwards.
         self._in_requests = version > 0 and (self._before is None or self._before.mechanism == name)
@@ -153,7 +153,9 @@ class Login:
         principal = f"User:{exchange.proved.user}"
         if self._before is not None and self._before.principal != principal:
             text = "a client can't become another user"
-            raise NotProvedError(f"{text}: it was {self._before.principal}, and gave the password of {principal}", text)
+            raise InvalidCredentialsError(
+                f"{text}: it was {self._before.principal}, and gave the password of {principal}", text
+            )
         session_ms, expires = self._mechanisms[self._name].session_ms, exchange.proved.expires
         limits = [session_ms / 1000] if session_ms > 0 else []
         if expires is not None:
@@ -161,5 +163,5 @@ class Login:
         self.session = Session(principal, self._name, min(limits, default=None))
         return answer
 
-    def _failure(self, error: NotProvedError) -> str:
+    def _failure(self, error: InvalidCredentialsError) -> str:
         return f"its login by {self._name} failed: {error}"

@@ -14,7 +14,7 @@ _WITH_TELEMETRY = frozenset({71, 72})
 """A broker has these apis only with a plug-in that takes what clients measure."""
 
 
-def gate_of(
+def list_api_versions(
     facts: ReleaseFacts, overlays: Iterable[str | Path] = (), listener: ListenerKind = "controller"
 ) -> Mapping[int, tuple[int, int]]:
     """Lowest and highest version by api key, in ascending order of the keys.

@@ -36,13 +36,13 @@ authorizer_logger = logging.getLogger("mockcontroller.authorizer")
 """One INFO line for each refusal."""
 
 
-class Dialer(Protocol):
+class ApiVersionsProbe(Protocol):
     """Asks the node at that address for its api versions. Returns ``None`` if nobody answers within ``seconds``."""
 
     async def __call__(self, host: str, port: int, seconds: float, /) -> ApiVersionsResponse | None: ...
 
 
-class Asker(Protocol):
+class RequestSender(Protocol):
     """Sends a request to the node at that address. Returns ``None`` if no answer comes within ``seconds``."""
 
     async def __call__(
@@ -76,8 +76,8 @@ class NodeState:
         authorizer: Authorizer | None,
         is_connected: Callable[[int], bool] | None,
         raft: Raft,
-        dial: Dialer | None,
-        ask: Asker | None = None,
+        dial: ApiVersionsProbe | None,
+        ask: RequestSender | None = None,
     ) -> None:
         self.config = config
         self.cluster_id = cluster_id
@@ -127,13 +127,13 @@ class NodeState:
     @cached_property
     def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]:
         """What the node takes, by kind of listener: lowest and highest version by api key."""
-        from mockcontroller.state.api_versions import gate_of
+        from mockcontroller.state.api_versions import list_api_versions
 
         proposed = self.config.values["overlay"]
         overlays: tuple[str | Path, ...] = self.config.overlays
         if proposed is not None:
             overlays += (Path(proposed),)
-        return {kind: gate_of(self.facts, overlays, kind) for kind in LISTENER_KINDS}
+        return {kind: list_api_versions(self.facts, overlays, kind) for kind in LISTENER_KINDS}
 
     @property
     def node_id(self) -> int:
@@ -168,7 +168,7 @@ class NodeState:
         # Imported only here, because most nodes have no authorizer.
         from kafkaproto.constants import AclOperation
         from mockcontroller.metadata.acls import CLUSTER
-        from mockcontroller.security.authorizer import Requester, pattern_text
+        from mockcontroller.security.authorizer import Requester, format_pattern
 
         resource = CLUSTER if resource is None else resource
         client = context.client
@@ -180,7 +180,7 @@ class NodeState:
                 client.principal,
                 client.host or "?",
                 AclOperation(operation).name,
-                pattern_text(resource),
+                format_pattern(resource),
                 context.api_name,
                 decision.reason,
             )

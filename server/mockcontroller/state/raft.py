@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.uuids import random_uuid
-from mockcontroller.metadata.log import Draft, InMemoryLog
+from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.requests import Reply, RequestContext
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from mockcontroller.metadata.quorum import Voter
     from mockcontroller.metadata.registrations import Endpoint
     from mockcontroller.replication.replication import Replication
-    from mockcontroller.replication.snapshots import Copied
+    from mockcontroller.replication.snapshots import InitialImage
     from mockcontroller.state.node import NodeState
 
 NO_LEADER = -1
@@ -82,7 +82,7 @@ class Member(Protocol):
         """Begin an epoch of its own, where a majority of its voters allows that."""
         ...
 
-    async def write(self, decide: Callable[[NodeState], Sequence[Draft]]) -> int:
+    async def write(self, decide: Callable[[NodeState], Sequence[PendingBatch]]) -> int:
         """Write what ``decide`` makes of the leader's state, and return after the commit.
 
         Returns the base offset of the first batch. Raises ``NotLeaderError`` if the node doesn't lead, or stops leading
@@ -95,7 +95,7 @@ class Member(Protocol):
         ...
 
 
-class Heard(NamedTuple):
+class LeaderAndEpoch(NamedTuple):
     """What another node knows: its epoch, and who leads in it. ``address`` is the leader's, if it is known."""
 
     epoch: int
@@ -118,7 +118,7 @@ class Raft:
         high_watermark: int = 0,
         image: Image | None = None,
         directories: Mapping[int, uuid.UUID] | None = None,
-        snapshots: Path | Copied | None = None,
+        snapshots: Path | InitialImage | None = None,
         first_epoch: int = 1,
         voted_for: tuple[int, uuid.UUID] | None = None,
     ) -> None:
@@ -160,9 +160,9 @@ class Raft:
         assert image is not None, "nothing has begun"
         log, snapshots = self.log.fork(image.end_offset), self._snapshots
         if log.start_offset > self.log.start_offset:
-            from mockcontroller.replication.snapshots import Copied
+            from mockcontroller.replication.snapshots import InitialImage
 
-            snapshots = Copied(image, log.start_epoch, self.log.last_timestamp)
+            snapshots = InitialImage(image, log.start_epoch, self.log.last_timestamp)
         made = Raft(
             log,
             epoch=self.epoch,
@@ -312,7 +312,7 @@ class Raft:
             self._replication.begin_epoch()
         self.on_change()
 
-    def hear_of(self, heard: Heard) -> None:
+    def hear_of(self, heard: LeaderAndEpoch) -> None:
         """A node elsewhere told who leads.  Nothing changes for an earlier epoch, and for one whose leader is known."""
         known = self.leader_id if self.leader_id != NO_LEADER else heard.leader_id
         if heard.epoch < self.epoch or (heard.epoch == self.epoch and known == self.leader_id):

@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from kafkaproto.constants import METADATA_PARTITION
-from kafkaproto.records.files import UNFINISHED, make_folder
+from kafkaproto.records.files import UNFINISHED, make_directory
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT
 from kafkaproto.records.state_files import META_PROPERTIES_FILE
 from mockcontroller.storage.directory import MetadataDirectory
@@ -24,13 +24,13 @@ _NOT_IN_THE_WAY = frozenset(
 )
 
 
-def take(target: Path, *, copying: bool) -> DirectoryLock:
+def lock_data_directory(target: Path, *, copying: bool) -> DirectoryLock:
     """Lock the directory, and make it first if it is missing.
 
     Raises ``DirectoryError`` if it can't be used, and ``OSError`` if it can't be made.
     """
     _check(target, copying=copying)
-    make_folder(target)
+    make_directory(target)
     lock = DirectoryLock(target)
     try:
         # Another process may have changed it before the lock was taken.

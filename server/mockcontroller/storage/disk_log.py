@@ -29,7 +29,7 @@ from kafkaproto.messages import KRaftVersionRecord, LeaderChangeMessage, QuorumS
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.quorum_state_data import Voter
 from kafkaproto.records.errors import BatchError
-from kafkaproto.records.files import sync_folder
+from kafkaproto.records.files import sync_directory
 from kafkaproto.records.log import SEGMENT_BYTES, log_segments, read_log
 from kafkaproto.records.segment import BatchFile, segment_base_offset
 from kafkaproto.records.snapshot import snapshot_id, snapshots
@@ -41,7 +41,7 @@ from kafkaproto.records.state_files import (
     write_quorum_state,
 )
 from kafkaproto.sets import SchemaSet
-from mockcontroller.metadata.log import Batch, Draft, EpochOffset, InMemoryLog
+from mockcontroller.metadata.log import Batch, EpochOffset, InMemoryLog, PendingBatch
 from mockcontroller.storage.batches import BatchReader
 from mockcontroller.storage.segments import Segments
 
@@ -118,7 +118,7 @@ class DiskLog(InMemoryLog):
         yield from self._read(self.start_offset)
         yield from self._batches
 
-    def append(self, draft: Draft, *, epoch: int, timestamp: int) -> Batch:
+    def append(self, draft: PendingBatch, *, epoch: int, timestamp: int) -> Batch:
         """Append a batch. Raises ``EncodeError`` or ``UnsupportedVersionError`` if a record can't be encoded."""
         batch = super().append(draft, epoch=epoch, timestamp=timestamp)
         with self._guard:
@@ -327,7 +327,7 @@ class DiskLog(InMemoryLog):
                 self._distrust()
                 raise
             # The new snapshot's name must be on the disk before older files are removed.
-            sync_folder(self.partition)
+            sync_directory(self.partition)
             kept = snapshots(self.partition)
             while len(kept) > 1 and self._size() > retention_bytes:
                 oldest = kept.pop(0)

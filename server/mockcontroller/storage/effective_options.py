@@ -17,17 +17,17 @@ from kafkaproto.protocol.releases import METADATA_VERSION, RELEASES, release_fac
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.options.node import NodeConfig, StaleRegistration
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.replay import Loaded
+from mockcontroller.storage.replay import LoadResult
 
 FIRST_START_OPTIONS = ("metadata_version", "quorum", "voters", "register")
 """Options that count only for a new log, except that the voters of a static quorum may be given for any."""
 
 
 @dataclass(frozen=True, slots=True)
-class Settled:
+class EffectiveOptions:
     """What the directory says. ``voters`` may be empty, since not every directory names them."""
 
     directory: MetadataDirectory
@@ -38,7 +38,7 @@ class Settled:
     listener_name: str | None
 
     @classmethod
-    def of(cls, directory: MetadataDirectory, loaded: Loaded) -> Settled:
+    def of(cls, directory: MetadataDirectory, loaded: LoadResult) -> EffectiveOptions:
         image, meta = loaded.image, directory.meta
         voters = voters_of(directory, loaded)
         return cls(
@@ -59,7 +59,7 @@ class Settled:
         """Whether no node of the cluster has this id."""
         return not any(node_id in ids for ids in (self.voters, self.image.registrations, self.image.brokers))
 
-    def led_by(self, node_id: int, directory_id: uuid.UUID) -> Settled:
+    def led_by(self, node_id: int, directory_id: uuid.UUID) -> EffectiveOptions:
         """What the directory says, but for the voters: a new node takes the place of all of them.
 
         Their registrations go too. Otherwise these would stand against each upgrade, since no voter is there to
@@ -73,7 +73,7 @@ class Settled:
     def config(self, given: Mapping[str, Any]) -> NodeConfig:
         """The configuration of a node that starts here. What the options leave open, the directory decides.
 
-        ``FIRST_START_OPTIONS`` are ignored if the log has an answer of its own. Raises ``ConfigError`` if the options
+        ``FIRST_START_OPTIONS`` are ignored if the log has an answer of its own. Raises ``OptionError`` if the options
         don't fit the directory.
         """
         options = {**given}
@@ -103,13 +103,13 @@ class Settled:
     def adapt(self, config: NodeConfig) -> NodeConfig:
         """Add to the configuration what only the log knows.
 
-        Raises ``ConfigError`` if the node's release doesn't support the finalized features.
+        Raises ``OptionError`` if the node's release doesn't support the finalized features.
         """
         if self.level is None:
             return config
         why = _unable(config.release, self.image.features)
         if why:
-            raise ConfigError(f"--release {config.release}: {why}, which is finalized in {self.directory.root}")
+            raise OptionError(f"--release {config.release}: {why}, which is finalized in {self.directory.root}")
         listener = self.listener_name or config.listener_name
         endpoints = {
             controller_id: registration.endpoint(listener)
@@ -128,15 +128,15 @@ class Settled:
         )
 
     def check_voter(self, config: NodeConfig) -> None:
-        """Raise ``ConfigError`` if the node is no voter, and so can't lead."""
+        """Raise ``OptionError`` if the node is no voter, and so can't lead."""
         if config.node_id in config.voters:
             return
         if config.voters != self.voters:
-            raise ConfigError(
+            raise OptionError(
                 f"--static-voters {','.join(map(str, config.voters))}: this node ({config.node_id}) leads, so it must "
                 "be one of the voters"
             )
-        raise ConfigError(
+        raise OptionError(
             f"--node-id {config.node_id}: no voter of the quorum in {self.directory.root}, so it can't lead; "
             f"the voters are {', '.join(map(str, self.voters))}"
         )
@@ -149,9 +149,9 @@ class Settled:
         return names
 
     def check_cluster_id(self, given: str | None) -> None:
-        """Raise ``ConfigError`` if the directory has another cluster id than the given one."""
+        """Raise ``OptionError`` if the directory has another cluster id than the given one."""
         if given is not None and self.cluster_id is not None and given != self.cluster_id:
-            raise ConfigError(f"--cluster-id {given}: that of {self.directory.root} is {self.cluster_id}")
+            raise OptionError(f"--cluster-id {given}: that of {self.directory.root} is {self.cluster_id}")
 
     def newest_release(self) -> str:
         """The newest release that supports the finalized features. Raises ``DirectoryError`` if none does."""
@@ -164,7 +164,7 @@ class Settled:
         raise DirectoryError(self.directory.root, why)
 
 
-def voters_of(directory: MetadataDirectory, loaded: Loaded) -> tuple[int, ...]:
+def voters_of(directory: MetadataDirectory, loaded: LoadResult) -> tuple[int, ...]:
     """The voters of the quorum. Empty if nothing names them.
 
     In a dynamic quorum the log has them. In a static one they are those that the leader named after the last election.

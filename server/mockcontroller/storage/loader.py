@@ -27,7 +27,7 @@ from kafkaproto.sets import SchemaSet
 from mockcontroller.storage.batches import BatchReader
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DamagedLogError, LoadError, os_reason
-from mockcontroller.storage.replay import Loaded, Progress, Replay, without_collections
+from mockcontroller.storage.replay import LoadResult, Progress, Replay, pause_gc
 
 TRIES = 20
 """A running node may remove segments and snapshots while they are read. The load then begins anew with the others."""
@@ -38,7 +38,7 @@ def load(
     *,
     codec: SchemaSet | None = None,
     report: Callable[[Progress], None] | None = None,
-) -> Loaded:
+) -> LoadResult:
     """Replay everything. Raises ``LoadError``, which says what can't be replayed, and where.
 
     ``codec`` must have the overlays that the log was written with. ``report`` is called after each batch.
@@ -48,7 +48,7 @@ def load(
         try:
             found = _names(partition)
             try:
-                with without_collections():
+                with pause_gc():
                     return _read(partition, codec or SchemaSet.bundled(), report)
             except (FileNotFoundError, LoadError):
                 if attempt == TRIES or _names(partition) == found:
@@ -83,7 +83,7 @@ def formatted_level(directory: MetadataDirectory) -> int | None:
     return level
 
 
-def _read(partition: Path, codec: SchemaSet, report: Callable[[Progress], None] | None) -> Loaded:
+def _read(partition: Path, codec: SchemaSet, report: Callable[[Progress], None] | None) -> LoadResult:
     newest = next(reversed(snapshots(partition)), None)
     segments = log_segments(partition)
     begins = None if newest is None else snapshot_id(newest)

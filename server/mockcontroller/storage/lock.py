@@ -11,7 +11,7 @@ import os
 import sys
 from pathlib import Path
 
-from kafkaproto.records.files import private
+from kafkaproto.records.files import open_private
 from mockcontroller.storage.errors import DirectoryError
 
 LOCK_FILE = ".lock"
@@ -30,7 +30,7 @@ class DirectoryLock:
         self._folder = folder.resolve()
         if self._folder in _held:
             raise self._taken()
-        self._file = private(folder / LOCK_FILE, os.O_RDWR | os.O_CREAT)
+        self._file = open_private(folder / LOCK_FILE, os.O_RDWR | os.O_CREAT)
         try:
             self._lock()
         except OSError:

@@ -12,10 +12,10 @@ from kafkaproto.records.log import log_segments
 from kafkaproto.records.segment import recover_segment, remove_segment, segment_base_offset, truncate_segment
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DamagedLogError
-from mockcontroller.storage.replay import Loaded
+from mockcontroller.storage.replay import LoadResult
 
 
-def align(directory: MetadataDirectory, loaded: Loaded) -> int:
+def align(directory: MetadataDirectory, loaded: LoadResult) -> int:
     """Make the segments end where the image does. Returns the offset where the log begins."""
     if loaded.dropped is not None:
         truncate_segment(loaded.dropped.path, loaded.dropped.valid_bytes)

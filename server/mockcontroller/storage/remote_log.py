@@ -19,7 +19,7 @@ from typing import Any
 import trio
 
 from kafkaproto.client import AdminError, AuthenticationError, ClientConfig, ClientError, NotReadyError
-from kafkaproto.client.cluster import telling
+from kafkaproto.client.cluster import report_retries
 from kafkaproto.client.observer import MetadataObserver, SnapshotGoneError
 from kafkaproto.client.quorum import QuorumAdmin, QuorumInfo
 from kafkaproto.messages import QuorumStateData
@@ -33,7 +33,7 @@ from kafkaproto.records.state_files import MetaProperties
 from kafkaproto.sets import SchemaSet
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import LoadError
-from mockcontroller.storage.replay import Loaded, Progress, Replay, without_collections
+from mockcontroller.storage.replay import LoadResult, Progress, Replay, pause_gc
 
 RUNS_MS = 10_000
 """A controller that has fetched within this time runs. It fetches at least twice a second."""
@@ -51,7 +51,7 @@ class LiveCluster:
     """
 
     directory: MetadataDirectory
-    loaded: Loaded
+    loaded: LoadResult
     quorum: QuorumInfo | None
 
     def runs(self, controller_id: int) -> bool:
@@ -81,14 +81,14 @@ def read_cluster(
     ``LoadError`` if a record can't be replayed.
     """
     config = config or ClientConfig()
-    options = {"config": config, "on_retry": telling(say, config)}
+    options = {"config": config, "on_retry": report_retries(say, config)}
 
     async def read() -> LiveCluster:
         controllers = await _controllers(bootstrap, options) if brokers else bootstrap
         async with MetadataObserver(controllers, **options) as observer:
             return await _Reading(observer, Path(bootstrap), codec or SchemaSet.bundled(), report).run()
 
-    with without_collections():
+    with pause_gc():
         return trio.run(read)
 
 
@@ -161,7 +161,7 @@ class _Reading:
                 return None
             raise
 
-    async def _log(self) -> Loaded:
+    async def _log(self) -> LoadResult:
         replay = self._begin()
         snapshots = 0
         while True:

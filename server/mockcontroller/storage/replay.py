@@ -46,7 +46,7 @@ class Progress:
 
 
 @dataclass(frozen=True, slots=True)
-class Loaded:
+class LoadResult:
     """What was read.
 
     ``epoch`` and ``timestamp`` (ms) are those of the last record. ``snapshot`` is the one that the load began with, and
@@ -102,9 +102,9 @@ class Replay:
         """That of the last batch."""
         return self._epoch
 
-    def loaded(self, dropped: Recovery | None = None) -> Loaded:
+    def loaded(self, dropped: Recovery | None = None) -> LoadResult:
         """What was replayed. ``dropped`` is what was left out at the end of the log."""
-        return Loaded(
+        return LoadResult(
             self._image, self._epoch, self._timestamp, self._snapshot, self._announced, tuple(self._epochs),
             self.progress.bytes - self._snapshot_bytes, self.progress, dropped,
         )  # fmt: skip
@@ -181,7 +181,7 @@ class Replay:
 
 
 @contextlib.contextmanager
-def without_collections() -> Iterator[None]:
+def pause_gc() -> Iterator[None]:
     """Switches the garbage collector off. Loading makes no reference cycles, and to look for them takes an eighth of
     the time.
     """

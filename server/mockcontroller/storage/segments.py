@@ -12,7 +12,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from kafkaproto.records.errors import LogError
-from kafkaproto.records.files import private, sync_folder
+from kafkaproto.records.files import open_private, sync_directory
 from kafkaproto.records.log import cut_log, log_segments
 from kafkaproto.records.segment import remove_segment, segment_base_offset, segment_name
 
@@ -100,9 +100,9 @@ class Segments:
     def _open(self, path: Path) -> None:
         path.touch(0o600)
         # This is needed for an existing file too: the process that made it may have crashed before it did this.
-        sync_folder(self.folder)
+        sync_directory(self.folder)
         self.close()
-        self._file, self._path = private(path, os.O_WRONLY | os.O_APPEND), path
+        self._file, self._path = open_private(path, os.O_WRONLY | os.O_APPEND), path
         self._size = os.fstat(self._file).st_size
 
     def _write(self, data: bytes) -> None:

@@ -48,7 +48,7 @@ class _Wanted(NamedTuple):
     log_bytes: int
 
 
-class SnapshotKeeper:
+class SnapshotGenerator:
     """Writes the snapshots of one log.
 
     ``image`` returns the committed state, and ``clock`` the seconds since 1970.

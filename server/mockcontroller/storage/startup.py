@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from kafkaproto.constants import METADATA_PARTITION, METADATA_TOPIC_ID
-from kafkaproto.records.files import make_folder, sync_folder
+from kafkaproto.records.files import make_directory, sync_directory
 from kafkaproto.records.state_files import (
     META_PROPERTIES_FILE,
     PARTITION_METADATA_FILE,
@@ -37,18 +37,18 @@ from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.log import InMemoryLog
 from mockcontroller.metadata.snapshot import write_snapshot
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.options.table import ConfigError, default_of, flag
-from mockcontroller.replication.snapshots import Copied
+from mockcontroller.options.table import OptionError, default_of, flag
+from mockcontroller.replication.snapshots import InitialImage
 from mockcontroller.state.raft import Raft
-from mockcontroller.storage.data_directory import UNFINISHED_COPY, take
+from mockcontroller.storage.data_directory import UNFINISHED_COPY, lock_data_directory
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.disk_log import DiskLog
-from mockcontroller.storage.effective_options import FIRST_START_OPTIONS, Settled
+from mockcontroller.storage.effective_options import FIRST_START_OPTIONS, EffectiveOptions
 from mockcontroller.storage.errors import DamagedLogError, DirectoryError, os_reason
 from mockcontroller.storage.loader import formatted_level, load
 from mockcontroller.storage.lock import DirectoryLock
 from mockcontroller.storage.recovery import align, cut_command, remove_leftovers
-from mockcontroller.storage.replay import Loaded, Progress
+from mockcontroller.storage.replay import LoadResult, Progress
 from mockcontroller.storage.snapshot_generator import SnapshotLimits
 from mockcontroller.storage.store import Store
 
@@ -77,7 +77,7 @@ def open_store(
 ) -> Store:
     """Lock and load the directory, and make what is missing. The caller has to close the store.
 
-    ``given`` has the options of the node that the user gave. Raises ``ConfigError`` if options contradict each other or
+    ``given`` has the options of the node that the user gave. Raises ``OptionError`` if options contradict each other or
     the directory, and ``DirectoryError`` if a directory can't be used.
     """
     # The node draws the ids of other voters' directories from the plain seed. Its own must not be one of them.
@@ -131,7 +131,7 @@ class _Opening:
             logger.info("the log of %s ends inside a transaction, whose leader is gone: it is aborted", source.root)
             loaded.image.abort_transaction()
         loaded.image.leave_addresses_out()
-        facts = Settled.of(source, loaded)
+        facts = EffectiveOptions.of(source, loaded)
         for option in facts.unheard(self._given):
             raise self._said_by_copy(option)
         config = facts.config(self._given)
@@ -146,34 +146,34 @@ class _Opening:
             return self._store(config, facts, loaded, InMemoryLog(loaded.end_offset, loaded.epoch), {})
         return self._copy_into(target, config, facts, loaded)
 
-    def _said_by_copy(self, option: str) -> ConfigError:
+    def _said_by_copy(self, option: str) -> OptionError:
         copying = flag("from_controller" if self._options.source is None else "from_")
-        return ConfigError(f"{flag(option)}: with {copying}, that is what the copied log says")
+        return OptionError(f"{flag(option)}: with {copying}, that is what the copied log says")
 
-    def _copied_directory(self) -> tuple[MetadataDirectory, Loaded]:
+    def _copied_directory(self) -> tuple[MetadataDirectory, LoadResult]:
         assert self._options.source is not None
         source = MetadataDirectory.find(self._options.source)
         if self._options.data_dir is not None:
             self._take_target(source, self._options.data_dir)
         return source, self._load(source)
 
-    def _copied_cluster(self) -> tuple[MetadataDirectory, Loaded]:
+    def _copied_cluster(self) -> tuple[MetadataDirectory, LoadResult]:
         # Imported only here, because the client takes time to import.
         from mockcontroller.storage.remote_log import read_cluster
 
         assert self._options.controllers is not None
         if self._options.data_dir is not None:
-            self._lock = take(self._options.data_dir, copying=True)
+            self._lock = lock_data_directory(self._options.data_dir, copying=True)
         live = read_cluster(self._options.controllers, codec=self._codec, report=self._report, say=logger.warning)
         return live.directory, live.loaded
 
     def _take_target(self, source: MetadataDirectory, target: Path) -> None:
         inside = {source.root.resolve(), source.partition.resolve()}
         if target.resolve() in inside or inside & set(target.resolve().parents):
-            raise ConfigError(f"--data-dir {target}: lies in the directory that --from copies, which is left as it is")
-        self._lock = take(target, copying=True)
+            raise OptionError(f"--data-dir {target}: lies in the directory that --from copies, which is left as it is")
+        self._lock = lock_data_directory(target, copying=True)
 
-    def _copy_into(self, target: Path, config: NodeConfig, facts: Settled, loaded: Loaded) -> Store:
+    def _copy_into(self, target: Path, config: NodeConfig, facts: EffectiveOptions, loaded: LoadResult) -> Store:
         voters = {voter.voter_id: voter.directory_id for voter in loaded.image.quorum.recorded_voters}
         own = facts.directory.meta
         same_node = own is not None and own.node_id == config.node_id
@@ -188,13 +188,13 @@ class _Opening:
         meta = self._write_meta(target, config, directory_id)
         log = self._disk_log(partition, config, loaded, loaded.end_offset)
         unfinished.unlink()
-        sync_folder(target)
+        sync_directory(target)
         return self._store(config, facts, loaded, log, _own(meta))
 
     # -- A data directory alone
 
     def go_on(self, target: Path) -> Store:
-        self._lock = take(target, copying=False)
+        self._lock = lock_data_directory(target, copying=False)
         found = MetadataDirectory.of(target)
         if found.holds_records:
             return self._continue(found)
@@ -222,7 +222,7 @@ class _Opening:
         loaded = self._load(found)
         if loaded.image.features.epoch < 0:
             self._heed_format(found, loaded.image)
-        facts = Settled.of(found, loaded)
+        facts = EffectiveOptions.of(found, loaded)
         config = self._named(facts.config(self._given))
         real = found.real_voters()
         if not real:
@@ -266,12 +266,12 @@ class _Opening:
         ):
             asked = self._given.get(option)
             if asked is not None and str(asked).strip() != value:
-                raise ConfigError(f"--{option.replace('_', '-')} {asked}: {found.meta_file} says {name}={value}")
+                raise OptionError(f"--{option.replace('_', '-')} {asked}: {found.meta_file} says {name}={value}")
         self._given["node_id"] = found.meta.node_id
 
     # -- Steps that both have
 
-    def _load(self, directory: MetadataDirectory) -> Loaded:
+    def _load(self, directory: MetadataDirectory) -> LoadResult:
         """Load the directory. If its log is damaged, the error says how to go on without the rest of it."""
         try:
             return load(directory, codec=self._codec, report=self._report)
@@ -300,16 +300,16 @@ class _Opening:
 
     def _make_partition(self, root: Path) -> Path:
         partition = root / METADATA_PARTITION
-        make_folder(partition)
+        make_directory(partition)
         write_partition_metadata(partition / PARTITION_METADATA_FILE, METADATA_TOPIC_ID)
-        sync_folder(root)
+        sync_directory(root)
         return partition
 
     def _disk_log(
         self,
         partition: Path,
         config: NodeConfig,
-        loaded: Loaded,
+        loaded: LoadResult,
         start_offset: int,
         epochs: Sequence[EpochStart] = (),
     ) -> DiskLog:
@@ -329,14 +329,14 @@ class _Opening:
     def _store(
         self,
         config: NodeConfig,
-        facts: Settled,
-        loaded: Loaded,
+        facts: EffectiveOptions,
+        loaded: LoadResult,
         log: InMemoryLog,
         own: Mapping[int, uuid.UUID],
     ) -> Store:
         voted = facts.directory.quorum_state
         directories = {voter.voter_id: voter.directory_id for voter in loaded.image.quorum.recorded_voters}
-        copied = Copied(loaded.image, loaded.epoch, loaded.timestamp)
+        copied = InitialImage(loaded.image, loaded.epoch, loaded.timestamp)
         voted_for = None
         if voted is not None and voted.voted_id >= 0 and voted.leader_epoch >= loaded.epoch:
             voted_for = voted.voted_id, voted.voted_directory_id
@@ -354,7 +354,7 @@ class _Opening:
         return Store(config, raft, limits=self._options.snapshots, lock=self._lock, settled=facts)
 
 
-def _whole(epochs: Iterable[EpochStart], loaded: Loaded) -> list[EpochStart]:
+def _whole(epochs: Iterable[EpochStart], loaded: LoadResult) -> list[EpochStart]:
     """Where each epoch begins: what the file beside the log says, and what was read where that says nothing."""
     begins = {epoch.epoch: epoch for epoch in loaded.epochs}
     begins |= {epoch.epoch: epoch for epoch in epochs if epoch.offset < loaded.end_offset}
@@ -365,7 +365,7 @@ def _own(meta: MetaProperties) -> dict[int, uuid.UUID]:
     return {} if meta.directory_id is None else {meta.node_id: meta.directory_id}
 
 
-def _check_directory_id(found: MetadataDirectory, loaded: Loaded) -> None:
+def _check_directory_id(found: MetadataDirectory, loaded: LoadResult) -> None:
     """Raise ``DirectoryError`` if the log has another directory id for this node."""
     assert found.meta is not None, "no log is gone on with without it"
     own = found.meta.directory_id
@@ -379,7 +379,7 @@ def _check_directory_id(found: MetadataDirectory, loaded: Loaded) -> None:
             )
 
 
-def _told(what: str, loaded: Loaded) -> None:
+def _told(what: str, loaded: LoadResult) -> None:
     progress = loaded.progress
     snapshot = f"snapshot to {loaded.snapshot.end_offset}, " if loaded.snapshot else ""
     logger.info(

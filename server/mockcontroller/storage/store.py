@@ -13,10 +13,10 @@ from mockcontroller.state.committer import Committer
 from mockcontroller.state.raft import Raft
 from mockcontroller.storage.disk_committer import DiskCommitter
 from mockcontroller.storage.disk_log import DiskLog
-from mockcontroller.storage.effective_options import Settled
+from mockcontroller.storage.effective_options import EffectiveOptions
 from mockcontroller.storage.errors import os_reason
 from mockcontroller.storage.lock import DirectoryLock
-from mockcontroller.storage.snapshot_generator import SnapshotKeeper, SnapshotLimits
+from mockcontroller.storage.snapshot_generator import SnapshotGenerator, SnapshotLimits
 
 logger = logging.getLogger("mockcontroller.storage")
 
@@ -35,14 +35,14 @@ class Store:
         *,
         limits: SnapshotLimits,
         lock: DirectoryLock | None = None,
-        settled: Settled | None = None,
+        settled: EffectiveOptions | None = None,
     ) -> None:
         self.config = config
         self.raft = raft
         self.settled = settled
         self._limits = limits
         self._lock = lock
-        self._keeper: SnapshotKeeper | None = None
+        self._keeper: SnapshotGenerator | None = None
 
     @property
     def disk_log(self) -> DiskLog | None:
@@ -58,7 +58,7 @@ class Store:
         """Write snapshots until cancelled, if there is a log on the disk. ``image`` returns the committed state."""
         log = self.disk_log
         if log is not None:
-            self._keeper = SnapshotKeeper(log, self._limits, image=image, clock=time.time, codec=log.codec)
+            self._keeper = SnapshotGenerator(log, self._limits, image=image, clock=time.time, codec=log.codec)
             await self._keeper.run()
 
     def snapshot(self) -> Path | None:

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     import trio
 
     from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
-    from mockcontroller.embedded.handle import Watched
+    from mockcontroller.embedded.handle import _Handle
     from mockcontroller.embedded.node import AsyncMockController, MockController
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.options.typed import ClusterOptions, MockOptions
@@ -70,13 +70,13 @@ class AsyncMakeMockCluster(Protocol):
     def __call__(self, **options: Unpack[ClusterOptions]) -> Awaitable[AsyncMockCluster]: ...
 
 
-W = TypeVar("W", bound="Watched")
+W = TypeVar("W", bound="_Handle")
 
 GetKafkaTools = Callable[[str], "KafkaTools"]
 """``kafka_tools`` takes a version, such as ``4.4.0``."""
 
 
-_MOCKS = pytest.StashKey[list["Watched"]]()
+_MOCKS = pytest.StashKey[list["_Handle"]]()
 """The mocks that a test has made."""
 
 

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
-from mockcontroller.decisions.features.validation import Cause, Refusal, Situation, Update, refusals
+from mockcontroller.decisions.features.validation import Cause, FeatureContext, Rejection, Update, find_rejections
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.image import Image
 from mockcontroller.options.behaviour import Behaviour
@@ -49,7 +49,7 @@ class Role(StrEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Surroundings:
+class UpgradeContext:
     """What the image does not say.
 
     * ``voters`` are the live voters.
@@ -64,7 +64,7 @@ class Surroundings:
     rules: ConfigRules | None = None
 
     @classmethod
-    def of(cls, node: NodeState) -> Surroundings:
+    def of(cls, node: NodeState) -> UpgradeContext:
         """What a running node knows of them."""
         voters = frozenset(voter.voter_id for voter in node.live_voters())
         return cls(voters, node.config.behaviour, node.is_connected, rules_if_checked(node.config.configs))
@@ -89,26 +89,26 @@ CONFIG = "config"
 
 
 @dataclass(frozen=True, slots=True)
-class Obstacle:
+class Blocker:
     """One thing that blocks ``update``: a refusal of the feature checks, or a config that the audit found.
 
     ``role`` is ``None`` if the obstacle is not a node of the cluster.
     """
 
     update: Update
-    found: Refusal | Finding
+    found: Rejection | Finding
     role: Role | None
     remedy: str
 
     @property
     def is_config(self) -> bool:
         """Whether the audit found it."""
-        return not isinstance(self.found, Refusal)
+        return not isinstance(self.found, Rejection)
 
     @property
     def node_id(self) -> int | None:
         """``None`` if the obstacle is a rule, or a config that belongs to no single node."""
-        if isinstance(self.found, Refusal):
+        if isinstance(self.found, Rejection):
             return self.found.node_id if self.role is not None else None
         return self.found.broker_id
 
@@ -134,13 +134,13 @@ class Obstacle:
 
     def as_json(self) -> dict[str, object]:
         found = self.found
-        supported = found.supported if isinstance(found, Refusal) else None
+        supported = found.supported if isinstance(found, Rejection) else None
         shown: dict[str, object] = {
             "feature": self.update.feature, "level": self.update.level,
-            "cause": str(found.cause) if isinstance(found, Refusal) else CONFIG, "nodeId": self.node_id,
+            "cause": str(found.cause) if isinstance(found, Rejection) else CONFIG, "nodeId": self.node_id,
             "role": None if self.role is None else str(self.role),
             "supported": None if supported is None else {"min": supported[0], "max": supported[1]},
-            "config": None if isinstance(found, Refusal) else found.as_json(),
+            "config": None if isinstance(found, Rejection) else found.as_json(),
             "reason": found.reason, "remedy": self.remedy or None,
         }  # fmt: skip
         return shown
@@ -155,7 +155,7 @@ class Report:
     """
 
     updates: tuple[Update, ...]
-    obstacles: tuple[Obstacle, ...]
+    obstacles: tuple[Blocker, ...]
     skipped: tuple[int, ...]
     omissions: tuple[Omission, ...] = ()
 
@@ -167,14 +167,14 @@ class Report:
         """What blocks, for people: one text for each of the groups."""
         return [_text(alike) for alike in self.groups()]
 
-    def groups(self) -> list[list[Obstacle]]:
+    def groups(self) -> list[list[Blocker]]:
         """What blocks: each node once, for the first feature that it lacks. Those that the same remedy helps are
         together.
         """
-        once: dict[object, Obstacle] = {}
+        once: dict[object, Blocker] = {}
         for obstacle in self.obstacles:
             once.setdefault(obstacle.in_the_way, obstacle)
-        together: dict[object, list[Obstacle]] = {}
+        together: dict[object, list[Blocker]] = {}
         for obstacle in once.values():
             together.setdefault(obstacle.solution, []).append(obstacle)
         return list(together.values())
@@ -195,10 +195,10 @@ class Report:
     def markdown(self) -> Iterator[str]:
         """The same as Markdown, with the obstacles as a numbered list."""
         texts = self.texts()
-        yield f"**{escaped(self._heading(len(texts)))}**"
+        yield f"**{escape_markdown(self._heading(len(texts)))}**"
         for lines in (
-            [f"{number}. {escaped(text)}" for number, text in enumerate(texts, 1)],
-            [f"- {escaped(note)}" for note in self._notes()],
+            [f"{number}. {escape_markdown(text)}" for number, text in enumerate(texts, 1)],
+            [f"- {escape_markdown(note)}" for note in self._notes()],
         ):
             if lines:
                 yield ""
@@ -227,12 +227,12 @@ class Report:
         }
 
 
-def escaped(text: str) -> str:
+def escape_markdown(text: str) -> str:
     """The text for Markdown, without anything that would be read as a sign of it."""
     return re.sub(r"([\\`*_<>|])", r"\\\1", text)
 
 
-def _text(alike: Sequence[Obstacle]) -> str:
+def _text(alike: Sequence[Blocker]) -> str:
     """One line for obstacles with the same remedy."""
     first = alike[0]
     text = first.update.refused("; ".join(obstacle.found.reason for obstacle in alike))
@@ -246,35 +246,35 @@ def _text(alike: Sequence[Obstacle]) -> str:
     return f"{text}; the same for {', '.join(others)}" if others else text
 
 
-def why_blocked(situation: Situation, updates: Sequence[Update], around: Surroundings) -> Report:
+def find_blockers(situation: FeatureContext, updates: Sequence[Update], around: UpgradeContext) -> Report:
     """Make the whole report. It has no obstacles if the updates can be made."""
     obstacles = []
-    for refusal in islice(refusals(situation, updates), OBSTACLES_MAX):
+    for refusal in islice(find_rejections(situation, updates), OBSTACLES_MAX):
         role = _role(situation, refusal, around)
-        obstacles.append(Obstacle(refusal.update, refusal, role, _remedy(situation, refusal, role, around)))
+        obstacles.append(Blocker(refusal.update, refusal, role, _remedy(situation, refusal, role, around)))
     change, found = _audited(situation, updates, around.rules)
     if change is None or found is None:
         return Report(tuple(updates), tuple(obstacles), situation.skipped())
     image = situation.image
     for finding in found.findings:
         role = _broker_role(image, finding.broker_id)
-        obstacles.append(Obstacle(change, finding, role, _config_remedy(image, finding)))
+        obstacles.append(Blocker(change, finding, role, _config_remedy(image, finding)))
     return Report(tuple(updates), tuple(obstacles), situation.skipped(), found.omissions)
 
 
 def _audited(
-    situation: Situation, updates: Sequence[Update], rules: ConfigRules | None
+    situation: FeatureContext, updates: Sequence[Update], rules: ConfigRules | None
 ) -> tuple[Update | None, Audit | None]:
     """The change of metadata.version, if one is wanted, and the audit of configs for it."""
     if rules is None:
         return None, None
-    from mockcontroller.decisions.configs.audit import audit, change_of_level
+    from mockcontroller.decisions.configs.audit import audit, find_version_update
 
-    change = change_of_level(situation, updates)
+    change = find_version_update(situation, updates)
     return change, None if change is None else audit(situation.image, rules, change.level)
 
 
-def _role(situation: Situation, refusal: Refusal, around: Surroundings) -> Role | None:
+def _role(situation: FeatureContext, refusal: Rejection, around: UpgradeContext) -> Role | None:
     node_id = refusal.node_id
     if node_id is None or refusal.cause is Cause.UNKNOWN_FEATURE:
         return None
@@ -299,7 +299,7 @@ def _broker_role(image: Image, broker_id: int | None) -> Role | None:
     return Role.FENCED_BROKER if broker.fenced else Role.BROKER
 
 
-def _remedy(situation: Situation, refusal: Refusal, role: Role | None, around: Surroundings) -> str:
+def _remedy(situation: FeatureContext, refusal: Rejection, role: Role | None, around: UpgradeContext) -> str:
     if role is None:
         return _rule_remedy(refusal)
     upgrade = "start it with a release that supports the level"
@@ -338,13 +338,13 @@ def _config_remedy(image: Image, finding: Finding) -> str:
     return f"give it another value, or: {delete}"
 
 
-def _rule_remedy(refusal: Refusal) -> str:
+def _rule_remedy(refusal: Rejection) -> str:
     if refusal.needs is not None:
         return f"first, or with it: {remedies.upgrade_feature(*refusal.needs)}"
     return ""
 
 
-def _static_remedy(situation: Situation, refusal: Refusal) -> str:
+def _static_remedy(situation: FeatureContext, refusal: Rejection) -> str:
     marked = "; it is decommissioned" if refusal.node_id in situation.image.registrations else ""
     return (
         "start it, so that it registers, or remove its id from controller.quorum.voters on every node and restart "
@@ -352,13 +352,13 @@ def _static_remedy(situation: Situation, refusal: Refusal) -> str:
     )
 
 
-def _remove_voter(situation: Situation, refusal: Refusal) -> str:
+def _remove_voter(situation: FeatureContext, refusal: Rejection) -> str:
     if situation.image.quorum.kraft_version > 0:
         return remedies.remove_voter(situation.image.quorum, refusal.node_id)
     return "remove its id from controller.quorum.voters on every node and restart them"
 
 
-def _retire(situation: Situation, refusal: Refusal, around: Surroundings) -> str:
+def _retire(situation: FeatureContext, refusal: Rejection, around: UpgradeContext) -> str:
     """The command that takes a registration out of decisions, at this level and with these controllers."""
     level = situation.image.features.metadata_version or 0
     return remedies.retire(around.behaviour, level, refusal.node_id) or (

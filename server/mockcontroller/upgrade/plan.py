@@ -15,13 +15,13 @@ from typing import Any
 
 from kafkaproto.protocol.releases import METADATA_VERSION, ReleaseFacts
 from mockcontroller.decisions.features.records import update_batches
-from mockcontroller.decisions.features.validation import Situation, Update, has_way_back
-from mockcontroller.decisions.quorum.decommission import retirement
+from mockcontroller.decisions.features.validation import FeatureContext, Update, can_downgrade
+from mockcontroller.decisions.quorum.decommission import build_removal_record
 from mockcontroller.decisions.quorum.voter_changes import voters_batch
-from mockcontroller.metadata.log import Batch, Draft
+from mockcontroller.metadata.log import Batch, PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.upgrade import remedies
-from mockcontroller.upgrade.blockers import Obstacle, Report, Role, Surroundings, escaped, why_blocked
+from mockcontroller.upgrade.blockers import Blocker, Report, Role, UpgradeContext, escape_markdown, find_blockers
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +29,7 @@ class Step:
     """One command, and what blocked it when it was tried.
 
     ``about`` is the name of the metadata.version that it leads to, or says what the controller is that it retires.
-    ``update`` and ``before`` are the levels to which and from which it raises a feature, if it does. ``has_way_back``
+    ``update`` and ``before`` are the levels to which and from which it raises a feature, if it does. ``can_downgrade``
     tells whether its effect could be taken back.
     """
 
@@ -37,7 +37,7 @@ class Step:
     about: str
     update: Update | None = None
     before: int | None = None
-    obstacles: tuple[Obstacle, ...] = ()
+    obstacles: tuple[Blocker, ...] = ()
     has_way_back: bool = True
 
     def as_json(self) -> dict[str, object]:
@@ -86,7 +86,7 @@ class UpgradePlan:
         yield "| ---: | --- | --- | --- | --- |"
         for number, step in enumerate(self.steps, 1):
             way_back = "yes" if step.has_way_back else "**no**"
-            yield f"| {number} | `{step.command}` | {step.about} | {escaped(self._outcome(step))} | {way_back} |"
+            yield f"| {number} | `{step.command}` | {step.about} | {escape_markdown(self._outcome(step))} | {way_back} |"
         for warning in self._warning():
             yield ""
             yield warning
@@ -126,14 +126,14 @@ class UpgradePlan:
             )
 
 
-def _what(obstacle: Obstacle) -> object:
+def _what(obstacle: Blocker) -> object:
     """What is in the way, whichever step it blocks: a node, a config or a rule."""
     if obstacle.is_config or obstacle.node_id is None:
         return obstacle.found.reason
     return obstacle.role, obstacle.node_id
 
 
-def plan_upgrade(situation: Situation, updates: Sequence[Update], around: Surroundings) -> UpgradePlan:
+def plan_upgrade(situation: FeatureContext, updates: Sequence[Update], around: UpgradeContext) -> UpgradePlan:
     """Find the steps to these updates, and try them. The situation's image stays as it is."""
     present = situation.level(METADATA_VERSION)
     trial = _Trial(situation, around)
@@ -142,12 +142,12 @@ def plan_upgrade(situation: Situation, updates: Sequence[Update], around: Surrou
     for update, before in _levels_to(situation, updates):
         steps += trial.take(update, before)
         if loses_metadata is None and update.feature == METADATA_VERSION:
-            back = has_way_back(situation.facts, METADATA_VERSION, update.level, present)
+            back = can_downgrade(situation.facts, METADATA_VERSION, update.level, present)
             loses_metadata = None if back else steps[-1]
-    return UpgradePlan(why_blocked(situation, updates, around), tuple(steps), present, loses_metadata)
+    return UpgradePlan(find_blockers(situation, updates, around), tuple(steps), present, loses_metadata)
 
 
-def _levels_to(situation: Situation, updates: Sequence[Update]) -> Iterator[tuple[Update, int]]:
+def _levels_to(situation: FeatureContext, updates: Sequence[Update]) -> Iterator[tuple[Update, int]]:
     """Each level from the finalized one to the wanted one, with the level before it.
 
     metadata.version comes first, as other features need it.
@@ -174,7 +174,7 @@ def _levels(facts: ReleaseFacts, feature: str) -> Iterator[int]:
 class _Trial:
     """A copy of a cluster, on which commands are carried out."""
 
-    def __init__(self, situation: Situation, around: Surroundings) -> None:
+    def __init__(self, situation: FeatureContext, around: UpgradeContext) -> None:
         self._image = situation.image.clone()
         self._image.abort_transaction()
         self._situation = replace(situation, image=self._image)
@@ -183,9 +183,9 @@ class _Trial:
     def take(self, update: Update, before: int) -> Iterator[Step]:
         """Raise the feature if nothing blocks it any more once the controllers that are gone are retired."""
         situation, feature = self._situation, update.feature
-        for obstacle in why_blocked(situation, [update], self._around).obstacles:
+        for obstacle in find_blockers(situation, [update], self._around).obstacles:
             yield from self._retire(obstacle)
-        report = why_blocked(situation, [update], self._around)
+        report = find_blockers(situation, [update], self._around)
         if not report.blocked:
             self._write(*update_batches(situation, [update], [Voter(voter) for voter in sorted(self._around.voters)]))
         names = {
@@ -199,10 +199,10 @@ class _Trial:
             update,
             before,
             report.obstacles,
-            has_way_back(situation.facts, feature, update.level, before),
+            can_downgrade(situation.facts, feature, update.level, before),
         )
 
-    def _retire(self, obstacle: Obstacle) -> Iterator[Step]:
+    def _retire(self, obstacle: Blocker) -> Iterator[Step]:
         """Take a controller away that is known to be gone, if commands can do it."""
         role, controller_id, quorum = obstacle.role, obstacle.node_id, self._image.quorum
         level, behaviour = self._image.features.metadata_version or 0, self._around.behaviour
@@ -217,10 +217,10 @@ class _Trial:
             self._write(voters_batch(voter for voter in quorum.recorded_voters if voter.voter_id != controller_id))
             self._around = replace(self._around, voters=self._around.voters - {controller_id})
         yield Step(command, str(role))
-        record = retirement(self._image.registrations[controller_id], behaviour, level, self._situation.facts)
+        record = build_removal_record(self._image.registrations[controller_id], behaviour, level, self._situation.facts)
         if record is not None:
-            self._write(Draft.data(record))
+            self._write(PendingBatch.data(record))
 
-    def _write(self, *drafts: Draft) -> None:
+    def _write(self, *drafts: PendingBatch) -> None:
         for draft in drafts:
             self._image.replay(Batch(self._image.end_offset, 0, 0, draft.control, draft.records))

@@ -9,7 +9,7 @@ import pytest
 
 from kafkaproto import Message, SchemaSet
 from kafkaproto.captures.capture import read_capture, read_input
-from kafkaproto.captures.formatter import Teller
+from kafkaproto.captures.formatter import ExchangeFormatter
 from kafkaproto.constants import METADATA_TOPIC_ID
 from kafkaproto.explanation.rows import Kind
 from kafkaproto.messages import (
@@ -50,7 +50,7 @@ def told(*pairs: tuple[Message, Message, int]) -> list[str]:
         for number, (asked, came, version) in enumerate(pairs)
         for frame in (request(asked, version, number), answer(came, version, number))
     ]
-    teller = Teller(BUNDLED)
+    teller = ExchangeFormatter(BUNDLED)
     return [
         f"{teller.api(one)}: {teller.asked(one)} → {teller.came(one)}"
         for _, one in read_capture(BUNDLED, packets(frames)).exchanges
@@ -116,16 +116,16 @@ def test_no_secret_is_told() -> None:
     asked = AlterConfigsRequest(resources=[AlterConfigsResource(resource_type=4, resource_name="1", configs=[config])])
     assert "hunter2" not in told((asked, AlterConfigsResponse(), 2))[0]
     ((_, exchange),) = read_capture(BUNDLED, packets([request(asked, 2, 1)])).exchanges
-    teller = Teller(BUNDLED)
+    teller = ExchangeFormatter(BUNDLED)
     assert "hunter2" not in str(teller.to_json(exchange))
     assert teller.hidden == 1
-    assert "hunter2" in str(Teller(BUNDLED, show_secrets=True).to_json(exchange))
+    assert "hunter2" in str(ExchangeFormatter(BUNDLED, show_secrets=True).to_json(exchange))
 
 
 def test_the_start_of_a_real_broker_is_told() -> None:
     """Each request has a line that says what it did, and can be opened, with all records that came."""
     exchanges = [one for _, one in read_input(BUNDLED, [capture("broker-start.pcap")]).exchanges]
-    teller = Teller(BUNDLED)
+    teller = ExchangeFormatter(BUNDLED)
     lines = [f"{teller.api(one)} {teller.asked(one)} → {teller.came(one)}" for one in exchanges]
     assert len(lines) == 27
     story = [

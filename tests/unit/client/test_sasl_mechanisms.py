@@ -18,8 +18,8 @@ from kafkaproto.client import (
     ClientConfig,
     Connection,
     Login,
-    PasswordLogin,
-    TokenLogin,
+    PasswordCredentials,
+    TokenCredentials,
 )
 from kafkaproto.messages import (
     SaslAuthenticateRequest,
@@ -65,7 +65,7 @@ async def connect(nursery: trio.Nursery, to: ScriptedNode, login: Login) -> Conn
 
 async def test_it_comes_before_everything_but_the_versions(nursery: trio.Nursery) -> None:
     one = node(SaslAuthenticateResponse())
-    connection = await connect(nursery, one, PasswordLogin("älice", SECRET, "PLAIN"))
+    connection = await connect(nursery, one, PasswordCredentials("älice", SECRET, "PLAIN"))
     await connection.handshake()
     assert [request.api_key for request in one.received] == [18, 17, 36, 18]
     assert (one.received[1].api_version, one.received[2].api_version) == (1, 2)
@@ -75,7 +75,7 @@ async def test_it_comes_before_everything_but_the_versions(nursery: trio.Nursery
 async def test_it_is_repeated_before_it_ends(nursery: trio.Nursery, autojump_clock: trio.testing.MockClock) -> None:
     """KIP-368. Tasks that ask at once don't disturb it."""
     one = node(SaslAuthenticateResponse(session_lifetime_ms=10_000))
-    connection = await connect(nursery, one, PasswordLogin("alice", SECRET, "PLAIN"))
+    connection = await connect(nursery, one, PasswordCredentials("alice", SECRET, "PLAIN"))
     request = UnregisterControllerRequest(controller_id=1)
     await trio.sleep(8)
     await connection.request(request, UnregisterControllerResponse)
@@ -105,7 +105,7 @@ async def test_scram_proves_both_sides(nursery: trio.Nursery, knows_it: bool) ->
         return SaslAuthenticateResponse(auth_bytes=server.get_server_final().encode())
 
     one = ScriptedNode(apis=APIS, handlers={17: SaslHandshakeResponse(), 36: step})
-    login = PasswordLogin("carol", password, "SCRAM-SHA-256")
+    login = PasswordCredentials("carol", password, "SCRAM-SHA-256")
     if knows_it:
         await connect(nursery, one, login)
     else:
@@ -129,7 +129,7 @@ async def test_a_refusal_is_final(
     nursery: trio.Nursery, handshake: SaslHandshakeResponse, steps: list[Answer], text: str
 ) -> None:
     one = ScriptedNode(apis=APIS, handlers={17: handshake, 36: steps})
-    config = ClientConfig(login=PasswordLogin("alice", SECRET, "PLAIN"))
+    config = ClientConfig(login=PasswordCredentials("alice", SECRET, "PLAIN"))
     network = Network(nursery, {A: one})
     async with AdminClient(bootstrap_controllers=str(A), config=config, connect=network.connect) as admin:
         with pytest.raises(AuthenticationError, match=text) as caught:
@@ -140,7 +140,7 @@ async def test_a_refusal_is_final(
 
 async def test_a_token_with_extensions(nursery: trio.Nursery) -> None:
     one = node(SaslAuthenticateResponse())
-    await connect(nursery, one, TokenLogin(lambda: SECRET, {"traceId": "7"}))
+    await connect(nursery, one, TokenCredentials(lambda: SECRET, {"traceId": "7"}))
     assert proved(one.received[-1]) == f"n,,\1auth=Bearer {SECRET}\1traceId=7\1\1".encode()
 
 
@@ -148,7 +148,7 @@ async def test_a_refused_token(nursery: trio.Nursery) -> None:
     """The server says why only after another byte from the client."""
     one = node(SaslAuthenticateResponse(auth_bytes=b'{"status":"invalid_token"}'), REFUSED)
     with pytest.raises(AuthenticationError, match="refuses the login by OAUTHBEARER: no such user"):
-        await connect(nursery, one, TokenLogin(lambda: SECRET))
+        await connect(nursery, one, TokenCredentials(lambda: SECRET))
     assert proved(one.received[-1]) == b"\1"
 
 

@@ -24,7 +24,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.decommission import DecommissionControllerRequest
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
-from kafkaproto.schema.directories import bundled_folder
+from kafkaproto.schema.directories import bundled_directory
 
 from .samples import Definition, definition, field, text
 
@@ -182,7 +182,7 @@ def test_a_definition_that_nobody_has_seen(tmp_path: Path) -> None:
 
 def test_definitions_of_a_newer_release_by_classes_made_at_run_time(tmp_path: Path) -> None:
     """The bundled definitions under another name: every class is made anew and is the twin of the generated one."""
-    made = SchemaSet.from_path(bundled_folder())
+    made = SchemaSet.from_path(bundled_directory())
     for name in made.names:
         message, twin = made.message(name), SchemaSet.bundled().message(name)
         assert message is not twin

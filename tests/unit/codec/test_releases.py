@@ -13,7 +13,7 @@ from kafkaproto import SchemaError, SchemaSet
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, load_facts, release_facts
-from kafkaproto.schema.directories import data_folder
+from kafkaproto.schema.directories import data_directory
 
 LATEST = {
     "4.0": (25, "4.0-IV3"),
@@ -128,7 +128,7 @@ def test_apis_and_definitions_agree() -> None:
 
 
 def changed(folder: Path, change: Callable[[dict[str, Any]], object]) -> Path:
-    value = json.loads((data_folder() / "releases" / "kafka-4.4.0.json").read_text(encoding="utf-8"))
+    value = json.loads((data_directory() / "releases" / "kafka-4.4.0.json").read_text(encoding="utf-8"))
     change(value)
     path = folder / "kafka-4.4.0.json"
     path.write_text(json.dumps(value), encoding="utf-8")

@@ -13,7 +13,7 @@ import kafkaproto
 from kafkaproto import Message, SchemaError, SchemaSet, UnknownMessageError
 from kafkaproto.messages.static_configs import BrokerRegistrationRequest
 from kafkaproto.schema.definitions import bundled_definition
-from kafkaproto.schema.directories import bundled_folder
+from kafkaproto.schema.directories import bundled_directory
 from kafkaproto.schema.model import MessageKind
 
 from .samples import definition, field, text
@@ -161,7 +161,7 @@ def test_an_overlay_that_is_none(name: str) -> None:
 
 def test_the_decommission_overlay_without_its_replaces_line(tmp_path: Path) -> None:
     """Two schemas on one api key: the error names both files."""
-    for path in bundled_folder("decommission").rglob("*.json"):
+    for path in bundled_directory("decommission").rglob("*.json"):
         lines = path.read_text(encoding="utf-8").splitlines()
         kept = [line for line in lines if '"replaces"' not in line]
         assert len(kept) == len(lines) - 1
@@ -221,14 +221,14 @@ def test_replacing_what_is_not_there(tmp_path: Path) -> None:
 
 
 def test_from_a_folder_of_modules() -> None:
-    made = SchemaSet.from_path(bundled_folder())
+    made = SchemaSet.from_path(bundled_directory())
     assert shape(made) == shape(BUNDLED)
     assert (len(made.names), pairs(made)) == (286, 744)
 
 
 def test_from_a_flat_folder(tmp_path: Path) -> None:
     """And its messages do what the bundled ones do, by classes made at run time."""
-    for path in bundled_folder().rglob("*.json"):
+    for path in bundled_directory().rglob("*.json"):
         shutil.copy(path, tmp_path)
     made = SchemaSet.from_path(tmp_path)
     assert shape(made) == shape(BUNDLED)
@@ -257,7 +257,7 @@ def jars(tmp_path: Path) -> Path:
     """A folder as the `libs` of a release, with a jar that carries none and one with JSON of another kind."""
     for jar, (inside, module) in JARS.items():
         with zipfile.ZipFile(tmp_path / jar, "w") as archive:
-            for path in (bundled_folder() / module).glob("*.json"):
+            for path in (bundled_directory() / module).glob("*.json"):
                 archive.write(path, f"{inside}/{path.name}")
             archive.writestr("META-INF/MANIFEST.MF", "")
             archive.writestr(f"{inside}/README.md", "no definition")

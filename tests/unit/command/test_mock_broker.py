@@ -13,8 +13,7 @@ from kafkaproto.messages import BrokerHeartbeatRequest, BrokerRegistrationChange
 from kafkaproto.tools.inspect import dump_log
 from mockcontroller import MockController, running, running_cluster
 from mockcontroller.command import mock_broker
-
-from .process import run, started, until
+from tests.unit.mock_broker.process import run, started, until
 
 CANARY = "canary-5f2e"
 

@@ -13,7 +13,7 @@ import trio
 import trustme
 
 from kafkaproto.client import AdminClient, ClientConfig, ClientError
-from kafkaproto.client.sasl_mechanisms import Login, PasswordLogin, TokenLogin
+from kafkaproto.client.sasl_mechanisms import PasswordCredentials, SaslCredentials, TokenCredentials
 from kafkaproto.security.stores import ssl_context
 from mockcontroller.command.main import main
 from mockcontroller.security.oauth_tokens import UNSECURED
@@ -32,13 +32,13 @@ def token(**claims: object) -> str:
 
 
 TOKENS = token(sub="carol", exp=2**33, note=CANARY), token(sub="carol", exp=1, note=CANARY), f"x.{CANARY}.y"
-LOGINS: tuple[Login, ...] = (
-    *(PasswordLogin("alice", f"{CANARY}-alice", name) for name in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")),
-    PasswordLogin("bob", f"{CANARY}-bob", "PLAIN"),
-    PasswordLogin("alice", f"{CANARY}-wrong", "PLAIN"),
-    PasswordLogin("alice", f"{CANARY}-wrong", "SCRAM-SHA-512"),
-    PasswordLogin(f"nobody\0{CANARY}\0", f"{CANARY}-malformed", "PLAIN"),
-    *(TokenLogin(lambda text=text: text) for text in TOKENS),  # type: ignore[misc]
+LOGINS: tuple[SaslCredentials, ...] = (
+    *(PasswordCredentials("alice", f"{CANARY}-alice", name) for name in ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")),
+    PasswordCredentials("bob", f"{CANARY}-bob", "PLAIN"),
+    PasswordCredentials("alice", f"{CANARY}-wrong", "PLAIN"),
+    PasswordCredentials("alice", f"{CANARY}-wrong", "SCRAM-SHA-512"),
+    PasswordCredentials(f"nobody\0{CANARY}\0", f"{CANARY}-malformed", "PLAIN"),
+    *(TokenCredentials(lambda text=text: text) for text in TOKENS),  # type: ignore[misc]
 )
 
 

@@ -19,9 +19,9 @@ from kafkaproto.config.builtin import (
     update_mode,
 )
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigType, Violation
-from kafkaproto.schema.directories import data_folder
+from kafkaproto.schema.directories import data_directory
 
-FACTS = json.loads((data_folder() / "releases" / "configs-4.4.0.json").read_text("utf-8"))
+FACTS = json.loads((data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8"))
 PARTS = [
     ("broker", broker_configs),
     ("topic", topic_configs),

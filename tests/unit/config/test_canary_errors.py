@@ -26,9 +26,8 @@ from kafkaproto.tools.inspect import dump_log
 from kafkaproto.tools.inspect import kafkaproto_command as kafkaproto_tool
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
 from kafkaproto.tools.kafka.node_properties import NodeProperties
-from mockcontroller.command import explain_upgrade
+from mockcontroller.command import explain_upgrade, mock_broker
 from mockcontroller.command import main as cli
-from mockcontroller.command import mock_broker as mock_broker
 from tests.unit.config.canary import (
     BROKER,
     CANARY,

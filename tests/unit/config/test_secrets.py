@@ -40,7 +40,9 @@ from kafkaproto.messages.static_configs.register_broker_record import BrokerStat
 TOPIC, BROKER = ConfigResourceType.TOPIC, ConfigResourceType.BROKER
 CANARY = "canary-\u00e9-7f3a"
 
-FACTS = json.loads((kafkaproto.schema.directories.data_folder() / "releases" / "configs-4.4.0.json").read_text("utf-8"))
+FACTS = json.loads(
+    (kafkaproto.schema.directories.data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8")
+)
 SENSITIVE = [fact["name"] for fact in FACTS["broker"] if fact["sensitive"]]
 HIDDEN_NAMES = [
     *SENSITIVE,

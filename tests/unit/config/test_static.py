@@ -12,10 +12,10 @@ from kafkaproto.config.builtin import broker_configs
 from kafkaproto.config.definitions import ConfigDef, ConfigType
 from kafkaproto.config.static import collect_static_configs, read_properties
 from kafkaproto.config.values import ConfigError
-from kafkaproto.schema.directories import data_folder
+from kafkaproto.schema.directories import data_directory
 
 REQUIRED = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
-FACTS = json.loads((data_folder() / "releases" / "configs-4.4.0.json").read_text("utf-8"))["broker"]
+FACTS = json.loads((data_directory() / "releases" / "configs-4.4.0.json").read_text("utf-8"))["broker"]
 
 
 def test_an_empty_file_gives_every_default() -> None:

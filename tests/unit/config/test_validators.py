@@ -8,7 +8,7 @@ import random
 import pytest
 
 from kafkaproto.config import validators as v
-from kafkaproto.config.validators import Validator, refuses
+from kafkaproto.config.validators import Validator, rejects
 from kafkaproto.config.values import ConfigValue
 
 CASES: list[tuple[Validator, str, list[ConfigValue], list[ConfigValue]]] = [
@@ -39,8 +39,8 @@ CASES: list[tuple[Validator, str, list[ConfigValue], list[ConfigValue]]] = [
 @pytest.mark.parametrize(("validator", "rule", "accepted", "refused"), CASES)
 def test_standard(validator: Validator, rule: str, accepted: list[ConfigValue], refused: list[ConfigValue]) -> None:
     assert validator.rule == rule
-    assert [one for one in accepted if refuses(validator, one)] == []
-    assert [one for one in refused if not refuses(validator, one)] == []
+    assert [one for one in accepted if rejects(validator, one)] == []
+    assert [one for one in refused if not rejects(validator, one)] == []
 
 
 def test_wrong_validators() -> None:

@@ -9,7 +9,7 @@ import pytest
 
 from kafkaproto import Explanation, Message, SchemaSet
 from kafkaproto.constants import METADATA_TOPIC_ID
-from kafkaproto.contents import opened
+from kafkaproto.contents import expand_nested
 from kafkaproto.explanation.rows import Kind, Row, Rows
 from kafkaproto.explanation.text import plain_text
 from kafkaproto.messages import (
@@ -47,7 +47,7 @@ BUNDLED = SchemaSet.bundled()
 
 
 def view(message: Message, version: int) -> Explanation:
-    return opened(BUNDLED, BUNDLED.explain(type(message), version, BUNDLED.encode(message, version)))
+    return expand_nested(BUNDLED, BUNDLED.explain(type(message), version, BUNDLED.encode(message, version)))
 
 
 def produced(records: bytes, topic: str = "orders") -> Explanation:
@@ -187,8 +187,8 @@ def test_what_brokers_hand_on_for_clients() -> None:
     assert values(asked, "controller_id") == [9990]
     data = BUNDLED.encode(EnvelopeResponse(response_data=answer), 0)
     came = BUNDLED.explain("EnvelopeResponse", 0, data)
-    assert values(opened(BUNDLED, came), "error_code") == [0]
-    assert values(opened(BUNDLED, came, request=asked), "error_code") == [136, 0]
+    assert values(expand_nested(BUNDLED, came), "error_code") == [0]
+    assert values(expand_nested(BUNDLED, came, request=asked), "error_code") == [136, 0]
 
 
 @pytest.mark.parametrize("compression", [Compression.NONE, Compression.GZIP])

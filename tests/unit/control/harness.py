@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 import trio
 
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.control.service import Control
-from mockcontroller.embedded.portal import in_a_thread
+from mockcontroller.control.service import ControlService
+from mockcontroller.embedded.portal import run_in_thread
 
 TIMEOUT_S = 60.0
 
@@ -54,9 +54,9 @@ def _json(data: bytes) -> Any:
 @contextmanager
 def control_port(token: str | None = None) -> Iterator[Port]:
     async def start(nursery: trio.Nursery, _: trio.lowlevel.TrioToken) -> Port:
-        control = Control(Address("127.0.0.1", 0), token)
+        control = ControlService(Address("127.0.0.1", 0), token)
         await control.start_in(nursery)
         return Port(str(control.ready_facts["control"]))
 
-    with in_a_thread(start) as port:
+    with run_in_thread(start) as port:
         yield port

@@ -5,7 +5,7 @@ from __future__ import annotations
 from openapi_spec_validator import validate
 
 from mockcontroller.control.routes import OPERATIONS
-from mockcontroller.options.faults import WORDS
+from mockcontroller.options.faults import PARAMETERS
 from tests.unit.control.harness import Port
 
 
@@ -14,4 +14,4 @@ def test_the_description_is_valid_and_complete(port: Port) -> None:
     validate(description)
     described = {(method.upper(), path) for path, item in description["paths"].items() for method in item}
     assert described == {(one.method, one.path) for one in OPERATIONS}
-    assert description["components"]["schemas"]["FaultBody"]["properties"].keys() == WORDS.keys()
+    assert description["components"]["schemas"]["FaultBody"]["properties"].keys() == PARAMETERS.keys()

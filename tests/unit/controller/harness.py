@@ -25,7 +25,7 @@ from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.security import Authorizer, Decision
 from mockcontroller.state.committer import Committer
-from mockcontroller.state.node import Asker, Dialer
+from mockcontroller.state.node import ApiVersionsProbe, RequestSender
 from mockcontroller.state.raft import Raft
 
 NOW_S = 1_800_000_000.0
@@ -112,8 +112,8 @@ async def running(
     committer: Committer | None = None,
     authorizer: Callable[[str, Any], bool] | None = None,
     is_connected: Callable[[int], bool] | None = None,
-    dial: Dialer | None = None,
-    ask: Asker | None = None,
+    dial: ApiVersionsProbe | None = None,
+    ask: RequestSender | None = None,
     raft: Raft | None = None,
     registered: bool = True,
     seed: int = 1,

@@ -23,12 +23,12 @@ from kafkaproto.messages import (
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from mockcontroller.controller import dispatcher
 from mockcontroller.controller.controller import Controller
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers import registry
 from mockcontroller.handlers.registry import WriteHandler
 from mockcontroller.metadata.image import UnknownRecordError
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.node import NodeState
@@ -148,7 +148,7 @@ async def test_lost_leadership_under_a_held_commit() -> None:
         described = await peer.ask(DescribeClusterResponse, DescribeClusterRequest(endpoint_type=2), 2)
         assert (described.controller_id, [one.broker_id for one in described.brokers]) == (3001, [SELF, 3001, STALE])
         with pytest.raises(NotLeaderError):
-            await peer.controller.append(Draft.data(RegisterControllerRecord(controller_id=1)))
+            await peer.controller.append(PendingBatch.data(RegisterControllerRecord(controller_id=1)))
         await peer.controller.lead()
         assert await peer.retire_code(STALE) == 0
         assert peer.controller.state.epoch == 3, "the other leader had one of its own"
@@ -245,9 +245,9 @@ async def test_a_handler_that_fails_answers_minus_1(
 ) -> None:
     """The controller survives; what is pending stays as it was."""
 
-    def broken(node: NodeState, context: RequestContext) -> Outcome:
-        return Outcome.writes(
-            context.request.body, Draft.data(RegisterControllerRecord(controller_id=5), EndTxnMarker())
+    def broken(node: NodeState, context: RequestContext) -> ControllerResult:
+        return ControllerResult.writes(
+            context.request.body, PendingBatch.data(RegisterControllerRecord(controller_id=5), EndTxnMarker())
         )
 
     monkeypatch.setitem(registry.HANDLERS["controller"], 63, WriteHandler(broken))
@@ -257,7 +257,7 @@ async def test_a_handler_that_fails_answers_minus_1(
         assert reply.outcome == "UNKNOWN_SERVER_ERROR"
         assert peer.controller.state.pending == before
         with pytest.raises(UnknownRecordError, match="EndTxnMarker"):
-            await peer.controller.append(Draft.data(EndTxnMarker()))
+            await peer.controller.append(PendingBatch.data(EndTxnMarker()))
         assert await peer.listed() == [SELF]
     assert "api key 63" in caplog.text
     caplog.clear()

@@ -10,7 +10,7 @@ import trio
 import trio.testing
 
 from kafkaproto.messages import DescribeClusterRequest, UnregisterControllerRequest
-from mockcontroller.controller.event_queue import Task
+from mockcontroller.controller.event_queue import EventQueue
 from mockcontroller.controller.promise import Promise
 from mockcontroller.exchange.requests import Reply
 from mockcontroller.state.committer import HeldCommitter
@@ -68,7 +68,7 @@ async def test_submit_lets_others_run() -> None:
 
 async def test_a_task_is_idle_only_while_it_waits_for_work() -> None:
     done: list[int] = []
-    task = Task()
+    task = EventQueue()
 
     def event(number: int) -> Callable[[], None]:
         return lambda: done.append(number)

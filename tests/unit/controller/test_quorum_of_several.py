@@ -19,9 +19,9 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.create_topics_request import CreatableTopic
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.options.cluster import node_configs
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NotLeaderError
 from tests.unit.controller.harness import STALE, STALE_4_0, Peer, registration
@@ -83,7 +83,7 @@ async def test_followers_answer_as_real_ones() -> None:
         assert (await described(follower))[0].error_code == 6
         assert (await follower.api_versions()).finalized_features_epoch == 11
         with pytest.raises(NotLeaderError):
-            await follower.controller.append(Draft.data(RegisterControllerRecord(controller_id=1)))
+            await follower.controller.append(PendingBatch.data(RegisterControllerRecord(controller_id=1)))
         assert quorum[3000].controller.log.end_offset == before
 
 
@@ -288,7 +288,7 @@ async def test_below_metadata_version_15_nodes_wait_for_registrations() -> None:
     ],
 )
 def test_options_that_make_no_cluster(options: dict[str, object], text: str) -> None:
-    with pytest.raises(ConfigError) as found:
+    with pytest.raises(OptionError) as found:
         node_configs(**options)  # type: ignore[arg-type]
     assert text in str(found.value)
     assert "\n" not in str(found.value)

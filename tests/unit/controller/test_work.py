@@ -22,7 +22,7 @@ from mockcontroller.exchange.requests import Client, Reply, RequestContext
 from mockcontroller.handlers.registry import handler_of
 from mockcontroller.logs.formatters import TextFormatter
 from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.log import Draft, InMemoryLog
+from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.state.raft import Raft
 
 from .harness import Peer, running
@@ -147,7 +147,7 @@ async def image_of(count: int) -> Image:
                 large_message(schemas, schemas.message(name), version, 1 if one else count, values, place=one)
                 for one in range(count)
             )
-            await peer.controller.append(Draft.data(*records))
+            await peer.controller.append(PendingBatch.data(*records))
         return peer.controller.state.committed
 
 

@@ -10,8 +10,8 @@ import jsonschema  # type: ignore[import-untyped]
 import pytest
 
 from mockcontroller import running_cluster
-from mockcontroller.options.scenario import SCHEMA, shipped
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.scenario import SCHEMA, list_scenarios
+from mockcontroller.options.table import OptionError
 
 from .console import ROOT, Session
 from .pages import Reader
@@ -21,9 +21,9 @@ PAGES = sorted(FOLDER.glob("*.md"))
 
 
 def test_each_scenario_has_a_page_and_a_line_in_the_list() -> None:
-    assert {path.stem for path in PAGES} - {"README"} == shipped().keys()
+    assert {path.stem for path in PAGES} - {"README"} == list_scenarios().keys()
     rows = (FOLDER / "README.md").read_text("utf-8")
-    for name, about in shipped().items():
+    for name, about in list_scenarios().items():
         assert f"| [`{name}`]({name}.md) | {about} |" in rows
         assert f"\n\n{about}\n\n" in (FOLDER / f"{name}.md").read_text("utf-8")
 
@@ -36,7 +36,7 @@ def test_it_is_as_the_page_says(page: Path, tmp_path: Path) -> None:
 
 def test_each_fits_the_schema_that_editors_have() -> None:
     schema = json.loads(SCHEMA.read_text("utf-8"))
-    for name in shipped():
+    for name in list_scenarios():
         jsonschema.validate(tomllib.loads((SCHEMA.parent / f"{name}.toml").read_text("utf-8")), schema)
     with pytest.raises(jsonschema.ValidationError):
         jsonschema.validate({"options": {"nods": "3000=4.4"}}, schema)
@@ -62,6 +62,6 @@ def test_a_wrong_one_is_told(text: str | None, says: str, tmp_path: Path) -> Non
     path = tmp_path / "mine.toml"
     if text is not None:
         path.write_text(text, "utf-8")
-    with pytest.raises(ConfigError) as error, running_cluster(scenario="lost-majorty" if text is None else str(path)):
+    with pytest.raises(OptionError) as error, running_cluster(scenario="lost-majorty" if text is None else str(path)):
         pytest.fail("it started")
     assert says in str(error.value)

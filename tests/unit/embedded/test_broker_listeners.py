@@ -29,7 +29,7 @@ from kafkaproto.messages.decommission import DecommissionControllerRequest, Deco
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from mockcontroller import running, running_cluster
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 from mockcontroller.real_kafka.process import wait_until
 from tests.unit.storage.client import Client
 from tests.unit.storage.samples import cluster_directory
@@ -126,7 +126,7 @@ def test_forked_and_reset() -> None:
 def test_without_such_a_listener() -> None:
     with running() as mock, pytest.raises(LookupError, match="broker_listen"):
         mock.bootstrap_server  # noqa: B018 – it raises
-    with pytest.raises(ConfigError, match="--broker-advertise: there is no such listener without --broker-listen"):
+    with pytest.raises(OptionError, match="--broker-advertise: there is no such listener without --broker-listen"):
         running(broker_advertise=ANYWHERE).__enter__()
 
 

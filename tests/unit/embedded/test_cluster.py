@@ -14,7 +14,7 @@ from kafkaproto.client import AdminClient, AdminError, ClientConfig
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, RegisterControllerRecord
 from mockcontroller import arunning_cluster
 from mockcontroller.embedded.cluster import MockCluster
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 from mockcontroller.testing.plugin import AsyncMakeMockCluster, MakeMockCluster
 from tests.unit.storage.samples import CLUSTER_ID, cluster_directory, fingerprints
 
@@ -145,7 +145,7 @@ def test_a_copy_of_a_real_cluster(make_mock_cluster: MakeMockCluster, tmp_path: 
     cluster.elect(3)
     assert set(cluster.registrations) == {1, 2, 3, STALE, 9991}
     assert fingerprints(root) == before
-    with pytest.raises(ConfigError, match="--data-dir"):
+    with pytest.raises(OptionError, match="--data-dir"):
         make_mock_cluster(nodes="2=4.2", data_dir=tmp_path / "new")  # type: ignore[call-arg]
 
 

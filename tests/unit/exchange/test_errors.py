@@ -33,8 +33,8 @@ from kafkaproto.protocol.frames import Request
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from kafkaproto.schema.model import ArrayType, Primitive, StructType
 from kafkaproto.sets import SchemaSet
-from mockcontroller.exchange.errors import error_response, outcome_of
-from mockcontroller.state.api_versions import gate_of
+from mockcontroller.exchange.errors import error_response, summarize_errors
+from mockcontroller.state.api_versions import list_api_versions
 
 SET = SchemaSet.bundled()
 
@@ -72,7 +72,7 @@ def _fill(made: Struct, struct: str, message: type[Message], version: int) -> No
 @pytest.mark.parametrize("release", RELEASES)
 def test_every_api_of_every_controller(release: str) -> None:
     """Each key and version of the gate: the answer has bytes, and says 41 and nothing else."""
-    for key, (low, high) in gate_of(release_facts(release)).items():
+    for key, (low, high) in list_api_versions(release_facts(release)).items():
         for version in range(low, high + 1):
             request_type = SET.request(key)
             body = request_type()
@@ -143,9 +143,9 @@ def test_results_with_nested_names() -> None:
 
 
 def test_outcome_names() -> None:
-    assert outcome_of(UpdateFeaturesResponse()) == "NONE"
-    assert outcome_of(UpdateFeaturesResponse(error_code=95)) == "INVALID_UPDATE_VERSION"
-    assert outcome_of(UpdateFeaturesResponse(error_code=999)) == "999"
+    assert summarize_errors(UpdateFeaturesResponse()) == "NONE"
+    assert summarize_errors(UpdateFeaturesResponse(error_code=95)) == "INVALID_UPDATE_VERSION"
+    assert summarize_errors(UpdateFeaturesResponse(error_code=999)) == "999"
 
 
 def test_a_long_response_without_errors_is_cheap() -> None:

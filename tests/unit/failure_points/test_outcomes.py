@@ -18,8 +18,8 @@ from kafkaproto.messages import AlterUserScramCredentialsRequest, AlterUserScram
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialUpsertion
 from mockcontroller import AsyncMockCluster, MockCluster, aevery_fault, every_fault
 from mockcontroller.failure_points.report import Outcome, Report
-from mockcontroller.failure_points.runner import UndisturbedError
-from mockcontroller.options.table import ConfigError
+from mockcontroller.failure_points.runner import BaselineFailedError
+from mockcontroller.options.table import OptionError
 
 BOTH = ["9990=4.0", "9991=4.0"]
 HASTY = ClientConfig(retries=0)
@@ -140,22 +140,22 @@ async def test_a_request_that_never_comes(autojump_clock: trio.testing.MockClock
 
 
 async def test_nothing_is_tried_with_a_client_that_fails_anyway(autojump_clock: trio.testing.MockClock) -> None:
-    with pytest.raises(UndisturbedError, match="CONTROLLER_ID_NOT_REGISTERED"):
+    with pytest.raises(BaselineFailedError, match="CONTROLLER_ID_NOT_REGISTERED"):
         await aevery_fault(patient, register=["9991=4.0"])
     turns = iter((9990, 9991))
 
     async def fickle(cluster: AsyncMockCluster) -> None:
         await unregister(cluster, next(turns))
 
-    with pytest.raises(UndisturbedError, match="another state"):
+    with pytest.raises(BaselineFailedError, match="another state"):
         await aevery_fault(fickle, register=BOTH)
-    with pytest.raises(UndisturbedError, match="the async function itself"):
+    with pytest.raises(BaselineFailedError, match="the async function itself"):
         await aevery_fault(lambda one: unregister(one, 9990), register=BOTH)
 
     async def silent(_: AsyncMockCluster) -> None:
         pass
 
-    with pytest.raises(UndisturbedError, match="asked nothing"):
+    with pytest.raises(BaselineFailedError, match="asked nothing"):
         await aevery_fault(silent)
 
 
@@ -172,7 +172,7 @@ async def test_nothing_is_tried_with_a_client_that_fails_anyway(autojump_clock: 
     ],
 )
 async def test_wrong_options(autojump_clock: trio.testing.MockClock, options: dict[str, object], text: str) -> None:
-    with pytest.raises(ConfigError, match=text):
+    with pytest.raises(OptionError, match=text):
         await aevery_fault(patient, register=BOTH, **options)  # type: ignore[arg-type]
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import trio
 
-from mockcontroller.options.faults import WORDS
+from mockcontroller.options.faults import PARAMETERS
 from tests.unit.command.process import MockProcess, run
 from tests.unit.faults.test_in_a_program import unregister
 
@@ -33,4 +33,4 @@ def test_a_wrong_one_is_one_line() -> None:
 
 def test_the_help_has_every_word() -> None:
     told = run("--help").stdout
-    assert [name for name in WORDS if f"\n  {name}" not in told] == []
+    assert [name for name in PARAMETERS if f"\n  {name}" not in told] == []

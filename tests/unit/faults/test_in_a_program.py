@@ -11,8 +11,8 @@ import trio.testing
 from kafkaproto.client import AdminClient, ClientConfig
 from kafkaproto.client.errors import ClientError, ConnectionLostError
 from mockcontroller import AsyncMockCluster, AsyncMockController, arunning, arunning_cluster, running, running_cluster
-from mockcontroller.embedded.handle import FaultNeverMetError
-from mockcontroller.options.table import ConfigError
+from mockcontroller.embedded.handle import FaultNotTriggeredError
+from mockcontroller.options.table import OptionError
 
 STALE = 9990
 NODES = "3000=4.4,3001=4.4,3002=4.4"
@@ -112,7 +112,7 @@ def test_a_fault_of_one_node() -> None:
         with pytest.raises(ClientError, match="CONTROLLER_ID_NOT_REGISTERED"):
             trio.run(unregister, cluster.bootstrap)
         assert (there.hits, elsewhere.hits) == (1, 0)
-        with pytest.raises(ConfigError, match="kill=3009: the nodes are 3000, 3001, 3002"):
+        with pytest.raises(OptionError, match="kill=3009: the nodes are 3000, 3001, 3002"):
             cluster.fault("DescribeCluster", kill=3009)
 
 
@@ -134,7 +134,7 @@ def test_a_fault_of_one_node() -> None:
 )
 async def test_what_is_misspelt_is_told(text: str, reason: str) -> None:
     async with arunning() as mock:
-        with pytest.raises(ConfigError, match=reason):
+        with pytest.raises(OptionError, match=reason):
             mock.fault(text)
 
 
@@ -146,7 +146,7 @@ def test_a_block_whose_fault_met_nothing_fails() -> None:
             trio.run(unregister, mock.bootstrap)
 
     with pytest.raises(
-        FaultNeverMetError, match=r"no request met the fault UnregisterBroker hold; what came: .* \(1\)"
+        FaultNotTriggeredError, match=r"no request met the fault UnregisterBroker hold; what came: .* \(1\)"
     ):
         block()
 
@@ -173,7 +173,7 @@ def test_what_came_can_be_waited_for() -> None:
             mock.wait_for(KEY, timeout=0)
         with pytest.raises(TimeoutError, match="no UnregisterControllerRecord was committed"):
             mock.wait_for("UnregisterControllerRecord", timeout=0)
-        with pytest.raises(ConfigError, match="did you mean UnregisterControllerRecord"):
+        with pytest.raises(OptionError, match="did you mean UnregisterControllerRecord"):
             mock.wait_for("UnregisterControlerRecord")
 
 

@@ -28,7 +28,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.broker_registration_request import Feature, Listener
 from kafkaproto.protocol.releases import release_facts
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import NOW_S, Peer, running
 from tests.unit.handlers.test_update_features import INVALID_UPDATE_VERSION, code
 
@@ -282,7 +282,7 @@ async def test_producer_ids() -> None:
             assert peer.records[-1] == ProducerIdsRecord(broker_id=1, broker_epoch=epoch, next_producer_id=first + 1000)
         stale = AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch - 1)
         assert (await peer.ask(AllocateProducerIdsResponse, stale)).error_code == 77
-        await peer.controller.append(Draft.data(ProducerIdsRecord(next_producer_id=2**63 - 1000)))
+        await peer.controller.append(PendingBatch.data(ProducerIdsRecord(next_producer_id=2**63 - 1000)))
         last = AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch)
         assert (await peer.ask(AllocateProducerIdsResponse, last)).error_code == -1
 

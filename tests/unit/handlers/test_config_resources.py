@@ -19,7 +19,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from mockcontroller.decisions.configs.loggers import LEVELS
 from mockcontroller.metadata.configs import Resource
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import running
 from tests.unit.handlers.test_configs import (
     APPEND,
@@ -127,12 +127,12 @@ async def test_values_that_can_not_be_together_do_not_block_others() -> None:
         wrong = {"min.compaction.lag.ms": "9", "max.compaction.lag.ms": "1", "remote.storage.enable": "true"}
         for name, value in wrong.items():
             record = ConfigRecord(resource_type=TOPIC, resource_name="t", name=name, value=value)
-            await peer.controller.append(Draft.data(record))
+            await peer.controller.append(PendingBatch.data(record))
         assert await alter(peer, TOPIC, "t", ("retention.ms", "5", SET)) == NONE
         assert await alter(peer, TOPIC, "t", ("min.compaction.lag.ms", "2", SET)) == INVALID_CONFIG
         assert await alter(peer, TOPIC, "t", ("min.compaction.lag.ms", "1", SET)) == NONE
         record = ConfigRecord(resource_type=TOPIC, resource_name="t", name="max.compaction.lag.ms", value="x")
-        await peer.controller.append(Draft.data(record))
+        await peer.controller.append(PendingBatch.data(record))
         assert await alter(peer, TOPIC, "t", ("min.compaction.lag.ms", "2", SET)) == NONE
 
 

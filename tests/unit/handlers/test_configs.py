@@ -259,12 +259,12 @@ async def test_a_long_value_makes_no_answer_that_is_too_long() -> None:
 async def test_what_violates_already_does_not_block(rules: Path) -> None:
     """C4: an unchanged key is left alone, and delete is always allowed."""
     from kafkaproto.messages import ConfigRecord
-    from mockcontroller.metadata.log import Draft
+    from mockcontroller.metadata.log import PendingBatch
 
     async with running(config_constraints=rules, topic="t") as peer:
         for kind, name, key in ((BROKER, "", "log.segment.bytes"), (TOPIC, "t", "segment.bytes")):
             record = ConfigRecord(resource_type=kind, resource_name=name, name=key, value="14")
-            await peer.controller.append(Draft.data(record))
+            await peer.controller.append(PendingBatch.data(record))
             other = "num.io.threads" if kind == BROKER else "retention.ms"
             assert await alter(peer, kind, name, (other, "5", SET)) == NONE
             assert await alter(peer, kind, name, (key, "14", SET)) == NONE

@@ -12,7 +12,7 @@ from kafkaproto.constants import AclOperation
 from kafkaproto.messages import UnregisterControllerRecord, VotersRecord
 from kafkaproto.messages.voters_record import Voter
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import MV_3_7, STALE, STALE_4_0, Peer, registration, running
 
@@ -20,8 +20,8 @@ OLD_RELEASES = ("4.0", "4.1", "4.2", "4.3")
 UNKNOWN, SELF = 7777, 3000
 
 
-def _voters(*ids: int) -> Draft:
-    return Draft.control_batch(VotersRecord(voters=[Voter(voter_id=one) for one in ids]))
+def _voters(*ids: int) -> PendingBatch:
+    return PendingBatch.control_batch(VotersRecord(voters=[Voter(voter_id=one) for one in ids]))
 
 
 def _written(peer: Peer, before: int) -> list[str]:

@@ -10,7 +10,7 @@ import kafkaproto
 from kafkaproto.messages import ControllerRegistrationRequest
 from kafkaproto.messages.controller_registration_request import Feature, Listener
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, release_facts
-from mockcontroller.decisions.quorum.decommission import marked
+from mockcontroller.decisions.quorum.decommission import mark_decommissioned
 from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from tests.unit.controller.harness import STALE, registration, running
 
@@ -60,14 +60,14 @@ BY_A = UNMARKED.replace(HEAD + "06", HEAD + "07").removesuffix("00") + MARKER + 
 def test_d12_bytes(release: str, encoding: str, expected: str) -> None:
     """Which names, which ranges, in which order; the marker last; everything else as it was (E1)."""
     assert kafkaproto.encode(LEFT_BY_4_0.record(), 0).hex() == UNMARKED
-    record = marked(LEFT_BY_4_0, encoding, release_facts(release)).record()
+    record = mark_decommissioned(LEFT_BY_4_0, encoding, release_facts(release)).record()
     assert kafkaproto.encode(record, 0).hex() == expected
 
 
 def test_d12_names_of_each_release() -> None:
     """The permissive names are those of the writing node's release, not of the one that registered."""
     names = {
-        release: [one.name for one in marked(LEFT_BY_4_0, "A+G", release_facts(release)).features]
+        release: [one.name for one in mark_decommissioned(LEFT_BY_4_0, "A+G", release_facts(release)).features]
         for release in RELEASES
     }
     four = [
@@ -94,7 +94,7 @@ def test_d12_order_unknown_names_and_repeated_ones() -> None:
             FeatureRange("metadata.version", 7, 31),
         ),
     )
-    permissive = marked(before, "A+G", release_facts("4.0")).features
+    permissive = mark_decommissioned(before, "A+G", release_facts("4.0")).features
     assert [(one.name, one.lowest, one.highest) for one in permissive] == [
         ("group.version", 0, 32767),
         ("of.the.future", 4, 6),
@@ -104,7 +104,7 @@ def test_d12_order_unknown_names_and_repeated_ones() -> None:
         ("eligible.leader.replicas.version", 0, 32767),
         (DECOMMISSION_MARKER, 1, 1),
     ]
-    plain = marked(before, "A", release_facts("4.0")).features
+    plain = mark_decommissioned(before, "A", release_facts("4.0")).features
     assert [(one.name, one.highest) for one in plain] == [
         ("group.version", 1),
         ("of.the.future", 6),

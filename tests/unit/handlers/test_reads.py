@@ -20,7 +20,7 @@ from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.messages.voters_record import Voter
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, release_facts
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import HOST, NOW_S, PORT, STALE, STALE_4_0, Peer, answered, running
 
 CONTROLLER_KEYS = [
@@ -98,7 +98,9 @@ async def test_kraft_version_raised_later_does_not_move_the_epoch() -> None:
     from kafkaproto.messages import KRaftVersionRecord
 
     async with running(quorum="static", voters=[3000, 3001]) as peer:
-        draft = Draft.control_batch(KRaftVersionRecord(kraft_version=1), VotersRecord(voters=[Voter(voter_id=3000)]))
+        draft = PendingBatch.control_batch(
+            KRaftVersionRecord(kraft_version=1), VotersRecord(voters=[Voter(voter_id=3000)])
+        )
         await peer.controller.append(draft)
         answer = await peer.api_versions()
         assert answer.finalized_features_epoch == 9

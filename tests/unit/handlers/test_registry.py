@@ -16,12 +16,12 @@ from kafkaproto.messages import BeginQuorumEpochRequest, BeginQuorumEpochRespons
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller import handlers
-from mockcontroller.broker_role.forwarding import ask_leader
-from mockcontroller.decisions.results import Answer
+from mockcontroller.broker_role.forwarding import forward_to_leader
+from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers import registry
 from mockcontroller.handlers.registry import HANDLERS, handler_of, reads
-from mockcontroller.state.api_versions import gate_of
+from mockcontroller.state.api_versions import list_api_versions
 from mockcontroller.state.node import NodeState
 from tests.unit.controller.harness import running
 
@@ -43,8 +43,8 @@ def begin_quorum_epoch(node, context):
 """
 
 
-def answers_nothing(node: NodeState, context: RequestContext) -> Answer:
-    return Answer(BeginQuorumEpochResponse())
+def answers_nothing(node: NodeState, context: RequestContext) -> ReadResult:
+    return ReadResult(BeginQuorumEpochResponse())
 
 
 @pytest.fixture(autouse=True)
@@ -123,17 +123,17 @@ def test_brokers_forward_what_has_no_handler_for_them() -> None:
     at_brokers, at_controllers = handler_of(ApiKey.CREATE_ACLS, "broker"), handler_of(ApiKey.CREATE_ACLS)
     assert at_brokers is not None
     assert at_controllers is not None
-    assert at_brokers.function is ask_leader
+    assert at_brokers.function is forward_to_leader
     assert at_brokers.refuses_at_once is at_controllers.refuses_at_once is not None
     own = handler_of(ApiKey.INCREMENTAL_ALTER_CONFIGS, "broker")
     assert own is not None
-    assert own.function is not ask_leader
+    assert own.function is not forward_to_leader
 
 
 def test_every_api_of_brokers_is_served() -> None:
     """L1: in each release, and by patched nodes too."""
     for release in RELEASES:
-        gate = gate_of(release_facts(release), ["decommission"], "broker")
+        gate = list_api_versions(release_facts(release), ["decommission"], "broker")
         assert [ApiKey(key).name for key in gate if handler_of(key, "broker") is None] == []
 
 

@@ -24,7 +24,7 @@ from kafkaproto.messages.create_topics_request import (
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 from tests.unit.controller.harness import Peer, running
 from tests.unit.handlers.test_brokers import HERE, beat, register, request
 from tests.unit.handlers.test_configs import TOPIC
@@ -222,7 +222,7 @@ async def test_topics_of_the_start() -> None:
     ],
 )
 def test_options_that_make_no_node(options: dict[str, object], what: str) -> None:
-    with pytest.raises(ConfigError, match=what):
+    with pytest.raises(OptionError, match=what):
         NodeConfig.of(**options)  # type: ignore[arg-type]
 
 

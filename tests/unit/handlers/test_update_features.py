@@ -19,7 +19,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import STALE, STALE_4_0, Peer, registration, running
 
@@ -163,7 +163,7 @@ async def test_d16_an_unpatched_node_ignores_the_marker(caplog: pytest.LogCaptur
         await patched.retire(STALE)
         marked = patched.registration(STALE)
     async with running({**OLD, "behaviour": "vanilla"}) as vanilla:
-        await vanilla.controller.append(Draft.data(marked))
+        await vanilla.controller.append(PendingBatch.data(marked))
         caplog.clear()
         assert await code(vanilla, ("metadata.version", 29)) == INVALID_UPDATE_VERSION
         assert "without controller" not in caplog.text

@@ -20,7 +20,7 @@ from kafkaproto.protocol.releases import release_facts
 from kafkaproto.schema.model import MessageKind
 from mockcontroller.exchange.requests import Reply, RequestContext
 from mockcontroller.listener.server import Server
-from mockcontroller.security.listener_security import Access
+from mockcontroller.security.listener_security import ListenerSecurity
 from tests.unit.listener.inputs import SCHEMA_SET, frame
 from tests.unit.listener.stand_ins import API_VERSIONS_99, CONTROLLER, AtOnce, answers, client_of, unregisters
 
@@ -46,7 +46,7 @@ def server_of(controller: Witness, **settings: str) -> Server:
     """A server that wants a login."""
     given = {"sasl.enabled.mechanisms": "PLAIN", **{name.replace("_", "."): settings[name] for name in settings}}
     listener = CONTROLLER._replace(protocol="SASL_PLAINTEXT", settings=given)
-    return Server(controller, access={"CONTROLLER": Access(listener, {"alice": PASSWORD})})
+    return Server(controller, access={"CONTROLLER": ListenerSecurity(listener, {"alice": PASSWORD})})
 
 
 def asked(body: Message, version: int) -> bytes:

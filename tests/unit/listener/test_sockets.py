@@ -15,7 +15,7 @@ import trio.testing
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import Server, open_listeners
-from mockcontroller.listener.session import Conversation
+from mockcontroller.listener.session import ClientSession
 from mockcontroller.listener.sockets import SocketWatch
 from tests.unit.listener.inputs import unregister
 from tests.unit.listener.stand_ins import (
@@ -203,7 +203,7 @@ async def test_where_no_more_can_be_watched_a_conversation_reads_by_itself() -> 
         listeners, port = await open_listeners(Address("127.0.0.1", 0))
         client = await connect(port)
         accepted.append(await listeners[0].accept())
-        conversation = Conversation(
+        conversation = ClientSession(
             AtOnce(), accepted[0], "client:1", limits=Limits(), listener=CONTROLLER, watch=Full()
         )
         nursery.start_soon(conversation.run)
@@ -221,7 +221,7 @@ async def test_a_socket_that_was_closed_by_others_can_be_left() -> None:
     with one, other:
         watch.watch(
             descriptor,
-            Conversation(AtOnce(), trio.testing.memory_stream_pair()[0], "?", limits=Limits(), listener=CONTROLLER),
+            ClientSession(AtOnce(), trio.testing.memory_stream_pair()[0], "?", limits=Limits(), listener=CONTROLLER),
         )
     watch.leave(descriptor)
     watch.leave(descriptor)

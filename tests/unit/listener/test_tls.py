@@ -15,7 +15,7 @@ import trustme
 from kafkaproto.security.stores import ssl_context
 from mockcontroller.listener.server import Server
 from mockcontroller.listener.tls import with_tls
-from mockcontroller.security.listener_security import Access
+from mockcontroller.security.listener_security import ListenerSecurity
 from tests.certificates import Certificates
 from tests.soak.handshakes import HELLO
 from tests.unit.listener.stand_ins import CONTROLLER, Client, answers, client_of, unregisters
@@ -37,7 +37,9 @@ def strangers(tmp_path_factory: pytest.TempPathFactory) -> Certificates:
 def server_of(controller: Witness, certificates: Certificates, **settings: str) -> Server:
     given = certificates.key("localhost") | certificates.trust()
     given |= {name.replace("_", "."): value for name, value in settings.items()}
-    return Server(controller, access={"CONTROLLER": Access(CONTROLLER._replace(protocol="SSL", settings=given))})
+    return Server(
+        controller, access={"CONTROLLER": ListenerSecurity(CONTROLLER._replace(protocol="SSL", settings=given))}
+    )
 
 
 def secured(client: Client, settings: dict[str, str]) -> trio.SSLStream[trio.abc.Stream]:

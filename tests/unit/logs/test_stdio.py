@@ -12,7 +12,7 @@ from typing import TextIO
 import pytest
 
 from mockcontroller.logs import stdio
-from mockcontroller.logs.stdio import Output, without_waiting
+from mockcontroller.logs.stdio import Output, open_nonblocking
 
 LINE = "x" * 99 + "\n"
 LINES = 20_000
@@ -53,7 +53,7 @@ def read_to(reader: int, end: str) -> list[str]:
 @pytest.mark.usefixtures("_every_way")
 def test_nobody_waits_for_a_reader_and_no_line_is_lost(unread: tuple[int, TextIO]) -> None:
     reader, stream = unread
-    output = without_waiting(stream)
+    output = open_nonblocking(stream)
     assert isinstance(output, Output)
     for _ in range(LINES):
         output.write(LINE)

@@ -37,7 +37,7 @@ from kafkaproto.messages.client_quota_record import EntityData
 from kafkaproto.messages.register_broker_record import BrokerEndpoint, BrokerFeature
 from kafkaproto.schema.model import MessageKind
 from mockcontroller.metadata.image import _BY_IMAGE, _BY_PART, Image
-from mockcontroller.metadata.log import Draft, InMemoryLog
+from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.metadata.record_versions import record_version
 from mockcontroller.metadata.topics import Topics
 
@@ -47,9 +47,11 @@ ONE, TWO = uuid.UUID(int=101), uuid.UUID(int=102)
 
 def replayed(*records: Message, level: int = 33) -> Image:
     log = InMemoryLog()
-    log.append(Draft.data(FeatureLevelRecord(name="metadata.version", feature_level=level)), epoch=1, timestamp=0)
+    log.append(
+        PendingBatch.data(FeatureLevelRecord(name="metadata.version", feature_level=level)), epoch=1, timestamp=0
+    )
     for record in records:
-        log.append(Draft.data(record), epoch=1, timestamp=0)
+        log.append(PendingBatch.data(record), epoch=1, timestamp=0)
     image = Image()
     for batch in log:
         image.replay(batch)
@@ -236,7 +238,7 @@ def test_clones_share_nothing_that_changes(seed: int) -> None:
     for _ in range(80):
         topic = uuid.UUID(int=source.randrange(3))
         log.append(
-            Draft.data(
+            PendingBatch.data(
                 source.choice(
                     [
                         TopicRecord(name=str(topic), topic_id=topic),

@@ -22,11 +22,11 @@ from kafkaproto.messages.base import Message, UnknownTag
 from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.metadata.image import Image, UnknownRecordError
-from mockcontroller.metadata.log import Draft, InMemoryLog
+from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from tests.unit.controller.harness import STALE, STALE_4_0, registration, running
 
 
-def _log(*drafts: Draft) -> InMemoryLog:
+def _log(*drafts: PendingBatch) -> InMemoryLog:
     log = InMemoryLog()
     for draft in drafts:
         log.append(draft, epoch=1, timestamp=0)
@@ -63,7 +63,9 @@ async def test_d13_the_marker_survives_snapshot_and_reload(encoding: str) -> Non
         await peer.retire(STALE)
         image = peer.controller.state.committed
         snapshot = list(image.records())
-        reloaded = _image(_log(Draft.control_batch(*image.quorum.records(metadata_version=33)), Draft.data(*snapshot)))
+        reloaded = _image(
+            _log(PendingBatch.control_batch(*image.quorum.records(metadata_version=33)), PendingBatch.data(*snapshot))
+        )
         assert _bytes(list(reloaded.records())) == _bytes(snapshot)
         assert dict(reloaded.registrations) == dict(image.registrations)
         assert not reloaded.registrations.counts_for_upgrades(STALE)
@@ -97,7 +99,7 @@ async def test_d19_marked_and_deleted_are_one_to_decisions() -> None:
 
 
 def test_d17_marking_keeps_the_registration_findable() -> None:
-    image = _image(_log(Draft.data(_register(7, ("metadata.version", 7, 25), (DECOMMISSION_MARKER, 1, 1)))))
+    image = _image(_log(PendingBatch.data(_register(7, ("metadata.version", 7, 25), (DECOMMISSION_MARKER, 1, 1)))))
     assert 7 in image.registrations
     assert not image.registrations.counts_for_upgrades(7)
 
@@ -105,18 +107,18 @@ def test_d17_marking_keeps_the_registration_findable() -> None:
 def test_unknown_tags_of_a_record_end_at_the_image() -> None:
     """K1: declared fields only, as in Kafka."""
     record = _register(7, ("metadata.version", 7, 25), unknown_tagged_fields=[UnknownTag(9, b"x")])
-    snapshot = list(_image(_log(Draft.data(record))).records())
+    snapshot = list(_image(_log(PendingBatch.data(record))).records())
     assert snapshot == [_register(7, ("metadata.version", 7, 25))]
 
 
 def test_features_and_their_epoch() -> None:
     """Level 0 is not finalized; the epoch is the last offset of the batch that last changed a feature."""
     log = _log(
-        Draft.data(FeatureLevelRecord(name="metadata.version", feature_level=15), NoOpRecord(), NoOpRecord()),
-        Draft.data(NoOpRecord()),
-        Draft.data(FeatureLevelRecord(name="group.version", feature_level=1)),
-        Draft.data(FeatureLevelRecord(name="group.version", feature_level=0), NoOpRecord()),
-        Draft.data(NoOpRecord()),
+        PendingBatch.data(FeatureLevelRecord(name="metadata.version", feature_level=15), NoOpRecord(), NoOpRecord()),
+        PendingBatch.data(NoOpRecord()),
+        PendingBatch.data(FeatureLevelRecord(name="group.version", feature_level=1)),
+        PendingBatch.data(FeatureLevelRecord(name="group.version", feature_level=0), NoOpRecord()),
+        PendingBatch.data(NoOpRecord()),
     )
     image = _image(log)
     assert (dict(image.features), image.features.epoch) == ({"metadata.version": 15}, 6)
@@ -126,18 +128,18 @@ def test_a_config_goes_away_with_null() -> None:
     def config(value: str | None) -> ConfigRecord:
         return ConfigRecord(resource_type=4, resource_name="", name="min.insync.replicas", value=value)
 
-    image = _image(_log(Draft.data(config("2"))))
+    image = _image(_log(PendingBatch.data(config("2"))))
     assert list(image.records()) == [config("2")]
-    assert list(_image(_log(Draft.data(config("2")), Draft.data(config(None)))).records()) == []
+    assert list(_image(_log(PendingBatch.data(config("2")), PendingBatch.data(config(None)))).records()) == []
 
 
 def test_an_aborted_transaction_leaves_nothing() -> None:
     log = _log(
-        Draft.data(_register(1)),
-        Draft.data(BeginTransactionRecord(), _register(2)),
-        Draft.data(UnregisterControllerRecord(controller_id=1)),
-        Draft.data(AbortTransactionRecord()),
-        Draft.data(BeginTransactionRecord(), _register(3), EndTransactionRecord()),
+        PendingBatch.data(_register(1)),
+        PendingBatch.data(BeginTransactionRecord(), _register(2)),
+        PendingBatch.data(UnregisterControllerRecord(controller_id=1)),
+        PendingBatch.data(AbortTransactionRecord()),
+        PendingBatch.data(BeginTransactionRecord(), _register(3), EndTransactionRecord()),
     )
     assert list(_image(log).registrations) == [1, 3]
 
@@ -145,18 +147,18 @@ def test_an_aborted_transaction_leaves_nothing() -> None:
 def test_a_record_that_no_part_knows() -> None:
     """It would be lost without a sign: an error that names it and its offset."""
     with pytest.raises(UnknownRecordError, match=r"EndTxnMarker \(offset 1\)"):
-        _image(_log(Draft.data(NoOpRecord(), EndTxnMarker())))
+        _image(_log(PendingBatch.data(NoOpRecord(), EndTxnMarker())))
 
 
 def test_offsets_have_no_gaps() -> None:
-    log = _log(Draft.data(NoOpRecord(), NoOpRecord()), Draft.data(NoOpRecord()))
+    log = _log(PendingBatch.data(NoOpRecord(), NoOpRecord()), PendingBatch.data(NoOpRecord()))
     batches = list(log)
     assert [(one.base_offset, one.last_offset, one.end_offset) for one in batches] == [(0, 1, 2), (2, 2, 3)]
     assert list(log.between(0, 2)) == batches[:1]
     with pytest.raises(ValueError, match="ends at offset 0"):
         Image().replay(batches[1])
     with pytest.raises(ValueError, match="must hold a record"):
-        log.append(Draft.data(), epoch=1, timestamp=0)
+        log.append(PendingBatch.data(), epoch=1, timestamp=0)
     log.truncate(2)
     assert log.end_offset == 2
     log.truncate(1)
@@ -170,7 +172,7 @@ def test_a_clone_goes_its_own_way(seed: int) -> None:
     for _ in range(60):
         controller_id = source.randrange(5)
         drafts.append(
-            Draft.data(
+            PendingBatch.data(
                 source.choice(
                     [
                         _register(controller_id, ("metadata.version", 7, source.randrange(40))),

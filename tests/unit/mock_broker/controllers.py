@@ -24,7 +24,7 @@ from kafkaproto.messages.describe_cluster_response import DescribeClusterBroker
 from kafkaproto.messages.static_configs import BrokerRegistrationRequest, BrokerRegistrationResponse
 from kafkaproto.protocol.frames import Request
 from kafkaproto.sets import SchemaSet
-from mockcontroller.mock_broker.lifecycle import MockBroker, Ready
+from mockcontroller.mock_broker.lifecycle import MockBroker, ReadyInfo
 from mockcontroller.mock_broker.settings import BrokerSettings
 from tests.unit.client.scripted import read_frame
 
@@ -161,7 +161,7 @@ def settings(**changes: object) -> BrokerSettings:
 
 
 def broker(
-    cluster: Cluster, nursery: trio.Nursery, on_ready: Callable[[Ready], None] = lambda _: None, **changes: object
+    cluster: Cluster, nursery: trio.Nursery, on_ready: Callable[[ReadyInfo], None] = lambda _: None, **changes: object
 ) -> MockBroker:
     """A broker of that cluster, not yet run."""
     cluster.nursery = nursery

@@ -12,7 +12,7 @@ import pytest
 import trio
 import trio.testing
 
-from mockcontroller.mock_broker.lifecycle import End, MockBroker, Ready, RegistrationError
+from mockcontroller.mock_broker.lifecycle import MockBroker, ReadyInfo, RegistrationError, ShutdownResult
 
 from .controllers import CLUSTER_ID, EPOCH, ONE, OTHER, Cluster, broker
 
@@ -22,8 +22,8 @@ ENOUGH_S = 100.0
 @dataclass
 class Life:
     broker: MockBroker
-    ready: list[Ready] = field(default_factory=list)
-    ended: list[End] = field(default_factory=list)
+    ready: list[ReadyInfo] = field(default_factory=list)
+    ended: list[ShutdownResult] = field(default_factory=list)
     over: trio.Event = field(default_factory=trio.Event)
 
 
@@ -31,7 +31,7 @@ class Life:
 async def living(cluster: Cluster, **changes: object) -> AsyncIterator[Life]:
     """A broker that runs; at the end of the block it is stopped, and its end is in ``ended``."""
     async with trio.open_nursery() as nursery:
-        ready: list[Ready] = []
+        ready: list[ReadyInfo] = []
         life = Life(broker(cluster, nursery, ready.append, **changes), ready)
 
         async def run() -> None:
@@ -50,7 +50,7 @@ async def test_it_is_unfenced_and_then_heartbeats_each_interval(autojump_clock: 
     cluster = Cluster()
     async with living(cluster) as life:
         await trio.sleep(7)
-    assert life.ready == [Ready("unfenced", 1, EPOCH, CLUSTER_ID, 4, None)]
+    assert life.ready == [ReadyInfo("unfenced", 1, EPOCH, CLUSTER_ID, 4, None)]
     times = [round(at) for at, _, _ in cluster.heartbeats()]
     assert times == [0, 0, 2, 4, 6, 7]
     bodies = [one for _, _, one in cluster.heartbeats()]
@@ -59,7 +59,7 @@ async def test_it_is_unfenced_and_then_heartbeats_each_interval(autojump_clock: 
     assert [one.want_shut_down for one in bodies] == [False] * 5 + [True]
     assert {(one.broker_id, one.broker_epoch, one.current_metadata_offset) for one in bodies} == {(1, EPOCH, EPOCH)}
     assert {one.client_id for _, _, one in cluster.received} == {"1"}
-    assert life.ended == [End.LET_GO]
+    assert life.ended == [ShutdownResult.LET_GO]
 
 
 async def test_it_waits_until_it_has_caught_up(autojump_clock: trio.testing.MockClock) -> None:
@@ -123,7 +123,7 @@ async def test_a_shutdown_is_asked_for_until_it_is_granted(autojump_clock: trio.
     async with living(cluster) as life:
         await trio.sleep(1)
     times = [round(at) for at, _, one in cluster.heartbeats() if one.want_shut_down]
-    assert (times, life.ended) == ([1, 3, 5], [End.LET_GO])
+    assert (times, life.ended) == ([1, 3, 5], [ShutdownResult.LET_GO])
 
 
 async def test_a_shutdown_has_its_time(autojump_clock: trio.testing.MockClock) -> None:
@@ -132,7 +132,7 @@ async def test_a_shutdown_has_its_time(autojump_clock: trio.testing.MockClock) -
         await trio.sleep(1)
         life.broker.stop(5)
         await trio.sleep(5.1)
-        assert life.ended == [End.NOT_LET_GO]
+        assert life.ended == [ShutdownResult.NOT_LET_GO]
 
 
 async def test_a_second_stop_is_at_once(autojump_clock: trio.testing.MockClock) -> None:
@@ -143,7 +143,7 @@ async def test_a_second_stop_is_at_once(autojump_clock: trio.testing.MockClock) 
         await trio.sleep(1)
         life.broker.stop(0)
         await trio.sleep(0.1)
-        assert life.ended == [End.NOT_LET_GO]
+        assert life.ended == [ShutdownResult.NOT_LET_GO]
 
 
 async def test_a_stop_while_nobody_answers(autojump_clock: trio.testing.MockClock) -> None:
@@ -152,7 +152,7 @@ async def test_a_stop_while_nobody_answers(autojump_clock: trio.testing.MockCloc
         await trio.sleep(1)
         life.broker.stop(50)
         await trio.sleep(0.1)
-        assert life.ended == [End.NEVER_REGISTERED]
+        assert life.ended == [ShutdownResult.NEVER_REGISTERED]
 
 
 async def test_it_never_registers_again_by_itself(
@@ -168,7 +168,7 @@ async def test_it_never_registers_again_by_itself(
     # It goes on with heartbeats all the same, as a real one.
     assert len(cluster.heartbeats()) >= 7
     assert [one.message.count("STALE_BROKER_EPOCH") for one in caplog.records] == [1]
-    assert life.ended == [End.UNREGISTERED]
+    assert life.ended == [ShutdownResult.UNREGISTERED]
     assert not any(one.want_shut_down for _, _, one in cluster.heartbeats())
 
 
@@ -179,7 +179,7 @@ async def test_it_leaves_at_once_where_the_shutdown_is_refused(autojump_clock: t
         cluster.unregistered = True
         life.broker.stop(50)
         await trio.sleep(0.1)
-        assert life.ended == [End.UNREGISTERED]
+        assert life.ended == [ShutdownResult.UNREGISTERED]
 
 
 @pytest.mark.parametrize("gone", [False, True])
@@ -195,7 +195,7 @@ async def test_it_follows_the_active_controller(gone: bool, autojump_clock: trio
         assert {by for at, by, _ in cluster.heartbeats() if at > 3.5} == {OTHER}
     assert len(cluster.registrations()) == 1
     assert {one.broker_epoch for _, _, one in cluster.heartbeats()} == {EPOCH}
-    assert life.ended == [End.LET_GO]
+    assert life.ended == [ShutdownResult.LET_GO]
 
 
 async def test_it_begins_at_any_controller(autojump_clock: trio.testing.MockClock) -> None:

@@ -21,10 +21,10 @@ from kafkaproto.client import Address, AdminClient, AdminError, AuthenticationEr
 from kafkaproto.config.static import read_properties
 from kafkaproto.messages import AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialUpsertion
-from kafkaproto.security.jaas import password_login
+from kafkaproto.security.jaas import build_sasl_properties
 from mockcontroller import AsyncMockController, arunning
 from mockcontroller.embedded.start import arunning_cluster
-from mockcontroller.node.peer_client import dial
+from mockcontroller.node.peer_client import probe_api_versions
 from mockcontroller.node.plan import Plan
 from tests.certificates import Certificates
 
@@ -63,7 +63,7 @@ async def principal_of(mock: AsyncMockController, settings: Mapping[str, str], h
 
 def password(mechanism: str, text: str = SECRET) -> dict[str, str]:
     """The settings by which alice logs in."""
-    return password_login("alice", text, [mechanism])
+    return build_sasl_properties("alice", text, [mechanism])
 
 
 async def test_a_certificate_made_on_the_spot() -> None:
@@ -139,10 +139,10 @@ async def test_nodes_get_in_at_one_another(tmp_path: Path, caplog: pytest.LogCap
     for options in cases:
         other = Plan.of(options).security.to_others
         async with arunning(**options) as mock:
-            answer = await dial(other, "127.0.0.1", mock.port, 5)
+            answer = await probe_api_versions(other, "127.0.0.1", mock.port, 5)
             assert answer is not None
             assert answer.api_keys
-            assert await dial({**other, **password("PLAIN", "wrong")}, "127.0.0.1", mock.port, 5) is None
+            assert await probe_api_versions({**other, **password("PLAIN", "wrong")}, "127.0.0.1", mock.port, 5) is None
             assert "a node of the quorum can't be asked: " in caplog.text
 
 
@@ -169,7 +169,7 @@ async def test_super_users_and_acls_see_who_logged_in() -> None:
     async with arunning(sasl_user=[USER, "bob=b"], authorizer="standard", super_users="User:alice") as mock:
         assert await principal_of(mock, protocol | password("PLAIN")) == "User:alice"
         with pytest.raises(AdminError, match="CLUSTER_AUTHORIZATION_FAILED"):
-            await principal_of(mock, protocol | password_login("bob", "b", ["PLAIN"]))
+            await principal_of(mock, protocol | build_sasl_properties("bob", "b", ["PLAIN"]))
 
 
 async def test_a_refusal_is_a_line_in_the_log_at_once(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:

@@ -11,11 +11,11 @@ import pytest
 from kafkaproto.errors import SchemaError
 from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, load_facts, release_facts
-from kafkaproto.schema.directories import data_folder
+from kafkaproto.schema.directories import data_directory
 from mockcontroller.options.behaviour import Behaviour
 from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.node import NodeConfig, StaleRegistration
-from mockcontroller.options.table import OF_ONE_NODE, OPTIONS, REPEATED, ConfigError
+from mockcontroller.options.table import OF_ONE_NODE, OPTIONS, REPEATED, OptionError
 from mockcontroller.options.typed import NodeOptions
 
 
@@ -41,7 +41,7 @@ def test_static_quorum_fills_the_static_list() -> None:
 def test_a_static_list_is_the_voter_set_of_a_static_quorum() -> None:
     config = NodeConfig.of(quorum="static", voters="3000,9990", static_voters="3000,3001")
     assert config.voters == config.static_voters == (3000, 3001)
-    with pytest.raises(ConfigError, match="--static-voters 3001: this node"):
+    with pytest.raises(OptionError, match="--static-voters 3001: this node"):
         NodeConfig.of(quorum="static", voters="3000", static_voters="3001")
     config = NodeConfig.of(voters="3000,9990", static_voters="3001")
     assert (config.voters, config.static_voters) == ((3000, 9990), (3001,))
@@ -123,7 +123,7 @@ def test_guards_none() -> None:
 )
 def test_wrong_options(options: dict[str, object], named: str) -> None:
     """One line, naming the option."""
-    with pytest.raises(ConfigError, match=named) as error:
+    with pytest.raises(OptionError, match=named) as error:
         NodeConfig.of(**options)  # type: ignore[arg-type]
     assert "\n" not in str(error.value)
 
@@ -147,7 +147,7 @@ def test_bootstrap_levels(level: int, levels: dict[str, int]) -> None:
 
 def test_facts_that_declare_the_marker_fail_to_load(tmp_path: Path) -> None:
     """D13: the marker can't be finalized, since no release can have it as a feature."""
-    facts = json.loads((data_folder() / "releases" / "kafka-4.4.0.json").read_text(encoding="utf-8"))
+    facts = json.loads((data_directory() / "releases" / "kafka-4.4.0.json").read_text(encoding="utf-8"))
     facts["features"].append({"name": DECOMMISSION_MARKER, "min": 0, "max": 1, "levels": []})
     file = tmp_path / "kafka-4.4.0.json"
     file.write_text(json.dumps(facts), encoding="utf-8")

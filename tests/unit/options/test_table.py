@@ -9,7 +9,7 @@ import pytest
 
 from mockcontroller import ClusterOptions, MockOptions, running, running_cluster
 from mockcontroller.command.main import main
-from mockcontroller.options.table import OPTIONS, ConfigError, Scope, check, flag
+from mockcontroller.options.table import OPTIONS, OptionError, Scope, check, flag
 
 SEVERAL = {"nodes": "3000=4.4,3001=4.4"}
 
@@ -17,7 +17,7 @@ SEVERAL = {"nodes": "3000=4.4,3001=4.4"}
 def in_a_program(options: dict[str, Any]) -> str:
     """What is said of options that make no mock."""
     start: Any = running_cluster if "nodes" in options else running
-    with pytest.raises(ConfigError) as caught, start(**options):
+    with pytest.raises(OptionError) as caught, start(**options):
         pytest.fail("it started")
     return str(caught.value)
 
@@ -70,9 +70,9 @@ def test_the_same_refusal_in_a_program_and_on_a_command_line(
 
 
 def test_what_only_one_of_them_has() -> None:
-    with pytest.raises(ConfigError, match="running takes one node"), running(**SEVERAL):  # type: ignore[arg-type]
+    with pytest.raises(OptionError, match="running takes one node"), running(**SEVERAL):  # type: ignore[arg-type]
         pytest.fail("it started")
-    with pytest.raises(ConfigError, match="--nodes: say which"), running_cluster():
+    with pytest.raises(OptionError, match="--nodes: say which"), running_cluster():
         pytest.fail("it started")
     for name in (name for name, one in OPTIONS.items() if one.scope is Scope.PROCESS):
         assert in_a_program({name: "x"}) == f"{flag(name)}: for the command alone"
@@ -108,6 +108,6 @@ def test_an_editor_shows_the_options_of_the_functions() -> None:
 )  # fmt: skip
 def test_a_value_of_a_wrong_type_is_told_in_one_line(wrong: dict[str, object]) -> None:
     (name,) = wrong
-    with pytest.raises(ConfigError, match=OPTIONS[name].flag) as caught:
+    with pytest.raises(OptionError, match=OPTIONS[name].flag) as caught:
         check(wrong)
     assert "987654" not in str(caught.value), "it may be a secret"

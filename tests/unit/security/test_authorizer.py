@@ -9,7 +9,7 @@ import pytest
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from mockcontroller.metadata.acls import CLUSTER_NAME, Acl, AclPattern, Acls
 from mockcontroller.options.node import NodeConfig
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 from mockcontroller.security import Requester, StandardAuthorizer, authorizer_of
 
 ALICE = Requester("User:alice", "10.0.0.1")
@@ -145,7 +145,7 @@ def test_super_users_in_the_form_of_kafkas_setting(options: dict[str, object], p
     ],
 )
 def test_options_that_make_no_authorizer(options: dict[str, object], named: str) -> None:
-    with pytest.raises(ConfigError, match=named) as caught:
+    with pytest.raises(OptionError, match=named) as caught:
         NodeConfig.of(**options)  # type: ignore[arg-type]
     assert "\n" not in str(caught.value)
 

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from kafkaproto.config import ConfigError
 from mockcontroller.security.oauth_tokens import HANDLER, UNSECURED, TokenRules
-from mockcontroller.security.sasl_mechanisms import NotProvedError, Proved
+from mockcontroller.security.sasl_mechanisms import Authenticated, InvalidCredentialsError
 
 RSA, EC = rsa.generate_private_key(65537, 2048), ec.generate_private_key(ec.SECP256R1())
 SHARED = b"a secret that both sides know, 0c1f"
@@ -43,7 +43,7 @@ def keys(tmp_path: Path) -> str:
 
 
 def refusal_of(rules: TokenRules, token: str) -> str:
-    with pytest.raises(NotProvedError) as refused:
+    with pytest.raises(InvalidCredentialsError) as refused:
         rules.verify(token)
     assert token.split(".")[1] not in str(refused.value)
     return str(refused.value)
@@ -52,8 +52,8 @@ def refusal_of(rules: TokenRules, token: str) -> str:
 def test_a_key_set_verifies(keys: str) -> None:
     rules = TokenRules.of({URL: keys, **ANYBODY})
     for key, algorithm, header in ((RSA, "RS256", {"kid": "rsa"}), (RSA, "PS512", None), (EC, "ES256", {"kid": "ec"})):
-        assert rules.verify(jwt.encode(claims(), key, algorithm, header)) == Proved("alice", EXPIRES)
-    assert rules.verify(jwt.encode(claims(), SHARED, "HS256")) == Proved("alice", EXPIRES)
+        assert rules.verify(jwt.encode(claims(), key, algorithm, header)) == Authenticated("alice", EXPIRES)
+    assert rules.verify(jwt.encode(claims(), SHARED, "HS256")) == Authenticated("alice", EXPIRES)
     stranger = ec.generate_private_key(ec.SECP256R1())
     for token in (
         jwt.encode(claims(), stranger, "ES256"),
@@ -93,12 +93,12 @@ def test_claims(keys: str) -> None:
         assert reason in refusal_of(rules, token)
     assert TokenRules.of({URL: keys, **ANYBODY, "sasl.oauthbearer.sub.claim.name": "name"}).verify(
         jwt.encode(claims(name="bob"), EC, "ES256")
-    ) == Proved("bob", EXPIRES)
+    ) == Authenticated("bob", EXPIRES)
 
 
 def test_unsecured_tokens_are_taken_only_if_they_are_asked_for(keys: str) -> None:
     rules = TokenRules.of({HANDLER: UNSECURED, URL: keys})
-    assert rules.verify(jwt.encode(claims(), "", "none")) == Proved("alice", EXPIRES)
+    assert rules.verify(jwt.encode(claims(), "", "none")) == Authenticated("alice", EXPIRES)
     assert "expired" in refusal_of(rules, jwt.encode(claims(exp=EXPIRES - 25 * 3600), "", "none"))
     assert '"exp"' in refusal_of(rules, jwt.encode(claims(exp=None), "", "none"))
     assert "its token is signed" in refusal_of(rules, jwt.encode(claims(), EC, "ES256"))

@@ -22,8 +22,20 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.frames import Request
-from mockcontroller.security.sasl_mechanisms import BearerExchange, NotProvedError, PlainExchange, Proved, ScramExchange
-from mockcontroller.security.sasl_server import Login, LoginFailedError, Mechanism, NotLoggedInError, Session
+from mockcontroller.security.sasl_mechanisms import (
+    Authenticated,
+    BearerExchange,
+    InvalidCredentialsError,
+    PlainExchange,
+    ScramExchange,
+)
+from mockcontroller.security.sasl_server import (
+    AuthenticationFailedError,
+    Mechanism,
+    NotAuthenticatedError,
+    SaslServer,
+    Session,
+)
 from mockcontroller.security.scram import MECHANISMS, ScramKeys
 
 SCHEMA_SET = SchemaSet.bundled()
@@ -38,13 +50,13 @@ def scram(mechanism: str) -> Callable[[], ScramExchange]:
     return lambda: ScramExchange(mechanism, {"alice": keys}.get)
 
 
-def verify(token: str) -> Proved:
+def verify(token: str) -> Authenticated:
     if token != "good":
-        raise NotProvedError("it is bad")
-    return Proved("alice", NOW + 100)
+        raise InvalidCredentialsError("it is bad")
+    return Authenticated("alice", NOW + 100)
 
 
-def login(*, session_ms: int = 0, before: Session | None = None) -> Login:
+def login(*, session_ms: int = 0, before: Session | None = None) -> SaslServer:
     starts: dict[str, Callable[[], object]] = {
         "PLAIN": lambda: PlainExchange({"alice": PASSWORD, "bob": "b"}),
         "SCRAM-SHA-256": scram("SCRAM-SHA-256"),
@@ -52,7 +64,7 @@ def login(*, session_ms: int = 0, before: Session | None = None) -> Login:
         "OAUTHBEARER": lambda: BearerExchange(verify),
     }
     mechanisms = {name: Mechanism(start, session_ms) for name, start in starts.items()}  # type: ignore[arg-type]
-    return Login(mechanisms, SCHEMA_SET, lambda: NOW, before=before)
+    return SaslServer(mechanisms, SCHEMA_SET, lambda: NOW, before=before)
 
 
 def request(body: Message, version: int) -> Request:
@@ -69,16 +81,18 @@ def authenticate(data: bytes) -> Request:
     return request(SaslAuthenticateRequest(auth_bytes=data), 2)
 
 
-def begun(mechanism: str = "PLAIN", version: int = 1, *, session_ms: int = 0, before: Session | None = None) -> Login:
+def begun(
+    mechanism: str = "PLAIN", version: int = 1, *, session_ms: int = 0, before: Session | None = None
+) -> SaslServer:
     made = login(session_ms=session_ms, before=before)
     answer = made.answer(handshake(mechanism, version))
     assert answer == SaslHandshakeResponse(mechanisms=["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"])
     return made
 
 
-def refusal_of(made: Login, data: bytes) -> tuple[str, SaslAuthenticateResponse]:
+def refusal_of(made: SaslServer, data: bytes) -> tuple[str, SaslAuthenticateResponse]:
     """What the log says about these bytes, and what the client hears."""
-    with pytest.raises(LoginFailedError) as refused:
+    with pytest.raises(AuthenticationFailedError) as refused:
         made.answer(authenticate(data))
     assert made.session is None
     assert PASSWORD not in str(refused.value)
@@ -95,14 +109,14 @@ def test_nothing_but_three_apis_comes_before_a_login() -> None:
     made.versions_told()
     made.check(17)
     for key in (*range(-1, 17), 18, *range(19, 100)):
-        with pytest.raises(NotLoggedInError, match="without logging in"):
+        with pytest.raises(NotAuthenticatedError, match="without logging in"):
             made.check(key)
 
 
 @pytest.mark.parametrize("body", [SaslHandshakeRequest(mechanism="PLAIN"), DescribeClusterRequest()])
 def test_a_login_is_not_left_for_anything_else(body: Message) -> None:
     made = begun()
-    with pytest.raises(LoginFailedError, match="in the middle of a login") as refused:
+    with pytest.raises(AuthenticationFailedError, match="in the middle of a login") as refused:
         made.answer(request(body, 1))
     answer = refused.value.answer
     assert isinstance(answer, SaslHandshakeResponse | DescribeClusterResponse)
@@ -110,7 +124,7 @@ def test_a_login_is_not_left_for_anything_else(body: Message) -> None:
 
 
 def test_an_unknown_mechanism_is_answered_with_those_there_are() -> None:
-    with pytest.raises(LoginFailedError, match="'GSSAPI', and there are PLAIN, SCRAM-SHA-256,") as refused:
+    with pytest.raises(AuthenticationFailedError, match="'GSSAPI', and there are PLAIN, SCRAM-SHA-256,") as refused:
         login().answer(handshake("GSSAPI"))
     answer = refused.value.answer
     assert isinstance(answer, SaslHandshakeResponse)
@@ -152,12 +166,12 @@ def test_version_0_has_the_mechanisms_bytes_alone() -> None:
     assert made.takes_token
     assert made.answer_token(ALICE) == b""
     assert made.session == Session("User:alice", "PLAIN")
-    with pytest.raises(LoginFailedError, match="wrong password") as refused:
+    with pytest.raises(AuthenticationFailedError, match="wrong password") as refused:
         begun(version=0).answer_token(b"\0alice\0x")
     assert refused.value.answer is None
 
 
-def say(made: Login, text: str) -> str:
+def say(made: SaslServer, text: str) -> str:
     answer = made.answer(authenticate(text.encode()))
     assert isinstance(answer, SaslAuthenticateResponse)
     return bytes(answer.auth_bytes).decode()
@@ -225,9 +239,9 @@ def test_who_logs_in_again_stays_who_it_is() -> None:
     made.answer(authenticate(ALICE))
     assert made.session == before
     assert "can't become another user: it was User:alice" in refusal_of(begun(before=before), BOB)[0]
-    with pytest.raises(LoginFailedError, match="by another mechanism") as refused:
+    with pytest.raises(AuthenticationFailedError, match="by another mechanism") as refused:
         begun("SCRAM-SHA-512", before=before).answer(authenticate(b"n,,n=alice,r=abc"))
     assert refused.value.answer is None
-    with pytest.raises(LoginFailedError, match="'GSSAPI'") as refused:
+    with pytest.raises(AuthenticationFailedError, match="'GSSAPI'") as refused:
         login(before=before).answer(handshake("GSSAPI"))
     assert refused.value.answer is None

@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from kafkaproto.config import ConfigError
-from kafkaproto.security.store_files import identity
+from kafkaproto.security.store_files import load_identity
 from kafkaproto.security.stores import ssl_context
 from tests.certificates import PASSWORD, Certificates
 
@@ -110,7 +110,7 @@ def test_a_chain_is_sent_in_its_order(certificates: Certificates, tmp_path: Path
     first, *others = (f"{one}-----END CERTIFICATE-----\n" for one in chain.split("-----END CERTIFICATE-----\n")[:-1])
     assert len(others) == 2
     settings = _one_file(tmp_path, key, "".join([first, *reversed(others)]))
-    found = identity(settings)
+    found = load_identity(settings)
     assert found is not None
     assert "".join(one.public_bytes(Encoding.PEM).decode() for one in found.chain) == chain
     shake_hands(certificates.trust(), settings)

@@ -15,7 +15,7 @@ from kafkaproto.records.snapshot import SnapshotWriter
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller import running
 from mockcontroller.metadata.snapshot import write_snapshot
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import load
@@ -119,7 +119,7 @@ def test_a_damaged_file_gave_a_traceback(tmp_path: Path, seed: int) -> None:
         said = None
         try:
             open_store({}, StorageOptions(target)).close()
-        except (DirectoryError, ConfigError) as error:
+        except (DirectoryError, OptionError) as error:
             said = str(error)
         if said is not None:
             after = fingerprints(target)

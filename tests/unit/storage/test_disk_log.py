@@ -18,7 +18,7 @@ from kafkaproto.records.batch import RecordBatch, iter_batches
 from kafkaproto.records.log import log_segments
 from kafkaproto.records.segment import BatchFile
 from kafkaproto.records.state_files import EpochStart, read_leader_epochs, read_quorum_state
-from mockcontroller.metadata.log import Batch, Draft
+from mockcontroller.metadata.log import Batch, PendingBatch
 from mockcontroller.storage import disk_log
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.disk_log import DiskLog
@@ -28,8 +28,8 @@ from mockcontroller.storage.recovery import align
 NOW_MS = 1_800_000_000_000
 
 
-def registration(number: int) -> Draft:
-    return Draft.data(RegisterControllerRecord(controller_id=number, incarnation_id=uuid.UUID(int=number)))
+def registration(number: int) -> PendingBatch:
+    return PendingBatch.data(RegisterControllerRecord(controller_id=number, incarnation_id=uuid.UUID(int=number)))
 
 
 def opened(root: Path, *, kraft_version: int = 1, segment_bytes: int = 2**30) -> DiskLog:
@@ -47,13 +47,13 @@ def opened(root: Path, *, kraft_version: int = 1, segment_bytes: int = 2**30) ->
     )  # fmt: skip
 
 
-def put(log: DiskLog, *drafts: Draft, epoch: int = 1) -> list[Batch]:
+def put(log: DiskLog, *drafts: PendingBatch, epoch: int = 1) -> list[Batch]:
     return [log.append(one, epoch=epoch, timestamp=NOW_MS) for one in drafts]
 
 
 def test_what_was_flushed_is_read_again(tmp_path: Path) -> None:
     log = opened(tmp_path)
-    batches = put(log, Draft.control_batch(LeaderChangeMessage(leader_id=3000)), *map(registration, range(5)))
+    batches = put(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), *map(registration, range(5)))
     assert (log.end_offset, log.durable_end) == (6, 0)
     log.flush()
     assert log.durable_end == 6
@@ -75,9 +75,9 @@ def test_what_was_not_flushed_is_not_there(tmp_path: Path) -> None:
 def test_a_batch_without_records_and_one_without_bytes(tmp_path: Path) -> None:
     log = opened(tmp_path)
     with pytest.raises(ValueError, match="must hold a record"):
-        put(log, Draft.data())
+        put(log, PendingBatch.data())
     with pytest.raises(EncodeError):
-        put(log, Draft.data(RegisterControllerRecord(controller_id=2**40)))
+        put(log, PendingBatch.data(RegisterControllerRecord(controller_id=2**40)))
     assert log.end_offset == 0
     log.flush()
     assert opened(tmp_path).end_offset == 0
@@ -87,13 +87,13 @@ def test_raft_state_and_epochs(tmp_path: Path) -> None:
     """Each epoch's state is there with its first record: version 1 where the voters are in the log, else 0."""
     log = opened(tmp_path, kraft_version=0)
     state = tmp_path / "__cluster_metadata-0" / "quorum-state"
-    put(log, Draft.control_batch(LeaderChangeMessage(leader_id=3000)), registration(1), epoch=4)
+    put(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), registration(1), epoch=4)
     assert not state.exists()
     log.flush()
     found, version = read_quorum_state(state)
     assert (found.leader_id, found.leader_epoch, version) == (3000, 4, 0)
     assert [one.voter_id for one in found.current_voters or ()] == [3000, 3001]
-    upgrade = Draft.control_batch(LeaderChangeMessage(leader_id=3001), KRaftVersionRecord(kraft_version=1))
+    upgrade = PendingBatch.control_batch(LeaderChangeMessage(leader_id=3001), KRaftVersionRecord(kraft_version=1))
     put(log, upgrade, registration(2), epoch=7)
     log.flush()
     found, version = read_quorum_state(state)
@@ -104,7 +104,7 @@ def test_raft_state_and_epochs(tmp_path: Path) -> None:
 
 def test_a_truncation_is_done_before_anything_else(tmp_path: Path) -> None:
     log = opened(tmp_path, segment_bytes=200)
-    put(log, Draft.control_batch(LeaderChangeMessage(leader_id=3000)), *map(registration, range(8)))
+    put(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), *map(registration, range(8)))
     log.flush()
     assert len(log_segments(log.partition)) > 2
     log.truncate(3)
@@ -112,7 +112,7 @@ def test_a_truncation_is_done_before_anything_else(tmp_path: Path) -> None:
     assert opened(tmp_path, segment_bytes=200).end_offset == 9
     log = opened(tmp_path, segment_bytes=200)
     log.truncate(3)
-    put(log, Draft.control_batch(LeaderChangeMessage(leader_id=3000)), registration(77), epoch=2)
+    put(log, PendingBatch.control_batch(LeaderChangeMessage(leader_id=3000)), registration(77), epoch=2)
     assert [one.base_offset for one in log] == [0, 1, 2, 3, 4]
     log.flush()
     again = opened(tmp_path)
@@ -277,7 +277,7 @@ def test_any_order_of_events(
                 case "append":
                     record = RegisterControllerRecord(controller_id=number, incarnation_id=uuid.UUID(int=number))
                     drafts = [record] * source.randrange(1, 4)
-                    appended += put(log, Draft.data(*drafts), epoch=epoch)
+                    appended += put(log, PendingBatch.data(*drafts), epoch=epoch)
                     ever.add((appended[-1].base_offset, epoch, record.incarnation_id))
                 case "flush":
                     disk.mend()
@@ -317,7 +317,7 @@ def test_any_order_of_events(
 
 def test_no_op_records_too(tmp_path: Path) -> None:
     log = opened(tmp_path)
-    put(log, Draft.data(NoOpRecord()))
+    put(log, PendingBatch.data(NoOpRecord()))
     log.flush()
     assert opened(tmp_path).end_offset == 1
 

@@ -13,9 +13,9 @@ import pytest
 
 from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties
-from kafkaproto.records.storage_format import format_folder, write_first_snapshot
+from kafkaproto.records.storage_format import format_directory, write_first_snapshot
 from mockcontroller import running
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.snapshot import write_snapshot
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
@@ -40,7 +40,7 @@ def test_anybody_could_read_the_secrets_of_a_copy(tmp_path: Path) -> None:
         pass
     with LogWriter(tmp_path / "new" / "log") as log:
         write(log, registered(1))
-    format_folder(tmp_path / "new" / "formatted", MetaProperties(CLUSTER_ID, 1))
+    format_directory(tmp_path / "new" / "formatted", MetaProperties(CLUSTER_ID, 1))
     write_first_snapshot(tmp_path / "new" / "formatted", {}, timestamp=NOW_MS, kraft_version=0)
     found = {path.relative_to(tmp_path): path.stat().st_mode & 0o777 for path in tmp_path.rglob("*")}
     assert found.pop(Path("old")) == 0o777
@@ -105,7 +105,7 @@ def test_nothing_could_be_written_on_windows(tmp_path: Path, monkeypatch: pytest
         log = store.disk_log
         assert log is not None
         for number in range(10, 14):
-            log.append(Draft.data(registered(number)), epoch=9, timestamp=NOW_MS)
+            log.append(PendingBatch.data(registered(number)), epoch=9, timestamp=NOW_MS)
             log.flush()
         log.truncate(log.end_offset - 2)
         log.flush()

@@ -24,7 +24,7 @@ from mockcontroller.metadata.snapshot import write_snapshot
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError, LoadError
 from mockcontroller.storage.loader import TRIES, load
-from mockcontroller.storage.replay import Loaded, Progress
+from mockcontroller.storage.replay import LoadResult, Progress
 from tests.unit.storage.samples import (
     CLUSTER_ID,
     NOW_MS,
@@ -38,7 +38,7 @@ from tests.unit.storage.samples import (
 )
 
 
-def loaded(root: Path) -> Loaded:
+def loaded(root: Path) -> LoadResult:
     return load(MetadataDirectory.find(root))
 
 

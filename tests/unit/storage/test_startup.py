@@ -22,9 +22,9 @@ from kafkaproto.records.segment import segment_name
 from kafkaproto.records.snapshot import SnapshotWriter
 from kafkaproto.records.state_files import MetaProperties, read_meta_properties, write_meta_properties
 from kafkaproto.uuids import random_uuid, uuid_to_text
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.snapshot import write_snapshot
-from mockcontroller.options.table import ConfigError
+from mockcontroller.options.table import OptionError
 from mockcontroller.state.raft import NO_LEADER
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
@@ -57,7 +57,7 @@ def opened(data_dir: Path | None = None, source: Path | None = None, **given: An
 
 
 def refused(data_dir: Path | None = None, source: Path | None = None, **given: Any) -> str:
-    with pytest.raises((ConfigError, DirectoryError)) as caught, opened(data_dir, source, **given):
+    with pytest.raises((OptionError, DirectoryError)) as caught, opened(data_dir, source, **given):
         pass
     assert "\n" not in str(caught.value)
     return str(caught.value)
@@ -247,7 +247,7 @@ def test_what_came_behind_an_empty_segment_could_not_be_read_again(tmp_path: Pat
         with opened(root) as store:
             assert store.disk_log is not None
             assert store.disk_log.end_offset == end_offset
-            store.disk_log.append(Draft.data(registered(7)), epoch=9, timestamp=NOW_MS)
+            store.disk_log.append(PendingBatch.data(registered(7)), epoch=9, timestamp=NOW_MS)
 
 
 def test_a_log_that_lags_behind_its_snapshot(tmp_path: Path) -> None:
@@ -306,7 +306,7 @@ def test_a_start_that_was_killed_after_its_election_forgot_the_format(tmp_path: 
             assert store.disk_log.end_offset == end_offset
             assert store.config.metadata_version == 21
             assert store.raft.image is None or dict(store.raft.image.features) == {}
-            store.disk_log.append(Draft.control_batch(leads(3, [3])), epoch=1, timestamp=NOW_MS)
+            store.disk_log.append(PendingBatch.control_batch(leads(3, [3])), epoch=1, timestamp=NOW_MS)
 
 
 def test_a_copy_in_memory(tmp_path: Path) -> None:

@@ -15,8 +15,7 @@ from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
 from mockcontroller import running
 from mockcontroller.command import main as mock_controller
-from mockcontroller.command import mock_broker as mock_broker
-from mockcontroller.command import real_kafka as real_kafka
+from mockcontroller.command import mock_broker, real_kafka
 
 Capture = pytest.CaptureFixture[str]
 Main = Callable[[Sequence[str]], int]

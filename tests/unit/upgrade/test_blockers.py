@@ -11,12 +11,12 @@ from kafkaproto.config.constraints import Constraint, Constraints
 from kafkaproto.config.validators import at_least
 from kafkaproto.messages import ConfigRecord, KRaftVersionRecord, VotersRecord
 from mockcontroller.decisions.configs.rules import rules_of
-from mockcontroller.decisions.features.validation import Cause, Situation, Update
+from mockcontroller.decisions.features.validation import Cause, FeatureContext, Update
 from mockcontroller.metadata.brokers import Brokers
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.options.behaviour import VANILLA, Behaviour
 from mockcontroller.options.configs import ConfigSettings
-from mockcontroller.upgrade.blockers import Report, Role, Surroundings, why_blocked
+from mockcontroller.upgrade.blockers import Report, Role, UpgradeContext, find_blockers
 from tests.unit.controller.harness import STALE, running
 from tests.unit.decisions.features.test_validation import OF_4_0, OF_4_4, broker, controller, image_of, situation
 from tests.unit.handlers.test_update_features import INVALID_UPDATE_VERSION, code
@@ -29,7 +29,7 @@ REMOVE_3001 = (
 )
 
 
-def everything(*, patched: bool = True, metadata_version: int = 21) -> Situation:
+def everything(*, patched: bool = True, metadata_version: int = 21) -> FeatureContext:
     """A cluster with one node of each kind that blocks."""
     image = image_of(
         *(controller(one, OF_4_0) for one in (3001, 9990, 9991)), controller(9992, OF_4_0, marker=True),
@@ -40,9 +40,9 @@ def everything(*, patched: bool = True, metadata_version: int = 21) -> Situation
     return situation(image, static_voters=(3000, 7), patched=patched)
 
 
-def report(where: Situation, updates: list[Update] = TO_4_2, behaviour: Behaviour | None = None) -> Report:
-    around = Surroundings(frozenset({3000, 3001}), behaviour or Behaviour(), ALIVE.__contains__)
-    return why_blocked(where, updates, around)
+def report(where: FeatureContext, updates: list[Update] = TO_4_2, behaviour: Behaviour | None = None) -> Report:
+    around = UpgradeContext(frozenset({3000, 3001}), behaviour or Behaviour(), ALIVE.__contains__)
+    return find_blockers(where, updates, around)
 
 
 def test_every_node_is_named_with_its_role_range_and_remedy() -> None:
@@ -90,8 +90,8 @@ def test_nodes_with_the_same_remedy_share_it() -> None:
 
 
 def test_a_voter_that_runs_is_not_told_to_go() -> None:
-    around = Surroundings(frozenset({3000, 3001}), is_connected={3001}.__contains__)
-    found = why_blocked(everything(), TO_4_2, around)
+    around = UpgradeContext(frozenset({3000, 3001}), is_connected={3001}.__contains__)
+    found = find_blockers(everything(), TO_4_2, around)
     (voter,) = (one for one in found.obstacles if one.node_id == 3001)
     assert voter.role == "voter"
     assert voter.remedy.startswith(f"start it with a release that supports the level, or if it is gone: {REMOVE_3001}")
@@ -136,8 +136,8 @@ def test_rules_have_no_node() -> None:
 
 
 def test_without_anybody_to_ask_who_runs() -> None:
-    around = Surroundings(frozenset({3000}))
-    found = why_blocked(situation(image_of(controller(9990, OF_4_0))), TO_4_2, around)
+    around = UpgradeContext(frozenset({3000}))
+    found = find_blockers(situation(image_of(controller(9990, OF_4_0))), TO_4_2, around)
     assert [one.role for one in found.obstacles] == [Role.NO_VOTER]
     assert found.obstacles[0].remedy.startswith("if it is gone: ")
 
@@ -154,16 +154,16 @@ def test_nothing_blocks() -> None:
 RULES = Constraints((Constraint("num.io.threads", 29, at_least(8)), Constraint("min.insync.replicas", 29, at_least(2))))
 
 
-def checked(where: Situation, updates: list[Update] = TO_4_2) -> Report:
+def checked(where: FeatureContext, updates: list[Update] = TO_4_2) -> Report:
     rules = rules_of(ConfigSettings(validation=True, constraints=RULES))
-    return why_blocked(where, updates, Surroundings(frozenset({3000}), rules=rules))
+    return find_blockers(where, updates, UpgradeContext(frozenset({3000}), rules=rules))
 
 
 def config(resource_type: int, owner: str, name: str, value: str) -> ConfigRecord:
     return ConfigRecord(resource_type=resource_type, resource_name=owner, name=name, value=value)
 
 
-def configured(**levels: int) -> Situation:
+def configured(**levels: int) -> FeatureContext:
     """Configs of each kind that are against the rules of level 29, and one that is not."""
     image = image_of(
         broker(1, OF_4_4), broker(2, OF_4_4, fenced=False), controller(3001, OF_4_4),

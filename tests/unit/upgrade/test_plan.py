@@ -9,14 +9,14 @@ from mockcontroller.decisions.features.validation import Update
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.options.behaviour import VANILLA, Behaviour
-from mockcontroller.upgrade.blockers import Surroundings
+from mockcontroller.upgrade.blockers import UpgradeContext
 from mockcontroller.upgrade.plan import UpgradePlan, plan_upgrade
 from tests.unit.decisions.features.test_validation import ELR, OF_4_0, OF_4_4, controller, image_of, situation
 
-AROUND = Surroundings(frozenset({3000, 3001}))
+AROUND = UpgradeContext(frozenset({3000, 3001}))
 
 
-def planned(image: Image, around: Surroundings = AROUND, **levels: int) -> UpgradePlan:
+def planned(image: Image, around: UpgradeContext = AROUND, **levels: int) -> UpgradePlan:
     updates = [Update(f"{name.replace('_', '.')}.version", level) for name, level in levels.items()]
     before = image.clone()
     found = plan_upgrade(situation(image), updates, around)
@@ -66,7 +66,7 @@ def test_controllers_that_are_gone_are_retired_on_the_way(behaviour: Behaviour) 
     image = image_of(*(controller(one, OF_4_0) for one in (3001, 9990, 9991)), metadata_version=24)
     image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
     image.quorum.set_voters(VotersRecord(voters=[Voter(one).entry() for one in (3000, 3001)]))
-    found = planned(image, Surroundings(frozenset({3000, 3001}), behaviour, {9991}.__contains__), metadata=26)
+    found = planned(image, UpgradeContext(frozenset({3000, 3001}), behaviour, {9991}.__contains__), metadata=26)
     assert found.blocked
     retired = [step.command.split()[:4] for step in found.steps if step.update is None]
     if behaviour.patched:

@@ -16,7 +16,7 @@ from kafkaproto.config.definitions import Violation
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.decisions.configs.rules import ConfigRules
-from mockcontroller.decisions.features.validation import Situation, Update, in_kafkas_order
+from mockcontroller.decisions.features.validation import FeatureContext, Update, sort_updates
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.image import Image
 
@@ -119,7 +119,7 @@ def audit(image: Image, rules: ConfigRules, level: int) -> Audit:
     return Audit(tuple(findings), tuple(omissions))
 
 
-def change_of_level(situation: Situation, updates: Sequence[Update]) -> Update | None:
+def find_version_update(situation: FeatureContext, updates: Sequence[Update]) -> Update | None:
     """The update that gives the cluster another metadata.version. ``None`` if there is none."""
-    found = next((update for update in in_kafkas_order(updates) if update.feature == METADATA_VERSION), None)
+    found = next((update for update in sort_updates(updates) if update.feature == METADATA_VERSION), None)
     return None if found is None or found.level == situation.level(METADATA_VERSION) else found

@@ -33,14 +33,14 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
 from kafkaproto.schema.config_facts import PARTS
-from mockcontroller.decisions.results import Outcome
-from mockcontroller.exchange.api_error import Refusal, RefusedError
+from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.exchange.api_error import ApiError, Refusal
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.acls import CLUSTER, AclPattern
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import Resource
-from mockcontroller.metadata.log import Draft
-from mockcontroller.options.configs import topic_name_fault
+from mockcontroller.metadata.log import PendingBatch
+from mockcontroller.options.configs import check_topic_name
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
@@ -66,7 +66,7 @@ class Decision(NamedTuple):
     """
 
     refusals: list[Refusal | None]
-    batches: tuple[Draft, ...] = ()
+    batches: tuple[PendingBatch, ...] = ()
     merged: Collection[int] = ()
 
 
@@ -74,13 +74,13 @@ Result = tuple[Resource, int, str | None]
 """Resource, error code and text."""
 
 
-def outcome_of(
+def build_result(
     node: NodeState, resources: Sequence[Resource], decision: Decision, respond: Callable[[Iterable[Result]], Message]
-) -> Outcome:
+) -> ControllerResult:
     """The outcome of either request. If the commit fails, every resource is answered with 41."""
     lost = Decision([node.not_controller()] * len(resources))
     waits = None in decision.refusals
-    return Outcome(
+    return ControllerResult(
         respond(_results(resources, decision)),
         decision.batches,
         waits=waits,
@@ -107,7 +107,7 @@ def decide(
     validate_only: bool,
     loggers: Callable[[int], Refusal | None] | None = None,
 ) -> Decision:
-    """``wanted`` gives the new values for the resource at that place of the request. It may raise ``RefusedError``.
+    """``wanted`` gives the new values for the resource at that place of the request. It may raise ``ApiError``.
 
     ``loggers`` alters the levels of loggers at that place. It is ``None`` for the request that can't do so.
     """
@@ -131,13 +131,15 @@ def decide(
             found = list(_records(node.pending.configs.get(resource, {}), resource, wanted(place)))
             _check_result(node, resource, found)
             records += found
-        except RefusedError as error:
+        except ApiError as error:
             refusals[place] = error.refusal
-    batches = (Draft.data(*records, *cleared_elr(node, records)),) if records and not validate_only else ()
+    batches = (
+        (PendingBatch.data(*records, *build_clear_elr_records(node, records)),) if records and not validate_only else ()
+    )
     return Decision(refusals, batches, KNOWN_TYPES if loggers is None else PARTS)
 
 
-def cleared_elr(node: NodeState, records: Iterable[ConfigRecord]) -> list[ClearElrRecord]:
+def build_clear_elr_records(node: NodeState, records: Iterable[ConfigRecord]) -> list[ClearElrRecord]:
     """The records that follow these configs while eligible leader replicas are finalized (KIP-966).
 
     A change of min.insync.replicas, of a topic or of the cluster, changes which replicas may lead, so that what
@@ -155,13 +157,15 @@ def _refusal_at_once(node: NodeState, context: RequestContext, resource: Resourc
         return ErrorCode.UNSUPPORTED_VERSION, f"there is no resource type {resource.type}"
     if count > 1:
         return ErrorCode.INVALID_REQUEST, "the resource stands twice in the request"
-    refusal = forbidden(node, context, resource, AclOperation.ALTER_CONFIGS)
+    refusal = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
     if refusal is None and resource.type == ConfigResourceType.BROKER_LOGGER:
         return ErrorCode.INVALID_REQUEST, "levels of loggers are not altered by this request"
     return refusal
 
 
-def forbidden(node: NodeState, context: RequestContext, resource: Resource, operation: AclOperation) -> Refusal | None:
+def check_permission(
+    node: NodeState, context: RequestContext, resource: Resource, operation: AclOperation
+) -> Refusal | None:
     """The refusal (29, 30 or 31) if the client may not do the operation with the configs of the resource."""
     code, what, protected = _AUTHORIZED_BY.get(resource.type, _BY_CLUSTER)
     pattern = CLUSTER if protected == AclResourceType.CLUSTER else AclPattern(protected, resource.name)
@@ -194,9 +198,9 @@ def _check_result(node: NodeState, resource: Resource, records: Sequence[ConfigR
             if record.name == MIN_INSYNC_REPLICAS and (resource.name or record.value is None):
                 what = "of one broker can't be altered" if resource.name else "of the cluster can't be taken away"
                 text = f"{MIN_INSYNC_REPLICAS} {what} while {ELIGIBLE_LEADER_REPLICAS_VERSION} is finalized"
-                raise RefusedError(ErrorCode.INVALID_CONFIG, text)
+                raise ApiError(ErrorCode.INVALID_CONFIG, text)
     if resource == NO_TOPIC:
-        raise RefusedError(ErrorCode.INVALID_REQUEST, "topics have no default configs of their own")
+        raise ApiError(ErrorCode.INVALID_REQUEST, "topics have no default configs of their own")
     check_name(resource)
     current = node.pending.configs.get(resource, {})
     changed = {
@@ -210,23 +214,23 @@ def _check_result(node: NodeState, resource: Resource, records: Sequence[ConfigR
 
 
 def check_name(resource: Resource) -> None:
-    """Raise ``RefusedError`` for a name that no such resource can have."""
+    """Raise ``ApiError`` for a name that no such resource can have."""
     if resource.type == ConfigResourceType.TOPIC:
-        fault = topic_name_fault(resource.name)
+        fault = check_topic_name(resource.name)
         if fault is not None:
-            raise RefusedError(ErrorCode.INVALID_TOPIC_EXCEPTION, fault)
+            raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, fault)
     elif resource.type in (ConfigResourceType.CLIENT_METRICS, ConfigResourceType.GROUP):
         if not resource.name:
             what = "groups" if resource.type == ConfigResourceType.GROUP else "subscriptions to client metrics"
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"{what} have no default configs, so each needs a name")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"{what} have no default configs, so each needs a name")
     elif resource.name:
         broker_id = whole_number(resource.name, 32)
         if broker_id is None or broker_id < 0:
-            raise RefusedError(ErrorCode.INVALID_REQUEST, f"{resource.name!r} is no id of a broker")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"{resource.name!r} is no id of a broker")
 
 
 def check_values(node: NodeState, resource: Resource, result: Mapping[str, str], changed: Mapping[str, str]) -> None:
-    """Raise ``RefusedError`` for a bad value.
+    """Raise ``ApiError`` for a bad value.
 
     With validation on, only values that change are looked at. Otherwise all are, but for those of brokers.
     """
@@ -246,20 +250,20 @@ def check_values(node: NodeState, resource: Resource, result: Mapping[str, str],
     unknown = [] if broker else [name for name in looked_at if known.key_of(name) is None]
     if unknown:
         code = ErrorCode.INVALID_REQUEST if metrics else ErrorCode.INVALID_CONFIG
-        raise RefusedError(code, f"no {part.replace('_', ' ')} has a config {unknown[0]}")
+        raise ApiError(code, f"no {part.replace('_', ' ')} has a config {unknown[0]}")
     level = node.pending.features.metadata_version if settings.validation else None
     violations = [violation for name, value in looked_at.items() for violation in known.violations(name, value, level)]
     if violations:
         out_of_range = metrics and any(violation.config == INTERVAL for violation in violations)
         parsed = all(_is_parsed(known, violation.config, looked_at[violation.config]) for violation in violations)
         code = ErrorCode.INVALID_REQUEST if out_of_range and parsed else ErrorCode.INVALID_CONFIG
-        raise RefusedError(code, "; ".join(str(violation) for violation in violations))
+        raise ApiError(code, "; ".join(str(violation) for violation in violations))
     if resource.type == ConfigResourceType.TOPIC:
         _check_together(known, result, looked_at)
 
 
 def _check_together(known: ConfigDef, result: Mapping[str, str], looked_at: Mapping[str, str]) -> None:
-    """Raise ``RefusedError`` if values of a topic contradict each other, or this node can't have them.
+    """Raise ``ApiError`` if values of a topic contradict each other, or this node can't have them.
 
     What was set for brokers while they run doesn't matter.
     """
@@ -270,10 +274,10 @@ def _check_together(known: ConfigDef, result: Mapping[str, str], looked_at: Mapp
             least, most = (int(text.strip()) for text in texts)
             if least > most:
                 text = f"{_LAGS[0]}={least} is above {_LAGS[1]}={most}"
-                raise RefusedError(ErrorCode.INVALID_CONFIG, text)
+                raise ApiError(ErrorCode.INVALID_CONFIG, text)
     if known.parse(_TIERED, looked_at.get(_TIERED, "false")):
         text = f"{_TIERED}: this node has no remote log storage (remote.log.storage.system.enable)"
-        raise RefusedError(ErrorCode.INVALID_CONFIG, text)
+        raise ApiError(ErrorCode.INVALID_CONFIG, text)
 
 
 _LAGS = ("min.compaction.lag.ms", "max.compaction.lag.ms")
@@ -295,8 +299,8 @@ def _check_exists(node: NodeState, resource: Resource) -> None:
     image = node.pending
     if resource.type == ConfigResourceType.TOPIC:
         if image.topics.id_of(resource.name) is None:
-            raise RefusedError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {resource.name}")
+            raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {resource.name}")
     elif resource.type == ConfigResourceType.BROKER and resource.name:
         number = int(resource.name)
         if number not in image.brokers and number not in image.registrations:
-            raise RefusedError(ErrorCode.BROKER_ID_NOT_REGISTERED, f"no node {number} is registered")
+            raise ApiError(ErrorCode.BROKER_ID_NOT_REGISTERED, f"no node {number} is registered")

@@ -20,8 +20,8 @@ from kafkaproto.constants import AclOperation, ConfigOperation, ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.configs.changes import forbidden
-from mockcontroller.exchange.api_error import Refusal, RefusedError
+from mockcontroller.decisions.configs.changes import check_permission
+from mockcontroller.exchange.api_error import ApiError, Refusal
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
@@ -39,16 +39,16 @@ LEVELS: Mapping[str, int] = {
 _PACKAGE = "mockcontroller"
 
 
-def loggers() -> dict[str, logging.Logger]:
+def list_loggers() -> dict[str, logging.Logger]:
     """The loggers by the names that clients see."""
     names = sorted(name for name in logging.Logger.manager.loggerDict if name.startswith(f"{_PACKAGE}."))
     return {ROOT: logging.getLogger(_PACKAGE), **{name: logging.getLogger(name) for name in names}}
 
 
-def described_loggers(node: NodeState, resource: Resource) -> Iterator[DescribeConfigsResourceResult]:
-    """Each logger with its level. Raises ``RefusedError`` if the resource is another node."""
+def describe_loggers(node: NodeState, resource: Resource) -> Iterator[DescribeConfigsResourceResult]:
+    """Each logger with its level. Raises ``ApiError`` if the resource is another node."""
     _check_node(node, resource)
-    for name, logger in loggers().items():
+    for name, logger in list_loggers().items():
         yield DescribeConfigsResourceResult(
             name=name,
             value=_level_name(logger.getEffectiveLevel()),
@@ -61,15 +61,15 @@ def alter_loggers(
     node: NodeState, context: RequestContext, resource: Resource, changes: Sequence[AlterableConfig], *, dry_run: bool
 ) -> Refusal | None:
     """Make all changes or none. Returns the refusal, if there is one."""
-    refusal = forbidden(node, context, resource, AclOperation.ALTER_CONFIGS)
+    refusal = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
     if refusal is not None:
         return refusal
     try:
         _check_node(node, resource)
-        found = loggers()
+        found = list_loggers()
         for change in changes:
             _check_change(change, found)
-    except RefusedError as error:
+    except ApiError as error:
         return error.refusal
     if not dry_run:
         for change in changes:
@@ -81,23 +81,23 @@ def alter_loggers(
 def _check_node(node: NodeState, resource: Resource) -> None:
     if whole_number(resource.name, 32) != node.node_id:
         text = f"node {node.node_id} has loggers of its own, none of node {resource.name!r}"
-        raise RefusedError(ErrorCode.INVALID_REQUEST, text)
+        raise ApiError(ErrorCode.INVALID_REQUEST, text)
 
 
 def _check_change(change: AlterableConfig, found: Mapping[str, logging.Logger]) -> None:
     if change.config_operation not in (ConfigOperation.SET, ConfigOperation.DELETE):
-        raise RefusedError(ErrorCode.INVALID_REQUEST, "a level is set or deleted")
+        raise ApiError(ErrorCode.INVALID_REQUEST, "a level is set or deleted")
     if change.name not in found:
-        raise RefusedError(ErrorCode.INVALID_CONFIG, f"there is no logger {change.name}")
+        raise ApiError(ErrorCode.INVALID_CONFIG, f"there is no logger {change.name}")
     if change.config_operation == ConfigOperation.DELETE:
         if change.name == ROOT:
-            raise RefusedError(ErrorCode.INVALID_REQUEST, "the level of the root logger can't be deleted")
+            raise ApiError(ErrorCode.INVALID_REQUEST, "the level of the root logger can't be deleted")
     elif change.value is None:
-        raise RefusedError(ErrorCode.UNKNOWN_SERVER_ERROR, f"no level for {change.name}")
+        raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, f"no level for {change.name}")
     elif change.value not in LEVELS:
         # The refused text isn't repeated, since it may be a secret that came here by mistake (C8).
         text = f"{change.name}: the level must be one of {', '.join(sorted(LEVELS))}"
-        raise RefusedError(ErrorCode.INVALID_CONFIG, text)
+        raise ApiError(ErrorCode.INVALID_CONFIG, text)
 
 
 def _level_name(level: int) -> str:

@@ -208,10 +208,14 @@ def metrics_entries(own: Mapping[str, str]) -> Iterator[Entry]:
 
 def _taken(broker: ConfigDef, values: Mapping[str, str], *, for_all: bool = False) -> Iterator[tuple[str, str]]:
     """Of values that were set, those that a running node takes."""
-    return ((name, value) for name, value in values.items() if fault_of(broker, name, value, for_all=for_all) is None)
+    return (
+        (name, value)
+        for name, value in values.items()
+        if check_dynamic_value(broker, name, value, for_all=for_all) is None
+    )
 
 
-def fault_of(broker: ConfigDef, name: str, value: str, *, for_all: bool = False) -> str | None:
+def check_dynamic_value(broker: ConfigDef, name: str, value: str, *, for_all: bool = False) -> str | None:
     """Why a running node doesn't take the value, if it was set for that node, or ``for_all`` brokers."""
     if name in broker.keys and not _is_users(broker, name):
         if update_mode(name) == READ_ONLY:

@@ -15,31 +15,33 @@ from kafkaproto.constants import ConfigResourceType, UpgradeType
 from kafkaproto.messages import ConfigRecord, FeatureLevelRecord, KRaftVersionRecord, NoOpRecord, VotersRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION
-from mockcontroller.decisions.features.validation import Situation, Update, in_kafkas_order
+from mockcontroller.decisions.features.validation import FeatureContext, Update, sort_updates
 from mockcontroller.metadata.bootstrap import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.quorum import Voter
 
 
-def update_batches(situation: Situation, updates: Sequence[Update], voters: Sequence[Voter]) -> tuple[Draft, ...]:
+def update_batches(
+    situation: FeatureContext, updates: Sequence[Update], voters: Sequence[Voter]
+) -> tuple[PendingBatch, ...]:
     """The batches that make the updates. If kraft.version is raised, ``voters`` are recorded."""
-    wanted = in_kafkas_order(updates)
+    wanted = sort_updates(updates)
     batches = []
     if raises_kraft_version(situation, wanted):
         level = next(update.level for update in wanted if update.feature == KRAFT_VERSION)
         batches.append(
-            Draft.control_batch(
+            PendingBatch.control_batch(
                 KRaftVersionRecord(kraft_version=level), VotersRecord(voters=[voter.entry() for voter in voters])
             )
         )
     records = [*_safety_records(situation.image.configs, wanted), *_level_records(wanted)]
     if records:
-        batches.append(Draft.data(*records))
+        batches.append(PendingBatch.data(*records))
     return tuple(batches)
 
 
-def raises_kraft_version(situation: Situation, updates: Sequence[Update]) -> bool:
+def raises_kraft_version(situation: FeatureContext, updates: Sequence[Update]) -> bool:
     """Whether a static quorum becomes dynamic."""
     return any(update.feature == KRAFT_VERSION and update.level > situation.level(KRAFT_VERSION) for update in updates)
 

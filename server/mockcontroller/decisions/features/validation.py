@@ -65,7 +65,7 @@ class Update:
 
 
 @dataclass(frozen=True, slots=True)
-class Situation:
+class FeatureContext:
     """What a decision is based on. ``static_voters`` is the deciding node's own ``controller.quorum.voters``."""
 
     image: Image
@@ -101,7 +101,7 @@ class Situation:
 
 
 @dataclass(frozen=True, slots=True)
-class Refusal:
+class Rejection:
     """One thing that stands against one update.
 
     If it is a node, ``node_id`` and ``supported`` are set. ``supported`` has the lowest and highest level, or is
@@ -158,13 +158,13 @@ def _support(supported: tuple[int, int] | None) -> str:
     return f"supports only level {supported[0]} to {supported[1]}"
 
 
-def refusals(situation: Situation, updates: Sequence[Update]) -> Iterator[Refusal]:
+def find_rejections(situation: FeatureContext, updates: Sequence[Update]) -> Iterator[Rejection]:
     """Everything that stands against these updates, in the order of the checks. If there is nothing, they can be made.
 
     A check is made only if the feature has passed those before it. But every node that doesn't support the level is
     named.
     """
-    wanted = in_kafkas_order(updates)
+    wanted = sort_updates(updates)
     proposed = {**situation.image.features, **{update.feature: update.level for update in wanted}}
     asked = list(_asked(situation))
     for update in wanted:
@@ -176,7 +176,7 @@ def refusals(situation: Situation, updates: Sequence[Update]) -> Iterator[Refusa
             yield from _against_rules(situation, update, proposed)
 
 
-def in_kafkas_order(updates: Iterable[Update]) -> list[Update]:
+def sort_updates(updates: Iterable[Update]) -> list[Update]:
     """The updates in the order in which a real controller goes through them, which is that of a Java hash map.
 
     The order decides which refusal is the first, and in which order the records are written. If a feature is there
@@ -197,16 +197,16 @@ def _spread(text: str) -> int:
     return value ^ (value >> 16)
 
 
-def _unsupported(asked: Sequence[_Asked], update: Update) -> Iterator[Refusal]:
+def _unsupported(asked: Sequence[_Asked], update: Update) -> Iterator[Rejection]:
     if update.upgrade_type not in _UPGRADE_TYPES:
-        yield Refusal(update, Cause.UPGRADE_TYPE)
+        yield Rejection(update, Cause.UPGRADE_TYPE)
     elif update.level < 0:
-        yield Refusal(update, Cause.LEVEL)
+        yield Rejection(update, Cause.LEVEL)
     else:
         for cause, node_id, ranges in asked:
             supported = None if ranges is None else ranges.get(update.feature, LACKS_IT)
             if supported is None or not supported[0] <= update.level <= supported[1]:
-                yield Refusal(update, cause, node_id, supported)
+                yield Rejection(update, cause, node_id, supported)
 
 
 class _Asked(NamedTuple):
@@ -217,7 +217,7 @@ class _Asked(NamedTuple):
     supported: Mapping[str, tuple[int, int]] | None
 
 
-def _asked(situation: Situation) -> Iterator[_Asked]:
+def _asked(situation: FeatureContext) -> Iterator[_Asked]:
     """In the order of the checks."""
     yield _Asked(Cause.LOCAL, situation.node_id, situation.facts.feature_ranges())
     for broker_id, broker in situation.image.brokers.items():
@@ -239,17 +239,17 @@ def _supported(features: Iterable[FeatureRange]) -> Mapping[str, tuple[int, int]
     return {feature.name: (feature.lowest, feature.highest) for feature in features}
 
 
-def _against_rules(situation: Situation, update: Update, proposed: Mapping[str, int]) -> Iterator[Refusal]:
+def _against_rules(situation: FeatureContext, update: Update, proposed: Mapping[str, int]) -> Iterator[Rejection]:
     current = situation.level(update.feature)
     upgrade = update.upgrade_type == UpgradeType.UPGRADE
     if (update.level < current and upgrade) or (update.level > current and not upgrade):
-        yield Refusal(update, Cause.DIRECTION, current=current)
-    elif update.level < current and not has_way_back(situation.facts, update.feature, current, update.level):
-        yield Refusal(update, Cause.WAY_BACK, current=current)
+        yield Rejection(update, Cause.DIRECTION, current=current)
+    elif update.level < current and not can_downgrade(situation.facts, update.feature, current, update.level):
+        yield Rejection(update, Cause.WAY_BACK, current=current)
     elif update.feature in (METADATA_VERSION, KRAFT_VERSION):
         return
     elif update.feature not in situation.facts.features:
-        yield Refusal(update, Cause.UNKNOWN_FEATURE, situation.node_id)
+        yield Rejection(update, Cause.UNKNOWN_FEATURE, situation.node_id)
     else:
         lowest = situation.facts.metadata_versions[0].level
         if update.level >= 1 and proposed.get(METADATA_VERSION, 0) < lowest:
@@ -261,9 +261,9 @@ def _against_rules(situation: Situation, update: Update, proposed: Mapping[str, 
                 yield _depends(situation.facts, update, needs)
 
 
-def _depends(facts: ReleaseFacts, update: Update, needs: tuple[str, int]) -> Refusal:
+def _depends(facts: ReleaseFacts, update: Update, needs: tuple[str, int]) -> Rejection:
     known = (version.version for version in facts.metadata_versions if needs == (METADATA_VERSION, version.level))
-    return Refusal(update, Cause.DEPENDENCY, needs=needs, needs_version=next(known, ""))
+    return Rejection(update, Cause.DEPENDENCY, needs=needs, needs_version=next(known, ""))
 
 
 def _dependencies(facts: ReleaseFacts, update: Update) -> Mapping[str, int]:
@@ -271,7 +271,7 @@ def _dependencies(facts: ReleaseFacts, update: Update) -> Mapping[str, int]:
     return next((level.depends for level in levels if level.level == update.level), {})
 
 
-def has_way_back(facts: ReleaseFacts, feature: str, current: int, level: int) -> bool:
+def can_downgrade(facts: ReleaseFacts, feature: str, current: int, level: int) -> bool:
     """Whether a feature can go back from its current level to a lower one.
 
     metadata.version can't if metadata would get lost, and kraft.version never can.

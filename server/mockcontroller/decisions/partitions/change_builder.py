@@ -32,7 +32,7 @@ class Election(Enum):
     """If there is none, any replica that lives. What it doesn't have is lost."""
 
 
-class Surroundings(NamedTuple):
+class PartitionContext(NamedTuple):
     """What decides about a partition besides its own state.
 
     * ``may_lead`` says whether the broker of a replica is unfenced, stays, and has the replica's directory.
@@ -48,7 +48,7 @@ class Surroundings(NamedTuple):
     metadata_version: int
 
 
-class Wish(NamedTuple):
+class PartitionChange(NamedTuple):
     """What an event asks of a partition. What is ``None`` stays as it is.
 
     ``directories`` are those that a broker tells of its own replicas, and ``crashed`` is a broker that may have lost
@@ -74,7 +74,9 @@ class _Placement(NamedTuple):
     adding: list[int]
 
 
-def change(old: PartitionRecord, topic_id: uuid.UUID, wish: Wish, around: Surroundings) -> PartitionChangeRecord | None:
+def build_change_record(
+    old: PartitionRecord, topic_id: uuid.UUID, wish: PartitionChange, around: PartitionContext
+) -> PartitionChangeRecord | None:
     """The record that fulfils the wish as far as the rules allow. ``None`` if everything stays as it is."""
     isr, replicas, removing, adding = _finished(_wished(old, wish))
     eligible = _eligible(old, isr, wish.crashed, around)
@@ -115,26 +117,26 @@ def change(old: PartitionRecord, topic_id: uuid.UUID, wish: Wish, around: Surrou
     return PartitionChangeRecord(topic_id=topic_id, partition_id=old.partition_id, **found)  # type: ignore[arg-type]
 
 
-def reassigned(old: PartitionRecord, target: Sequence[int]) -> Wish:
+def reassign(old: PartitionRecord, target: Sequence[int]) -> PartitionChange:
     """Ask for other replicas. Old ones stay until the new ones are in sync."""
     removing, adding = sorted(set(old.replicas) - set(target)), sorted(set(target) - set(old.replicas))
     # What another reassignment has begun to add or remove stays noted, as in Kafka.
-    return Wish(replicas=[*target, *removing], removing=removing or None, adding=adding or None)
+    return PartitionChange(replicas=[*target, *removing], removing=removing or None, adding=adding or None)
 
 
-def given_up(old: PartitionRecord, election: Election) -> Wish:
+def cancel_reassignment(old: PartitionRecord, election: Election) -> PartitionChange:
     """Ask for the replicas from before the reassignment. If none of them is in sync, the first one leads."""
     replicas = [replica for replica in old.replicas if replica not in old.adding_replicas]
     isr = [replica for replica in old.isr if replica not in old.adding_replicas] or replicas[:1]
-    return Wish(isr=isr, replicas=replicas, removing=[], adding=[], election=election)
+    return PartitionChange(isr=isr, replicas=replicas, removing=[], adding=[], election=election)
 
 
-def is_reassigned(partition: PartitionRecord) -> bool:
+def is_reassigning(partition: PartitionRecord) -> bool:
     """Whether replicas are on their way to or from other brokers."""
     return bool(partition.removing_replicas or partition.adding_replicas)
 
 
-def _wished(old: PartitionRecord, wish: Wish) -> _Placement:
+def _wished(old: PartitionRecord, wish: PartitionChange) -> _Placement:
     def either(wished: Sequence[int] | None, before: Sequence[int]) -> list[int]:
         return list(before if wished is None else wished)
 
@@ -160,7 +162,7 @@ def _finished(placed: _Placement) -> _Placement:
     return _Placement(isr, replicas, [], []) if isr and replicas and awaited <= set(isr) else placed
 
 
-def _eligible(old: PartitionRecord, isr: Sequence[int], crashed: int | None, around: Surroundings) -> list[int]:
+def _eligible(old: PartitionRecord, isr: Sequence[int], crashed: int | None, around: PartitionContext) -> list[int]:
     """The replicas that have left the ISR, and still have everything that was committed.
 
     That is so while fewer replicas are in sync than a write needs.
@@ -176,7 +178,7 @@ def _elected(
     replicas: Sequence[int],
     isr: Sequence[int],
     eligible: Sequence[int],
-    around: Surroundings,
+    around: PartitionContext,
 ) -> tuple[int, bool]:
     """The leader, and whether it has everything that was committed."""
     preferred = replicas[:1] if election is Election.PREFERRED else ()
@@ -194,7 +196,7 @@ def _elected(
     return leader, leader == NO_LEADER
 
 
-def _last_known(old: PartitionRecord, named: int | None, around: Surroundings) -> list[int]:
+def _last_known(old: PartitionRecord, named: int | None, around: PartitionContext) -> list[int]:
     """The last leader of a partition that has none, so that it can lead again. ``named`` is the leader in the
     record.
     """

@@ -18,8 +18,8 @@ from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
 from mockcontroller.decisions.partitions import change_builder
-from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, Surroundings, Wish
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, PartitionChange, PartitionContext
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.state.node import NodeState
@@ -30,26 +30,30 @@ UNASSIGNED_DIRECTORY, LOST_DIRECTORY = uuid.UUID(int=1), uuid.UUID(int=2)
 UNCLEAN_LEADER_ELECTION = "unclean.leader.election.enable"
 
 
-class Found(NamedTuple):
+class TopicPartitionState(NamedTuple):
     """A partition, and the topic that it belongs to."""
 
     topic_id: uuid.UUID
     partition: PartitionRecord
 
 
-def partitions(node: NodeState) -> Iterator[Found]:
+def iter_partitions(node: NodeState) -> Iterator[TopicPartitionState]:
     """Every partition of the pending image."""
     topics = node.pending.topics
-    return (Found(topic_id, partition) for topic_id in topics for partition in topics.partitions(topic_id).values())
+    return (
+        TopicPartitionState(topic_id, partition)
+        for topic_id in topics
+        for partition in topics.partitions(topic_id).values()
+    )
 
 
-def partition_named(node: NodeState, topic: str, index: int) -> Found:
-    """The partition. Raises ``RefusedError`` with UNKNOWN_TOPIC_OR_PARTITION (3) if there is none."""
+def find_partition(node: NodeState, topic: str, index: int) -> TopicPartitionState:
+    """The partition. Raises ``ApiError`` with UNKNOWN_TOPIC_OR_PARTITION (3) if there is none."""
     topic_id = node.pending.topics.id_of(topic)
     partition = None if topic_id is None else node.pending.topics.partitions(topic_id).get(index)
     if topic_id is None or partition is None:
-        raise RefusedError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no partition {index} of topic {topic}")
-    return Found(topic_id, partition)
+        raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no partition {index} of topic {topic}")
+    return TopicPartitionState(topic_id, partition)
 
 
 class PartitionChanges:
@@ -71,24 +75,24 @@ class PartitionChanges:
         self.election_of = cache(partial(_election_of, node))
         """How the leaders of a topic are elected, by its id, when nobody asks for another election."""
 
-    def change(self, found: Found, wish: Wish) -> PartitionChangeRecord | None:
+    def change(self, found: TopicPartitionState, wish: PartitionChange) -> PartitionChangeRecord | None:
         """The record that fulfils the wish as far as the rules allow. ``None`` if nothing changes."""
-        around = Surroundings(
+        around = PartitionContext(
             partial(self._may_lead, found.partition),
-            partial(directory_of, self._node),
+            partial(choose_directory, self._node),
             self._min_isr(found.topic_id),
             self._elr,
             self._node.pending.features.metadata_version or 0,
         )
-        return change_builder.change(found.partition, found.topic_id, wish, around)
+        return change_builder.build_change_record(found.partition, found.topic_id, wish, around)
 
     def of(
-        self, concerned: Iterable[Found], *, crashed: bool = False, election: Election | None = None
+        self, concerned: Iterable[TopicPartitionState], *, crashed: bool = False, election: Election | None = None
     ) -> list[PartitionChangeRecord]:
         """The records for these partitions. ``crashed`` says that the broker which is gone may have lost something."""
         records = []
         for found in concerned:
-            wish = Wish(
+            wish = PartitionChange(
                 isr=[replica for replica in found.partition.isr if replica != self._gone],
                 crashed=self._gone if crashed else None,
                 election=election or self.election_of(found.topic_id),
@@ -111,44 +115,46 @@ def has_online_directory(partition: PartitionRecord, broker_id: int, online: Col
     return directory in (ZERO_UUID, UNASSIGNED_DIRECTORY) or (not online and directory != LOST_DIRECTORY)
 
 
-def leads(node: NodeState, broker_id: int) -> bool:
+def is_leader(node: NodeState, broker_id: int) -> bool:
     """Whether the broker leads a partition."""
-    return any(state.partition.leader == broker_id for state in partitions(node))
+    return any(state.partition.leader == broker_id for state in iter_partitions(node))
 
 
-def broker_leaves(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
+def handle_broker_fenced(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
     """Other brokers lead, and the broker is in no ISR any more."""
     return PartitionChanges(node, gone=broker_id).of(
-        state for state in partitions(node) if broker_id in state.partition.isr
+        state for state in iter_partitions(node) if broker_id in state.partition.isr
     )
 
 
-def broker_returns(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
+def handle_broker_unfenced(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
     """Partitions without a leader get one, if the broker may lead them."""
     return PartitionChanges(node, back=broker_id).of(_leaderless(node))
 
 
-def broker_crashed(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
+def handle_unclean_shutdown(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
     """The broker may have lost the end of its logs, so it is no eligible leader replica any more."""
     concerned = (
         state
-        for state in partitions(node)
+        for state in iter_partitions(node)
         if broker_id in state.partition.isr or broker_id in (state.partition.eligible_leader_replicas or ())
     )
     return PartitionChanges(node, gone=broker_id).of(concerned, crashed=True)
 
 
-def directories_lost(node: NodeState, broker_id: int, lost: Collection[uuid.UUID]) -> list[PartitionChangeRecord]:
+def handle_directories_offline(
+    node: NodeState, broker_id: int, lost: Collection[uuid.UUID]
+) -> list[PartitionChangeRecord]:
     """The broker can't read these directories any more, so others lead what is in them."""
     concerned = (
-        state for state in partitions(node) if any(directory in lost for directory in state.partition.directories)
+        state for state in iter_partitions(node) if any(directory in lost for directory in state.partition.directories)
     )
     return PartitionChanges(node, gone=broker_id).of(concerned)
 
 
 def elect_preferred(node: NodeState) -> list[PartitionChangeRecord]:
     """First replicas lead where they can."""
-    concerned = (state for state in partitions(node) if state.partition.replicas[:1] != [state.partition.leader])
+    concerned = (state for state in iter_partitions(node) if state.partition.replicas[:1] != [state.partition.leader])
     return PartitionChanges(node).of(concerned, election=Election.PREFERRED)
 
 
@@ -158,11 +164,11 @@ def elect_unclean(node: NodeState) -> list[PartitionChangeRecord]:
     return changes.of(state for state in _leaderless(node) if changes.election_of(state.topic_id) is Election.UNCLEAN)
 
 
-def _leaderless(node: NodeState) -> Iterator[Found]:
-    return (state for state in partitions(node) if state.partition.leader == NO_LEADER)
+def _leaderless(node: NodeState) -> Iterator[TopicPartitionState]:
+    return (state for state in iter_partitions(node) if state.partition.leader == NO_LEADER)
 
 
-def directory_of(node: NodeState, broker_id: int) -> uuid.UUID:
+def choose_directory(node: NodeState, broker_id: int) -> uuid.UUID:
     """The directory for a new replica on a broker. If the broker has several, it is left to the broker."""
     broker = node.pending.brokers.get(broker_id)
     if broker is None or len(broker.log_dirs) > 1:

@@ -17,8 +17,8 @@ from typing import NamedTuple
 from kafkaproto.messages import PartitionRecord
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
-from mockcontroller.decisions.partitions.events import directory_of
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.partitions.events import choose_directory
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.state.node import NodeState
 
@@ -37,7 +37,7 @@ class _Rack(NamedTuple):
         return self.fenced[number] if number < len(self.fenced) else None
 
 
-class Placer:
+class ReplicaPlacer:
     """Places replicas for one request, on the brokers that are there then."""
 
     def __init__(self, node: NodeState) -> None:
@@ -58,17 +58,17 @@ class Placer:
         ]
         self._takers = [sum(len(rack[at]) for rack in self._racks) for at in (0, 1)]
         self._has_directories = node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL)
-        self._directory_of = cache(partial(directory_of, node))
+        self._directory_of = cache(partial(choose_directory, node))
 
     def place(self, first: int, partitions: int, replicas: int) -> list[list[int]]:
         """The replicas of so many partitions, of which the first one has that index.
 
-        Raises ``RefusedError`` with INVALID_REPLICATION_FACTOR (38) if there are too few brokers.
+        Raises ``ApiError`` with INVALID_REPLICATION_FACTOR (38) if there are too few brokers.
         """
         unfenced, fenced = self._takers
         if not unfenced or replicas > unfenced + fenced:
             text = f"{replicas} replicas need as many brokers: {unfenced} are unfenced, {fenced} fenced"
-            raise RefusedError(ErrorCode.INVALID_REPLICATION_FACTOR, text)
+            raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, text)
         return [self._spread(index, replicas) for index in range(first, first + partitions)]
 
     def _spread(self, index: int, replicas: int) -> list[int]:
@@ -90,7 +90,7 @@ class Placer:
         return chain(range(first, len(self._racks)), range(first))
 
     def check(self, index: int, replicas: Sequence[int], *, leads: bool = True) -> None:
-        """Raise ``RefusedError`` with INVALID_REPLICA_ASSIGNMENT (39) if a partition can't be put on these brokers.
+        """Raise ``ApiError`` with INVALID_REPLICA_ASSIGNMENT (39) if a partition can't be put on these brokers.
 
         With ``leads`` one of them must be able to lead it at once.
         """
@@ -107,7 +107,7 @@ class Placer:
         elif leads and not chosen & self._active:
             fault = "all its brokers are fenced"
         if fault:
-            raise RefusedError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, f"partition {index}: {fault}")
+            raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, f"partition {index}: {fault}")
 
     def records(self, topic_id: uuid.UUID, first: int, placed: Iterable[Sequence[int]]) -> Iterator[PartitionRecord]:
         """New partitions with these replicas. The first one that is unfenced leads."""

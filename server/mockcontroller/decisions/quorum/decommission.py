@@ -16,16 +16,20 @@ PERMISSIVE_HIGHEST = 2**15 - 1
 MARKER = FeatureRange(DECOMMISSION_MARKER, 1, 1)
 
 
-def retirement(
+def build_removal_record(
     registration: ControllerRegistration, behaviour: Behaviour, metadata_version: int, facts: ReleaseFacts
 ) -> Message | None:
     """The record that a node of that release and behaviour writes. ``None`` if the registration is marked already."""
     if behaviour.deletes(metadata_version):
         return UnregisterControllerRecord(controller_id=registration.controller_id)
-    return None if registration.decommissioned else marked(registration, behaviour.encoding, facts).record()
+    return (
+        None if registration.decommissioned else mark_decommissioned(registration, behaviour.encoding, facts).record()
+    )
 
 
-def marked(registration: ControllerRegistration, encoding: str, facts: ReleaseFacts) -> ControllerRegistration:
+def mark_decommissioned(
+    registration: ControllerRegistration, encoding: str, facts: ReleaseFacts
+) -> ControllerRegistration:
     """The registration as a node of that release marks it (D12). Only its features change.
 
     Real features stay in their order, and the marker comes last. With ``A+G``, every feature that the writing release

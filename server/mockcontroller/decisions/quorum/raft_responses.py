@@ -8,7 +8,7 @@ from typing import Any, Protocol, TypeVar
 from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.results import Outcome
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.state.node import NodeState
 
@@ -32,9 +32,9 @@ class Partition(Protocol):
 E = TypeVar("E", bound=NodeEndpoint)
 
 
-def answer_as_voter(
+def respond_as_voter(
     node: NodeState, context: RequestContext, response_type: type[Message], decide: Callable[[Any], Partition]
-) -> Outcome:
+) -> ControllerResult:
     """Answer Vote, BeginQuorumEpoch or EndQuorumEpoch, whose messages are alike.
 
     ``decide`` gets what the request says of the log, and returns what the answer does. Who leads after that is added.
@@ -44,19 +44,19 @@ def answer_as_voter(
     asked = [
         (topic.topic_name, [partition.partition_index for partition in topic.partitions]) for topic in request.topics
     ]
-    refusal = not_for_this_log(node, request.cluster_id, asked)
+    refusal = check_metadata_partition(node, request.cluster_id, asked)
     if refusal is not None:
         response.error_code = int(refusal)
-        return Outcome.refuses(response)
+        return ControllerResult.refuses(response)
     found = decide(request.topics[0].partitions[0])
     found.leader_id, found.leader_epoch = node.leader_id, node.epoch
     response.topics = [response.STRUCTS["TopicData"](topic_name=METADATA_TOPIC, partitions=[found])]
     if context.request.api_version >= 1:
         response.node_endpoints = leader_endpoints(node, response.STRUCTS["NodeEndpoint"])
-    return Outcome.at_once(response)
+    return ControllerResult.at_once(response)
 
 
-def not_for_this_log(
+def check_metadata_partition(
     node: NodeState, cluster_id: str | None, asked: Iterable[tuple[object, list[int]]]
 ) -> ErrorCode | None:
     """104 for another cluster's id, where null means any; 42 unless partition 0 of __cluster_metadata alone is asked
@@ -67,23 +67,23 @@ def not_for_this_log(
     return None if list(asked) in ([(METADATA_TOPIC, [0])], [(METADATA_TOPIC_ID, [0])]) else ErrorCode.INVALID_REQUEST
 
 
-def cannot_begin(node: NodeState, epoch: int) -> ErrorCode | None:
+def check_new_epoch(node: NodeState, epoch: int) -> ErrorCode | None:
     """74 for an epoch that is over, and 42 for one that is too high."""
     if epoch < node.epoch:
         return ErrorCode.FENCED_LEADER_EPOCH
     return ErrorCode.INVALID_REQUEST if epoch > LAST_EPOCH_FROM_ELSEWHERE else None
 
 
-def other_epoch(node: NodeState, epoch: int) -> ErrorCode | None:
+def check_epoch(node: NodeState, epoch: int) -> ErrorCode | None:
     """74 for an epoch that is over, and 75 for one that this node has not heard of."""
     if epoch == node.epoch:
         return None
     return ErrorCode.FENCED_LEADER_EPOCH if epoch < node.epoch else ErrorCode.UNKNOWN_LEADER_EPOCH
 
 
-def not_led_here(node: NodeState, epoch: int) -> ErrorCode | None:
+def check_leader(node: NodeState, epoch: int) -> ErrorCode | None:
     """The same, and 6 if this node doesn't lead."""
-    return other_epoch(node, epoch) or (None if node.leads else ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    return check_epoch(node, epoch) or (None if node.leads else ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
 
 def leader_endpoints(node: NodeState, kind: type[E]) -> list[E]:

@@ -13,40 +13,40 @@ from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.update_raft_voter_request import Listener as UpdateListener
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.metadata.bootstrap import voters_record
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
 
 Refusal = tuple[ErrorCode, str]
 
 
-def wrong_cluster(node: NodeState, cluster_id: str | None) -> Refusal | None:
+def check_cluster_id(node: NodeState, cluster_id: str | None) -> Refusal | None:
     """INCONSISTENT_CLUSTER_ID (104) if the client means another cluster. Null means any."""
     if cluster_id is None or cluster_id == node.cluster_id:
         return None
     return ErrorCode.INCONSISTENT_CLUSTER_ID, f"this cluster's id is {node.cluster_id}, not {cluster_id!r}"
 
 
-def not_leader(node: NodeState) -> Refusal | None:
+def check_leader(node: NodeState) -> Refusal | None:
     """6, with an empty text as on real nodes."""
     return None if node.leads else (ErrorCode.NOT_LEADER_OR_FOLLOWER, "")
 
 
-def no_voter(voter_id: int, directory_id: uuid.UUID) -> Refusal | None:
+def check_voter_key(voter_id: int, directory_id: uuid.UUID) -> Refusal | None:
     """INVALID_REQUEST (42) if no voter can have this id or this directory id."""
     if voter_id >= 0 and directory_id != ZERO_UUID:
         return None
     return ErrorCode.INVALID_REQUEST, "a voter is named by an id from 0 on and by the id of its metadata directory"
 
 
-def no_endpoint(node: NodeState, listeners: Iterable[AddListener | UpdateListener]) -> Refusal | None:
+def check_endpoint(node: NodeState, listeners: Iterable[AddListener | UpdateListener]) -> Refusal | None:
     """INVALID_REQUEST (42) if the voter can't be reached under the name of the leader's listener."""
     if endpoint_of(node, endpoints(listeners)) is not None:
         return None
     return ErrorCode.INVALID_REQUEST, f"the voter has no endpoint for the listener {node.config.listener_name}"
 
 
-def not_now(node: NodeState) -> Refusal | None:
+def check_no_pending_change(node: NodeState) -> Refusal | None:
     """REQUEST_TIMED_OUT (7) while another change waits for its new voter.
 
     The same if the leader has not committed the start of its epoch.
@@ -58,7 +58,7 @@ def not_now(node: NodeState) -> Refusal | None:
     return None
 
 
-def static_quorum(node: NodeState) -> Refusal | None:
+def check_dynamic_quorum(node: NodeState) -> Refusal | None:
     """UNSUPPORTED_VERSION (35) at kraft.version 0, where the voters are configured and not recorded."""
     if node.pending.quorum.kraft_version > 0:
         return None
@@ -68,21 +68,24 @@ def static_quorum(node: NodeState) -> Refusal | None:
     )
 
 
-def uncommitted(node: NodeState) -> Refusal | None:
+def check_voters_committed(node: NodeState) -> Refusal | None:
     """REQUEST_TIMED_OUT (7) if the last change isn't committed yet."""
     if node.pending.quorum.recorded_voters == node.committed.quorum.recorded_voters:
         return None
     return ErrorCode.REQUEST_TIMED_OUT, "an earlier change of the voters is not committed yet"
 
 
-def never_committed(node: NodeState, voters: Sequence[Voter]) -> Refusal | None:
+def report_no_majority(node: NodeState, voters: Sequence[Voter]) -> Refusal | None:
     """7: too many of the voters that these would be are dead.  A real leader tries until the client gives up."""
     if node.raft.has_majority([voter.voter_id for voter in voters]):
         return None
-    return ErrorCode.REQUEST_TIMED_OUT, f"no majority of the voters {shown(voters)} would acknowledge the change"
+    return (
+        ErrorCode.REQUEST_TIMED_OUT,
+        f"no majority of the voters {format_voters(voters)} would acknowledge the change",
+    )
 
 
-def first_refusal(*refusals: Refusal | None) -> Refusal | None:
+def find_first_error(*refusals: Refusal | None) -> Refusal | None:
     """The first refusal, in the order of the checks. All checks were made, since they are cheap."""
     return next((refusal for refusal in refusals if refusal is not None), None)
 
@@ -105,11 +108,11 @@ def endpoint_of(node: NodeState, found: Iterable[tuple[str, str, int]]) -> tuple
     return next(((host, port) for name, host, port in found if name.upper() == wanted), None)
 
 
-def voters_batch(voters: Iterable[Voter]) -> Draft:
+def voters_batch(voters: Iterable[Voter]) -> PendingBatch:
     """The control batch that makes these the voters."""
-    return Draft.control_batch(voters_record(voters))
+    return PendingBatch.control_batch(voters_record(voters))
 
 
-def shown(voters: Iterable[Voter]) -> str:
+def format_voters(voters: Iterable[Voter]) -> str:
     """The ids of the voters, for messages."""
     return ", ".join(str(voter.voter_id) for voter in voters)

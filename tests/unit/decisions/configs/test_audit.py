@@ -16,7 +16,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.sets import SchemaSet
 from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.log import Draft
+from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import Peer, running
 from tests.unit.handlers.test_brokers import CLUSTER_ID, request
 from tests.unit.handlers.test_configs import BROKER, CANARY, SET, TOPIC, alter
@@ -135,7 +135,7 @@ async def test_fenced_brokers_are_audited_as_others(rules: Path) -> None:
             assert await register(peer, telling(broker_id, ("num.io.threads", "5"))) == 0
         epoch = peer.controller.state.committed.brokers[2].epoch
         change = BrokerRegistrationChangeRecord(broker_id=2, broker_epoch=epoch, fenced=-1)
-        await peer.controller.append(Draft.data(change))
+        await peer.controller.append(PendingBatch.data(change))
         assert [one.fenced for one in peer.controller.state.committed.brokers.values()] == [True, False]
         _, text = await upgrade(peer, 31, validate_only=True)
         assert "broker 1, static num.io.threads=5: must be at least 8 [fenced broker]" in text
@@ -309,7 +309,7 @@ async def test_dynamic_configs_of_a_log_are_audited(rules: Path) -> None:
     """C5: whatever wrote them; down as well as up."""
     async with running(config_constraints=rules, metadata_version=31) as peer:
         record = ConfigRecord(resource_type=BROKER, resource_name="", name="num.io.threads", value="0")
-        await peer.controller.append(Draft.data(record))
+        await peer.controller.append(PendingBatch.data(record))
         code, text = await upgrade(peer, 30, upgrade_type=2)
         assert code == INVALID_UPDATE_VERSION
         assert "num.io.threads=0" in text

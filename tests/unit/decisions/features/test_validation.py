@@ -24,10 +24,17 @@ from kafkaproto.messages.register_broker_record import BrokerFeature
 from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, KRAFT_VERSION, METADATA_VERSION, release_facts
 from mockcontroller.decisions.features.records import update_batches
-from mockcontroller.decisions.features.validation import Cause, Refusal, Situation, Update, in_kafkas_order, refusals
-from mockcontroller.decisions.quorum.decommission import marked
+from mockcontroller.decisions.features.validation import (
+    Cause,
+    FeatureContext,
+    Rejection,
+    Update,
+    find_rejections,
+    sort_updates,
+)
+from mockcontroller.decisions.quorum.decommission import mark_decommissioned
 from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.log import Draft, InMemoryLog
+from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import ControllerRegistration
 
@@ -43,7 +50,7 @@ def image_of(*messages: Message, metadata_version: int = 21, **levels: int) -> I
     log = InMemoryLog()
     finalized = [FeatureLevelRecord(name=METADATA_VERSION, feature_level=metadata_version)]
     finalized += [FeatureLevelRecord(name=f"{name}.version", feature_level=level) for name, level in levels.items()]
-    log.append(Draft.data(*finalized, *messages), epoch=1, timestamp=0)
+    log.append(PendingBatch.data(*finalized, *messages), epoch=1, timestamp=0)
     image = Image()
     for batch in log:
         image.replay(batch)
@@ -73,17 +80,19 @@ def broker(broker_id: int, ranges: Ranges, *, fenced: bool = True) -> RegisterBr
 
 def situation(
     image: Image, release: str = "4.4", *, patched: bool = True, static_voters: tuple[int, ...] = ()
-) -> Situation:
-    return Situation(image, release_facts(release), ACTIVE, static_voters, patched=patched)
+) -> FeatureContext:
+    return FeatureContext(image, release_facts(release), ACTIVE, static_voters, patched=patched)
 
 
-def against(where: Situation, *updates: tuple[str, int] | tuple[str, int, int]) -> list[tuple[str, Cause, int | None]]:
+def against(
+    where: FeatureContext, *updates: tuple[str, int] | tuple[str, int, int]
+) -> list[tuple[str, Cause, int | None]]:
     """Feature, cause and node of everything that stands against it."""
     return [(one.update.feature, one.cause, one.node_id) for one in found(where, *updates)]
 
 
-def found(where: Situation, *updates: tuple[str, int] | tuple[str, int, int]) -> list[Refusal]:
-    return list(refusals(where, [Update(*one) for one in updates]))
+def found(where: FeatureContext, *updates: tuple[str, int] | tuple[str, int, int]) -> list[Rejection]:
+    return list(find_rejections(where, [Update(*one) for one in updates]))
 
 
 # -- the rules of one node
@@ -172,7 +181,7 @@ def test_the_order_is_that_of_kafkas_hash_map() -> None:
         KRAFT_VERSION,
         "group.version",
     ]
-    assert [one.feature for one in in_kafkas_order(Update(name, 1) for name in names)] == [
+    assert [one.feature for one in sort_updates(Update(name, 1) for name in names)] == [
         "group.version", "kraft.version", "metadata.version", "share.version", "streams.version",
         "transaction.version", ELR,
     ]  # fmt: skip
@@ -235,7 +244,7 @@ ENCODINGS = ("A", "A+G")
 
 def _marked(encoding: str, ranges: Ranges, release: str) -> RegisterControllerRecord:
     registration = ControllerRegistration.of(controller(9990, ranges))
-    return marked(registration, encoding, release_facts(release)).record()
+    return mark_decommissioned(registration, encoding, release_facts(release)).record()
 
 
 @pytest.mark.parametrize(
@@ -313,7 +322,8 @@ def test_d19_marked_is_as_deleted(seed: int) -> None:
             Update(name, source.randrange(-1, 35), source.choice([1, 1, 1, 2, 3])) for name in source.sample(names, 3)
         ]
         decided = [
-            list(refusals(situation(image, static_voters=static), updates)) for image in (with_marked, with_deleted)
+            list(find_rejections(situation(image, static_voters=static), updates))
+            for image in (with_marked, with_deleted)
         ]
         assert decided[0] == decided[1]
 

@@ -11,11 +11,11 @@ import pytest
 from kafkaproto.messages import PartitionRecord
 from mockcontroller.decisions.partitions.change_builder import (
     Election,
-    Surroundings,
-    Wish,
-    change,
-    given_up,
-    reassigned,
+    PartitionChange,
+    PartitionContext,
+    build_change_record,
+    cancel_reassignment,
+    reassign,
 )
 
 TOPIC = uuid.UUID(int=7)
@@ -29,14 +29,14 @@ def partition(isr: list[int], leader: int, replicas: list[int] | None = None, **
     )
 
 
-def around(alive: Collection[int], min_isr: int = 1, *, elr: bool = True, level: int = 16) -> Surroundings:
+def around(alive: Collection[int], min_isr: int = 1, *, elr: bool = True, level: int = 16) -> PartitionContext:
     """Below metadata.version 17 by default, where records have no directories."""
-    return Surroundings(alive.__contains__, lambda broker_id: uuid.UUID(int=broker_id), min_isr, elr, level)
+    return PartitionContext(alive.__contains__, lambda broker_id: uuid.UUID(int=broker_id), min_isr, elr, level)
 
 
-def changes(old: PartitionRecord, wish: Wish, surroundings: Surroundings) -> dict[str, Any]:
+def changes(old: PartitionRecord, wish: PartitionChange, surroundings: PartitionContext) -> dict[str, Any]:
     """What the record says beyond its defaults."""
-    record = change(old, TOPIC, wish, surroundings)
+    record = build_change_record(old, TOPIC, wish, surroundings)
     if record is None:
         return {}
     assert (record.topic_id, record.partition_id) == (TOPIC, 3)
@@ -55,67 +55,111 @@ MOVING = partition([1, 2], 1, [3, 2, 1], adding_replicas=[3], removing_replicas=
 @pytest.mark.parametrize(
     ("old", "wish", "surroundings", "expected"),
     [
-        pytest.param(ALL, Wish(), around([1, 2, 3]), {}, id="nothing is asked"),
-        pytest.param(ALL, Wish(isr=[1, 2]), around([1, 2]), {"isr": [1, 2]}, id="a follower leaves"),
-        pytest.param(ALL, Wish(isr=[1, 2]), around([1, 2], level=11), {"isr": [1, 2], "leader": 1}, id="below 12"),
-        pytest.param(ALL, Wish(isr=[2, 3]), around([2, 3]), {"isr": [2, 3], "leader": 2}, id="the leader leaves"),
+        pytest.param(ALL, PartitionChange(), around([1, 2, 3]), {}, id="nothing is asked"),
+        pytest.param(ALL, PartitionChange(isr=[1, 2]), around([1, 2]), {"isr": [1, 2]}, id="a follower leaves"),
         pytest.param(
-            ALL, Wish(isr=[2]), around([2], 2), {"isr": [2], "leader": 2, "eligible_leader_replicas": [1, 3]},
+            ALL, PartitionChange(isr=[1, 2]), around([1, 2], level=11), {"isr": [1, 2], "leader": 1}, id="below 12"
+        ),
+        pytest.param(
+            ALL, PartitionChange(isr=[2, 3]), around([2, 3]), {"isr": [2, 3], "leader": 2}, id="the leader leaves"
+        ),
+        pytest.param(
+            ALL,
+            PartitionChange(isr=[2]),
+            around([2], 2),
+            {"isr": [2], "leader": 2, "eligible_leader_replicas": [1, 3]},
             id="fewer than min.insync.replicas",
         ),
         pytest.param(
-            LAST, Wish(isr=[]), around([2, 3]),
+            LAST,
+            PartitionChange(isr=[]),
+            around([2, 3]),
             {"isr": [], "leader": NOBODY, "eligible_leader_replicas": [1], "last_known_elr": [1]},
             id="the last one leaves",
         ),
-        pytest.param(LAST, Wish(isr=[]), around([2, 3], elr=False), {"leader": NOBODY}, id="the last one, without ELR"),
         pytest.param(
-            LAST, Wish(isr=[], election=Election.UNCLEAN), around([2, 3], elr=False),
-            {"isr": [2], "leader": 2, "leader_recovery_state": 1}, id="an unclean election",
+            LAST, PartitionChange(isr=[]), around([2, 3], elr=False), {"leader": NOBODY}, id="the last one, without ELR"
         ),
         pytest.param(
-            CRASHED, Wish(replicas=[2]), around([1]), {"replicas": [2], "leader": NOBODY},
+            LAST,
+            PartitionChange(isr=[], election=Election.UNCLEAN),
+            around([2, 3], elr=False),
+            {"isr": [2], "leader": 2, "leader_recovery_state": 1},
+            id="an unclean election",
+        ),
+        pytest.param(
+            CRASHED,
+            PartitionChange(replicas=[2]),
+            around([1]),
+            {"replicas": [2], "leader": NOBODY},
             id="it returns, and is no replica any more",
         ),
         pytest.param(
-            GONE, Wish(), around([1]), {"isr": [1], "leader": 1, "eligible_leader_replicas": [], "last_known_elr": []},
+            GONE,
+            PartitionChange(),
+            around([1]),
+            {"isr": [1], "leader": 1, "eligible_leader_replicas": [], "last_known_elr": []},
             id="it returns",
         ),
-        pytest.param(GONE, Wish(crashed=1), around([]), {"eligible_leader_replicas": []}, id="it has crashed"),
         pytest.param(
-            CRASHED, Wish(), around([1, 2]),
+            GONE, PartitionChange(crashed=1), around([]), {"eligible_leader_replicas": []}, id="it has crashed"
+        ),
+        pytest.param(
+            CRASHED,
+            PartitionChange(),
+            around([1, 2]),
             {"isr": [1], "leader": 1, "leader_recovery_state": 1, "last_known_elr": []},
             id="it returns after a crash",
         ),
-        pytest.param(CRASHED, Wish(), around([2, 3]), {}, id="others wait for it"),
+        pytest.param(CRASHED, PartitionChange(), around([2, 3]), {}, id="others wait for it"),
         pytest.param(
-            partition([1, 2], 2), Wish(election=Election.PREFERRED), around([1, 2]), {"leader": 1},
+            partition([1, 2], 2),
+            PartitionChange(election=Election.PREFERRED),
+            around([1, 2]),
+            {"leader": 1},
             id="the first replica",
         ),
         pytest.param(
-            partition([2], 2), Wish(election=Election.PREFERRED), around([1, 2]), {}, id="the first isn't in sync",
+            partition([2], 2),
+            PartitionChange(election=Election.PREFERRED),
+            around([1, 2]),
+            {},
+            id="the first isn't in sync",
         ),
         pytest.param(
-            ALL, reassigned(ALL, [2, 4]), around([1, 2, 3, 4]),
-            {"replicas": [2, 4, 1, 3], "removing_replicas": [1, 3], "adding_replicas": [4]}, id="a reassignment begins",
+            ALL,
+            reassign(ALL, [2, 4]),
+            around([1, 2, 3, 4]),
+            {"replicas": [2, 4, 1, 3], "removing_replicas": [1, 3], "adding_replicas": [4]},
+            id="a reassignment begins",
         ),
         pytest.param(
-            ALL, reassigned(ALL, [2, 1]), around([1, 2, 3]), {"isr": [1, 2], "replicas": [2, 1], "leader": 1},
+            ALL,
+            reassign(ALL, [2, 1]),
+            around([1, 2, 3]),
+            {"isr": [1, 2], "replicas": [2, 1], "leader": 1},
             id="one that only takes away",
         ),
-        pytest.param(ALL, reassigned(ALL, [3, 2, 1]), around([1, 2, 3]), {"replicas": [3, 2, 1]}, id="another order"),
+        pytest.param(ALL, reassign(ALL, [3, 2, 1]), around([1, 2, 3]), {"replicas": [3, 2, 1]}, id="another order"),
         pytest.param(
-            MOVING, Wish(isr=[1, 2, 3]), around([1, 2, 3]),
+            MOVING,
+            PartitionChange(isr=[1, 2, 3]),
+            around([1, 2, 3]),
             {"isr": [2, 3], "leader": 3, "replicas": [3, 2], "removing_replicas": [], "adding_replicas": []},
             id="a reassignment ends",
         ),
         pytest.param(
-            MOVING, given_up(MOVING, Election.ONLINE), around([1, 2, 3]),
-            {"replicas": [2, 1], "leader": 1, "removing_replicas": [], "adding_replicas": []}, id="it is given up",
+            MOVING,
+            cancel_reassignment(MOVING, Election.ONLINE),
+            around([1, 2, 3]),
+            {"replicas": [2, 1], "leader": 1, "removing_replicas": [], "adding_replicas": []},
+            id="it is given up",
         ),
     ],
-)  # fmt: skip
-def test_n2_rules(old: PartitionRecord, wish: Wish, surroundings: Surroundings, expected: dict[str, Any]) -> None:
+)
+def test_n2_rules(
+    old: PartitionRecord, wish: PartitionChange, surroundings: PartitionContext, expected: dict[str, Any]
+) -> None:
     assert changes(old, wish, surroundings) == expected
 
 
@@ -124,8 +168,8 @@ def test_n2_directories() -> None:
     one, two, three = (uuid.UUID(int=100 + number) for number in range(3))
     old = partition([1, 2], 1, [1, 2], directories=[one, two])
     everybody = around([1, 2, 3], level=LATEST)
-    assert changes(old, Wish(directories={2: two}), everybody) == {}
-    assert changes(old, Wish(directories={2: three}), everybody) == {"directories": [one, three]}
-    assert changes(old, reassigned(old, [3, 2]), everybody)["directories"] == [uuid.UUID(int=3), two, one]
+    assert changes(old, PartitionChange(directories={2: two}), everybody) == {}
+    assert changes(old, PartitionChange(directories={2: three}), everybody) == {"directories": [one, three]}
+    assert changes(old, reassign(old, [3, 2]), everybody)["directories"] == [uuid.UUID(int=3), two, one]
     before_directories = partition([1, 2], 1, [1, 2])
-    assert changes(before_directories, Wish(isr=[1]), everybody) == {"isr": [1]}
+    assert changes(before_directories, PartitionChange(isr=[1]), everybody) == {"isr": [1]}

@@ -6,20 +6,20 @@ from collections import Counter
 
 import pytest
 
-from mockcontroller.decisions.partitions.replica_placement import Placer
-from mockcontroller.exchange.api_error import RefusedError
+from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
+from mockcontroller.exchange.api_error import ApiError
 from tests.unit.controller.harness import Peer, running
 from tests.unit.handlers.test_brokers import HERE, beat, register, request
 
 
-async def add(peer: Peer, racks: dict[int, str | None], *, fenced: frozenset[int] = frozenset()) -> Placer:
+async def add(peer: Peer, racks: dict[int, str | None], *, fenced: frozenset[int] = frozenset()) -> ReplicaPlacer:
     """Brokers in these racks."""
     for broker_id, rack in racks.items():
         code, epoch = await register(peer, request(broker_id, rack=rack))
         assert code == 0
         if broker_id not in fenced:
             await beat(peer, broker_id, epoch)
-    return Placer(peer.controller.state)
+    return ReplicaPlacer(peer.controller.state)
 
 
 async def test_replicas_are_spread_over_racks() -> None:
@@ -46,11 +46,11 @@ async def test_without_racks_the_fenced_ones_come_last() -> None:
     async with running(HERE) as peer:
         placer = await add(peer, {1: None, 2: None, 3: None}, fenced=frozenset({2}))
         assert placer.place(0, 2, 3) == [[1, 3, 2], [3, 1, 2]]
-        with pytest.raises(RefusedError):
+        with pytest.raises(ApiError):
             placer.place(0, 1, 4)
 
 
 async def test_without_a_broker_there_is_no_place() -> None:
     async with running(HERE) as peer:
-        with pytest.raises(RefusedError):
-            Placer(peer.controller.state).place(0, 1, 1)
+        with pytest.raises(ApiError):
+            ReplicaPlacer(peer.controller.state).place(0, 1, 1)

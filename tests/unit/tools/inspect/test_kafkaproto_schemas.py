@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import kafkaproto
-from kafkaproto.schema.directories import bundled_folder
+from kafkaproto.schema.directories import bundled_directory
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.codec.samples import definition, field, text
 from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, failure
@@ -75,7 +75,7 @@ def test_showing_as_json(capsys: Capture) -> None:
 
 
 def test_equal_sets(capsys: Capture) -> None:
-    assert main(["schemas", "diff", "bundled", str(bundled_folder())]) == 0
+    assert main(["schemas", "diff", "bundled", str(bundled_directory())]) == 0
     assert capsys.readouterr().out == ""
 
 
@@ -149,7 +149,7 @@ def test_a_jar_for_each_command(capsys: Capture, folder: Path, tmp_path: Path) -
 
 
 def test_several_sources_are_one_set(capsys: Capture, folder: Path) -> None:
-    words = ["--schemas", str(folder), "schemas", "list", "--schemas", str(bundled_folder())]
+    words = ["--schemas", str(folder), "schemas", "list", "--schemas", str(bundled_directory())]
     assert main(words) == 0
     assert len(capsys.readouterr().out.splitlines()) == 288
 
@@ -176,7 +176,7 @@ def test_a_comma_too_many_is_named(capsys: Capture, folder: Path) -> None:
 
 def test_sources_that_conflict(capsys: Capture, tmp_path: Path) -> None:
     for name in ("a", "b"):
-        shutil.copytree(bundled_folder() / "raft", tmp_path / name)
+        shutil.copytree(bundled_directory() / "raft", tmp_path / name)
     error = failure(capsys, 1, "--schemas", str(tmp_path / "a"), "--schemas", str(tmp_path / "b"), "schemas", "list")
     assert "b/" in error
     assert "is defined in a/" in error
