@@ -1,6 +1,6 @@
 """Logins by SASL: what a client says to show who it is.
 
-``PasswordCredentials`` has the mechanisms PLAIN and SCRAM, ``TokenCredentials`` has OAUTHBEARER. No repr has a secret (C8).
+``PasswordCredentials`` covers PLAIN and SCRAM, ``TokenCredentials`` OAUTHBEARER. No repr shows a secret.
 """
 
 from __future__ import annotations

@@ -60,7 +60,7 @@ def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultO
     function that can't run in several threads. All other options are the mock's. Without ``nodes`` there are three of
     that release and behaviour.
 
-    Raises `OptionError`, a ValueError, if an option is wrong, and `BaselineFailedError` if the function fails without any
+    Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
     fault.
     """
 

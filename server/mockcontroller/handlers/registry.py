@@ -26,8 +26,8 @@ log nor the images: the controller does what the handler returned.  There are th
   ``Outcome.writes`` is answered once the records are committed. ``Outcome.nothing_to_write`` is for what is so already,
   and is answered once what it was decided on is committed. ``Outcome.refuses`` writes nothing and is answered at once.
 * ``decides_itself`` is for a handler that changes the cluster, and has an answer of its own for nodes that are not
-  active.  It runs on every node, looks at ``node.is_active`` or ``node.leader_id``, and returns an ``ControllerResult``.  If
-  another node has to be asked first, it returns a ``DeferredResult``, which says what to wait for and how to decide afterwards.
+  active.  On any node it checks ``node.is_active`` or ``node.leader_id``, and returns an ``ControllerResult``.  If
+  another node has to be asked first, it returns a ``DeferredResult``, which decides after waiting.
   For a request inside another one it returns a ``ForwardedRequest``.
 
 Each decorator takes the api key, and four more things where they are needed:

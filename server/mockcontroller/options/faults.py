@@ -264,9 +264,7 @@ def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
             shown = "" if name == "where" else f"={value}"
             raise OptionError(f"fault: {name}{shown}: {error}") from None
     if not ACTIONS & words.keys():
-        raise OptionError(
-            f"a fault has to say what happens: {', '.join(candidate for candidate in PARAMETERS if candidate in ACTIONS)}"
-        )
+        raise OptionError(f"a fault has to say what happens: {', '.join(key for key in PARAMETERS if key in ACTIONS)}")
     drop = f"drop={words.get('drop')}"
     for name in _WITHOUT_EFFECT.keys() & {drop, *words}:
         vain = [candidate for candidate in _WITHOUT_EFFECT[name] if candidate in words]

@@ -72,8 +72,8 @@ class UpgradePlan:
         yield self._summary()
         for number, step in enumerate(self.steps, 1):
             about = f" ({step.about})" if step.about else ""
-            way_back = "" if step.has_way_back else "; there is no way back"
-            yield f"step {number} of {len(self.steps)}: {step.command}{about}: {self._outcome(step)}{way_back}"
+            back = "" if step.has_way_back else "; there is no way back"
+            yield f"step {number} of {len(self.steps)}: {step.command}{about}: {self._outcome(step)}{back}"
         yield from self._warning()
 
     def markdown(self) -> Iterator[str]:
@@ -85,8 +85,8 @@ class UpgradePlan:
         yield "| step | command | about | result | way back |"
         yield "| ---: | --- | --- | --- | --- |"
         for number, step in enumerate(self.steps, 1):
-            way_back = "yes" if step.has_way_back else "**no**"
-            yield f"| {number} | `{step.command}` | {step.about} | {escape_markdown(self._outcome(step))} | {way_back} |"
+            back = "yes" if step.has_way_back else "**no**"
+            yield f"| {number} | `{step.command}` | {step.about} | {escape_markdown(self._outcome(step))} | {back} |"
         for warning in self._warning():
             yield ""
             yield warning

@@ -34,7 +34,11 @@ def loaded_after(code: str) -> set[str]:
 def test_importing_the_package_loads_nothing() -> None:
     loaded = loaded_after("import kafkaproto")
     assert not loaded & set(HEAVY)
-    assert {name for name in loaded if name.startswith("kafkaproto")} == {"kafkaproto"}
+    assert {name for name in loaded if name.startswith("kafkaproto")} == {
+        "kafkaproto",
+        "kafkaproto._aliases",
+        "kafkaproto._compat",
+    }
 
 
 @pytest.mark.parametrize(
