@@ -309,6 +309,6 @@ def describe(constraints: Iterable[Constraint]) -> list[str]:
     """One line for each constraint, with what it says and where it comes from."""
     return [
         f"{rule.resource} {rule.config} from metadata.version {rule.level}: {rule.validator.rule}"
-        + (f" ({constraint.source})" if constraint.source else "")
-        for constraint in constraints
+        + (f" ({rule.source})" if rule.source else "")
+        for rule in constraints
     ]
