@@ -34,6 +34,7 @@ if _TYPE_CHECKING:
     from kafkaproto.config.secrets import HIDDEN as HIDDEN
     from kafkaproto.config.secrets import is_open as is_open
     from kafkaproto.config.secrets import shown as shown
+    from kafkaproto.config.server_properties import ServerProperties as ServerProperties
     from kafkaproto.config.static import collect_static_configs as collect_static_configs
     from kafkaproto.config.static import read_properties as read_properties
     from kafkaproto.config.values import ConfigError as ConfigError
@@ -46,6 +47,7 @@ _HOMES = {
     "definitions": ("NO_DEFAULT", "ConfigDef", "ConfigKey", "Importance", "Violation", "Width"),
     "builtin": ("broker_configs", "topic_configs"),
     "secrets": ("HIDDEN", "is_open", "shown"),
+    "server_properties": ("ServerProperties",),
     "static": ("collect_static_configs", "read_properties"),
     "values": ("ConfigError", "ConfigType", "ConfigValue", "Password"),
 }
