@@ -214,6 +214,10 @@ def _own_static_configs(node: NodeState) -> Mapping[str, str]:
     ]
     if node.config.dynamic:
         found["controller.quorum.bootstrap.servers"] = ",".join(str(address) for _, address in voters)
-    else:
-        found["controller.quorum.voters"] = ",".join(f"{voter_id}@{address}" for voter_id, address in voters)
+    # The node's own setting may name ids that are no longer voters, and whose addresses are unknown.
+    addresses = dict(voters)
+    if static := node.config.static_voters or (() if node.config.dynamic else tuple(addresses)):
+        found["controller.quorum.voters"] = ",".join(
+            f"{voter_id}@{addresses.get(voter_id, '127.0.0.1:1')}" for voter_id in static
+        )
     return found
