@@ -8,7 +8,8 @@ from typing import NamedTuple
 
 PORT_MAX = 65_535
 
-_SCHEME = r"^[A-Za-z][A-Za-z0-9+.-]*://"
+_PREFIX = r"^(?:[0-9]+@)?(?:[A-Za-z0-9%+._-]*://)?"
+"""A node id as in ``controller.quorum.voters``, or a listener name. Both are ignored."""
 
 
 class Address(NamedTuple):
@@ -22,13 +23,13 @@ class Address(NamedTuple):
 
     @classmethod
     def parse(cls, text: str, *, remote: bool = False) -> Address:
-        """Read ``HOST:PORT``, such as ``127.0.0.1:9093`` or ``[::1]:9093``. Raises ``ValueError`` if it is wrong.
+        """Read ``HOST:PORT``, such as ``127.0.0.1:9093`` or ``[::1]:9093``. Raises ``ValueError`` if it is invalid.
 
         An address to listen on may have no host, as in ``:9093``, which means every address of the machine. Its port
         may be 0, which means any free one. A ``remote`` address is one to connect to, and needs both. It may have any
         host in brackets, as in Kafka.
         """
-        host, colon, port = text.rpartition(":")
+        host, colon, port = re.sub(_PREFIX, "", text).rpartition(":")
         if not colon:
             raise ValueError(f"{text!r} has no port (expected HOST:PORT, as 127.0.0.1:9093 or [::1]:9093)")
         if host.startswith("[") and host.endswith("]"):
@@ -38,7 +39,7 @@ class Address(NamedTuple):
         elif ":" in host:
             raise ValueError(f"{text!r}: an IPv6 address is written in brackets, as [::1]:9093")
         if any(sign in "[]/" or sign.isspace() or not sign.isprintable() for sign in host):
-            raise ValueError(f"{text!r}: that is not the name or address of a host")
+            raise ValueError(f"{text!r}: invalid host name or address")
         if remote and not host:
             raise ValueError(f"{text!r}: an address to connect to needs a host")
         lowest = 1 if remote else 0
@@ -52,7 +53,7 @@ def parse_addresses(addresses: str | Iterable[str]) -> tuple[Address, ...]:
     """Read a list of addresses, as one string with commas or as several strings.
 
     Empty and repeated entries are left out. An entry may begin with a scheme, which is ignored. Raises ``ValueError``
-    if an entry is wrong, or if there is none.
+    if an entry is invalid, or if there is none.
     """
     texts = (
         addresses.split(",")
@@ -60,9 +61,7 @@ def parse_addresses(addresses: str | Iterable[str]) -> tuple[Address, ...]:
         else [part for address in addresses for part in address.split(",")]
     )
     # Clients try the addresses in their order, which a dict keeps.
-    found = dict.fromkeys(
-        Address.parse(re.sub(_SCHEME, "", text.strip()), remote=True) for text in texts if text.strip()
-    )
+    found = dict.fromkeys(Address.parse(text.strip(), remote=True) for text in texts if text.strip())
     if not found:
         raise ValueError("no address given")
     return tuple(found)

@@ -1,7 +1,4 @@
-"""The parsers for the arguments of all tools, and the options that several tools share.
-
-For wrong arguments, Kafka's tools end with 1 and never with 2. Some do the same for ``--help``.
-"""
+"""Argument parsers and shared options. Kafka's tools exit with 1 for usage errors, and some after ``--help`` too."""
 
 from __future__ import annotations
 
@@ -18,13 +15,13 @@ FAILURE = 1
 """The exit code of Kafka's tools for everything that is not a success. For some tools this includes ``--help``."""
 
 USAGE = 2
-"""The exit code for wrong arguments, in programs that are not Kafka's."""
+"""The exit code for usage errors, in programs that are not Kafka's."""
 
 _ADDRESSES = "HOST:PORT,..."
 
 
 class _Commands(dict[str, Any]):
-    """Parsers by command. The beginning of a command's name is enough, if no other command begins like that."""
+    """Parsers by subcommand name or unambiguous prefix."""
 
     def __contains__(self, name: object) -> bool:
         return super().__contains__(self._whole(name))
@@ -55,13 +52,10 @@ class _VersionAction(argparse.Action):
 
 
 class DiscreetParser(argparse.ArgumentParser):
-    """A parser whose errors never repeat what may be the value of a config (C8).
+    """A parser whose errors never echo a possible config value.
 
-    That is what follows the ``=`` in ``NAME=VALUE``, and any word that was not expected, since a shell splits values at
-    blanks. Errors that a program finds after the arguments were parsed are up to that program.
-
-    If an option does not exist, the error is about that option. argparse might say instead that the right option is
-    missing, or take the value of the wrong one for a command.
+    That is the text after ``=``, and any unexpected argument, since the shell splits values at spaces. An unknown
+    option is reported first, where argparse would complain about its consequences.
     """
 
     _parsed: Sequence[str] = ()
@@ -69,7 +63,7 @@ class DiscreetParser(argparse.ArgumentParser):
     """Options that belong in front of the command whose parser this is."""
 
     def __init__(self, *args: object, **options: object) -> None:
-        """Like argparse's, but the texts of the help keep their form."""
+        """Keep the line breaks of descriptions and epilogs."""
         options.setdefault("formatter_class", argparse.RawDescriptionHelpFormatter)
         super().__init__(*args, **options)  # type: ignore[arg-type]
         if " " not in self.prog:
@@ -84,23 +78,23 @@ class DiscreetParser(argparse.ArgumentParser):
         return f"{self.prog} {version('kafkaproto')}"
 
     def print_help(self, file: Any = None) -> None:
-        """Like argparse's, but the reader may go away meanwhile."""
+        """Tolerate a closed pipe."""
         super().print_help(file)
         flush_output()
 
     def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]
-        """Like argparse's, but with another text for what is unknown."""
+        """Report unexpected arguments without their values."""
         found, unknown = self.parse_known_args(args, namespace)
         if unknown:
             self.error(self.unrecognized(unknown))
         return found
 
     def unrecognized(self, words: Sequence[str]) -> str:
-        """The error about words that neither the program nor the command expected."""
+        """The error message for unexpected arguments."""
         return unrecognized(words, self.options(), (*self.in_front, *self._option_string_actions))
 
     def parse_known_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]
-        """Like argparse's, but the errors do not repeat values."""
+        """Remember the arguments, so that errors can redact them."""
         self._parsed = sys.argv[1:] if args is None else list(args)
         for command in self._commands():
             command.in_front = (*self.in_front, *self._option_string_actions)
@@ -125,7 +119,7 @@ class DiscreetParser(argparse.ArgumentParser):
         return not any(option == name or (self.allow_abbrev and option.startswith(name)) for option in self.options())
 
     def _too_early(self) -> list[str]:
-        """Options of a command that stand in front of that command."""
+        """Options of a command that were given before it."""
         names = {name for action in self._actions if isinstance(action.choices, dict) for name in action.choices}
         options = self.options() - self._option_string_actions.keys()
         return [word for word in takewhile(lambda word: word not in names, self._parsed) if word in options]
@@ -133,14 +127,14 @@ class DiscreetParser(argparse.ArgumentParser):
     def error(self, message: str) -> NoReturn:
         early = self._too_early()
         if early:
-            self.refuse(f"{' '.join(early)} must stand behind the command")
+            self.refuse(f"{' '.join(early)} must come after the command")
         unknown = [word for word in takewhile(lambda word: word != "--", self._parsed) if self._is_unknown(word)]
         if unknown:
             self.refuse(unrecognized(unknown, self.options(), self.in_front))
 
         from kafkaproto.secrets import HIDDEN
 
-        # A word may be the beginning of another, so the longest one is hidden first.
+        # An argument may be a prefix of another, so the longest one is hidden first.
         texts = [word.partition("=")[2] if word.startswith("-") else word for word in self._parsed]
         for given in sorted(texts, key=len, reverse=True):
             name, _, value = given.partition("=")
@@ -151,22 +145,18 @@ class DiscreetParser(argparse.ArgumentParser):
         self.refuse(message)
 
     def refuse(self, message: str) -> NoReturn:
-        """End with an error that may be shown. Each kind of program ends in its own way."""
+        """Exit with an already redacted message."""
         super().error(message)
 
 
 def unrecognized(words: Sequence[str], options: Iterable[str], in_front: Collection[str] = ()) -> str:
-    """The error about words that were not expected.
-
-    If an option is among them, the text also names the existing option that is most like it, or says that the option
-    belongs in front of the command.
-    """
+    """The error message for unexpected arguments, with a hint for a misspelled or misplaced option."""
     from difflib import get_close_matches
 
     names = [word.partition("=")[0] for word in words if word.startswith("--")]
     misplaced = [name for name in names if name in in_front]
     if misplaced:
-        hint = f" ({' '.join(misplaced)} must stand in front of the command)"
+        hint = f" ({' '.join(misplaced)} must come before the command)"
     else:
         others = {*options}.difference(names)
         near = dict.fromkeys(match for name in names for match in get_close_matches(name, others, n=1, cutoff=0.75))
@@ -175,10 +165,7 @@ def unrecognized(words: Sequence[str], options: Iterable[str], in_front: Collect
 
 
 def flush_output() -> None:
-    """Send what was printed, or drop it if the reader has gone away, as ``head`` does.
-
-    Otherwise Python would try to send it once more at its end, and complain.
-    """
+    """Flush, or discard the output if the pipe is closed, so that Python does not complain at exit."""
     for stream in (sys.stdout, sys.stderr):
         try:
             stream.flush()
@@ -187,10 +174,7 @@ def flush_output() -> None:
 
 
 def without_words(words: Sequence[str]) -> str:
-    """The options among words that were not expected, without their values.
-
-    The value of an option is the word after it. Other words may be pieces of a value, so only their number is told.
-    """
+    """The option names among unexpected arguments. Other arguments may be parts of a secret, and are only counted."""
     options, others, value_comes = [], 0, False
     for word in words:
         name, equals, _ = word.partition("=")
@@ -202,7 +186,7 @@ def without_words(words: Sequence[str]) -> str:
             value_comes = False
     if not others:
         return " ".join(options)
-    more = f"{others} {'word' if others == 1 else 'words'}"
+    more = f"{others} {'argument' if others == 1 else 'arguments'}"
     return f"{' '.join(options)} and {more}" if options else more
 
 
@@ -222,10 +206,7 @@ class OneLineParser(DiscreetParser):
 
 
 class ToolParser(DiscreetParser):
-    """A parser for Kafka's tools. The exit code is ``FAILURE`` after usage errors, and after help too.
-
-    The help goes to stdout, and errors go to stderr. It says whose tool this is, since Kafka's own has the same name.
-    """
+    """A parser for Kafka's tools: usage errors and help exit with ``FAILURE``. The help says that the tool is ours."""
 
     def format_help(self) -> str:
         tool = self.prog.split()[0]
@@ -233,9 +214,9 @@ class ToolParser(DiscreetParser):
         return f"{super().format_help()}\n{whose}\n"
 
     def add_subparsers(self, **options: Any) -> argparse._SubParsersAction[Any]:
-        """Commands may be shortened like options, as long as no other command begins with the same letters."""
+        """Accept unambiguous prefixes of subcommands."""
         commands = super().add_subparsers(**options)
-        # argparse has no other place for it: the names that are allowed, and the parsers that they stand for.
+        # argparse has no public hook for this.
         commands.choices = commands._name_parser_map = _Commands()  # noqa: SLF001
         return commands
 
@@ -252,7 +233,7 @@ class ToolParser(DiscreetParser):
 
 
 class HelpfulToolParser(ToolParser):
-    """A parser for those of Kafka's tools that end with 0 after ``--help``."""
+    """A parser for those of Kafka's tools that exit with 0 after ``--help``."""
 
     def exit(self, status: int = 0, message: str | None = None) -> NoReturn:
         if status == 0:
@@ -266,7 +247,7 @@ def int32(text: str) -> int:
 
     number = whole_number(text, 32)
     if number is None:
-        raise argparse.ArgumentTypeError(f"not a 32-bit whole number: {text!r}")
+        raise argparse.ArgumentTypeError(f"not a 32-bit integer: {text!r}")
     return number
 
 
@@ -274,6 +255,9 @@ def add_format(parser: argparse._ActionsContainer, json_is: str = "for programs"
     """Add ``--format text`` and ``--format json``. ``json_is`` says what the JSON is like."""
     parser.add_argument(
         "--format", choices=("text", "json"), default="text", help=f"json: {json_is}; default: %(default)s"
+    )
+    parser.add_argument(
+        "--json", dest="format", action="store_const", const="json", default="text", help="same as --format json"
     )
 
 
@@ -290,6 +274,6 @@ def add_bootstrap(parser: argparse.ArgumentParser) -> argparse._ActionsContainer
 
 def add_command_config(parser: argparse.ArgumentParser, *, deprecated: bool = False) -> None:
     """Add ``--command-config/-c``. With ``deprecated``, also add ``--config``, its name in older releases."""
-    parser.add_argument("--command-config", "-c", metavar="FILE", help="properties file with settings of the client")
+    parser.add_argument("--command-config", "-c", metavar="FILE", help="client properties file")
     if deprecated:
         parser.add_argument("--config", metavar="FILE", help="deprecated name of --command-config")

@@ -1,7 +1,6 @@
-"""What all tools need to run: a client, errors on stderr, and exit codes.
+"""Runs a tool: client settings, one-line errors on stderr, and exit codes.
 
-An error is one line on stderr, whatever a server put into it. trio and the client are imported only when a command
-runs, so that help and wrong arguments are answered at once.
+trio and the client are imported lazily, so that help and usage errors are fast.
 """
 
 from __future__ import annotations
@@ -24,23 +23,23 @@ INTERRUPTED, NOBODY_READS = 130, 141
 
 
 class ToolError(Exception):
-    """A tool can't do what it was asked to do. The text is the line for stderr."""
+    """A tool failed. The message is printed on stderr."""
 
 
 def one_line(text: str) -> str:
-    """The text without line breaks, and without anything that a terminal would obey. It may come from a server."""
+    """The text without line breaks and control characters. It may come from a server."""
     return " ".join("".join(char if char.isprintable() else " " for char in text).split())
 
 
 def visible(text: str) -> str:
-    """The text, with escapes such as ``\\x1b`` in place of what a terminal would obey."""
+    """The text with control characters escaped."""
     if text.isprintable():
         return text
     return "".join(char if char.isprintable() else char.encode("unicode_escape").decode("ascii") for char in text)
 
 
 def json_text(value: object, indent: int | None = None) -> str:
-    """JSON for people and programs. It is limited to ASCII only if a terminal would obey something in it."""
+    """JSON, restricted to ASCII only if it contains unprintable characters."""
     import json
 
     text = json.dumps(value, ensure_ascii=False, indent=indent)
@@ -65,7 +64,7 @@ def load_config(arguments: argparse.Namespace, tool: str) -> ClientConfig:
         if path is not None:
             raise ToolError("--config and --command-config are two names of one option; give only the second")
         # On stdout, as Kafka's tools have it.
-        print("The option --config is deprecated and will go away; its new name is --command-config.")
+        print("The option --config is deprecated; use --command-config.")
         path = old
     return ClientConfig() if path is None else read_config(path, tool)
 
@@ -81,7 +80,7 @@ def read_config(path: str, tool: str) -> ClientConfig:
 
 
 def client_arguments(arguments: argparse.Namespace, config: ClientConfig, tool: str) -> dict[str, Any]:
-    """The arguments of the client that the bootstrap options ask for. If it has to wait, it says on stderr why."""
+    """The admin client's arguments for the bootstrap options. Retries are reported on stderr."""
     from kafkaproto.client.cluster import report_retries
 
     return {
@@ -93,11 +92,7 @@ def client_arguments(arguments: argparse.Namespace, config: ClientConfig, tool: 
 
 
 class _Output(io.TextIOBase):
-    """stdout for Kafka's tools, which print lines.
-
-    What a terminal would obey is escaped, since it may come from a server. If the reader goes away, as ``head`` does,
-    the tool still does all its work, and the exit code is the same. Java's programs behave like this.
-    """
+    """stdout for Kafka's tools. Escapes control characters and, like Java, ignores a closed pipe."""
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
@@ -110,10 +105,7 @@ class _Output(io.TextIOBase):
 
 
 def run_printing(command: Callable[[], int]) -> int:
-    """Run a program that is not one of Kafka's, and return its exit code.
-
-    If its reader goes away, or the user interrupts it, it ends at once, with the exit code that shells have for this.
-    """
+    """Run one of our own programs. A closed pipe or an interrupt ends it with the shell's usual exit code."""
     try:
         code = command()
         sys.stdout.flush()

@@ -257,7 +257,7 @@ def test_no_error_of_a_tool_holds_it(main: Main, words: list[str], files: Path, 
 
 def test_an_error_still_says_which_option(capsys: Capture) -> None:
     for words, text in (
-        ([*_ALTER, f"--add-confg={_SECRET}", "x", "y"], "unrecognized arguments: --add-confg and 2 words"),
+        ([*_ALTER, f"--add-confg={_SECRET}", "x", "y"], "unrecognized arguments: --add-confg and 2 arguments"),
         ([*_ALTER, f"--ad={_SECRET}"], "ambiguous option: --ad=ssl.key.password=[hidden] could match"),
         ([*_ALTER, f"--alter={_SECRET}"], "ignored explicit argument 'ssl.key.password=[hidden]'"),
         ([*_ALTER[:4], _SECRET], "invalid choice: 'ssl.key.password=[hidden]'"),
