@@ -5,7 +5,7 @@
         await admin.unregister_controller(9990)
 
 ``Admin`` is the general interface, with only those calls that Kafka's own client has too. ``AdminClient`` also has
-``decommission_controller`` (D14). Every error is a ``ClientError``.
+``decommission_controller``. Every error is a ``ClientError``.
 """
 
 from __future__ import annotations
@@ -22,13 +22,15 @@ from kafkaproto.client.errors import (
     ConnectionClosedError,
     ConnectionLostError,
     DeadlineError,
+    GuardError,
     NodeUnreachableError,
     NotReadyError,
+    OutcomeUnknownError,
     ProtocolError,
     UnsupportedByServerError,
 )
 from kafkaproto.client.sasl_mechanisms import PasswordCredentials, SaslCredentials, TokenCredentials
-from kafkaproto.client.views import ApiRange, ClusterDescription, Node, NodeApiVersions
+from kafkaproto.client.views import ApiRange, ClusterDescription, Decommission, Node, NodeApiVersions
 from kafkaproto.protocol.addresses import Address, parse_addresses
 
 if TYPE_CHECKING:
@@ -54,11 +56,14 @@ __all__ = [
     "ConnectionClosedError",
     "ConnectionLostError",
     "DeadlineError",
+    "Decommission",
+    "GuardError",
     "Login",
     "Node",
     "NodeApiVersions",
     "NodeUnreachableError",
     "NotReadyError",
+    "OutcomeUnknownError",
     "PasswordCredentials",
     "PasswordLogin",
     "ProtocolError",
@@ -71,7 +76,7 @@ __all__ = [
 
 
 def __getattr__(name: str) -> object:
-    # Kafka's tools import other modules of this package, and would start later with all calls.
+    # Imported lazily to keep the tools' start-up time low.
     if name in ("Admin", "AdminClient"):
         from kafkaproto.client import admin
 

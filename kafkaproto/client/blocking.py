@@ -17,7 +17,7 @@ from kafkaproto.client.errors import AdminError
 from kafkaproto.client.features import FeatureUpdate
 from kafkaproto.client.quorum import QuorumInfo, RaftEndpoint
 from kafkaproto.client.thread_bridge import Blocking
-from kafkaproto.client.views import ClusterDescription, Node, NodeApiVersions
+from kafkaproto.client.views import ClusterDescription, Decommission, Node, NodeApiVersions
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.base import Message
 
@@ -38,7 +38,7 @@ class AdminClient(Blocking):
         return self._do(self._admin.describe_cluster, include_fenced_brokers=include_fenced_brokers)
 
     def api_versions(self, node: Node) -> NodeApiVersions:
-        """What that node takes. There is only one try, since the question is about this node now."""
+        """What that node supports. Not retried."""
         return self._do(self._admin.api_versions, node)
 
     def unregister_broker(self, broker_id: int) -> None:
@@ -53,25 +53,29 @@ class AdminClient(Blocking):
         """
         return self._do(self._admin.unregister_controller, controller_id)
 
-    def decommission_controller(self, controller_id: int) -> None:
-        """Take a controller out of all decisions about features (KAFKA-20295).
+    def decommission_controller(
+        self, controller_id: int, *, reregister: bool = False, dry_run: bool = False
+    ) -> Decommission | None:
+        """Exclude a controller from all feature decisions (KAFKA-20295), with API key 94.
 
-        It is sent as UnregisterController (D14).
+        The registration is deleted, or marked and still listed. The errors are INVALID_REQUEST for the active
+        controller and for voters, CONTROLLER_ID_NOT_REGISTERED, and UNSUPPORTED_VERSION below metadata.version 3.7-IV0
+        (4.4-IV2 on stock 4.4). Raises ``UnsupportedByServerError`` if the cluster does not have the API.
 
-        Success means that the registration was deleted, or that it was marked and stays listed. The answer does not
-        tell which. The errors are INVALID_REQUEST for the active controller and for voters,
-        CONTROLLER_ID_NOT_REGISTERED, and UNSUPPORTED_VERSION below metadata.version 3.7-IV0 (4.4-IV2 on an unpatched
-        4.4). Raises ``UnsupportedByServerError`` if the cluster does not have the request.
+        With ``reregister``, a cluster that cannot serve key 94 gets a registration with ranges that the node never had,
+        which Apache Kafka does not endorse. The client first checks that the controller is stopped and no voter
+        (``GuardError``), and returns what it checked and wrote; ``dry_run`` writes nothing. This takes about 15 s, and
+        needs bootstrap controllers and ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster.
         """
-        return self._do(self._admin.decommission_controller, controller_id)
+        return self._do(self._admin.decommission_controller, controller_id, reregister=reregister, dry_run=dry_run)
 
     def request(self, message: Message, answer: type[R], *, final: Collection[int] = ()) -> R:
         """Send any request to the active controller, or to a broker if the client has bootstrap servers.
 
             admin.request(CreateTopicsRequest(topics=[...]), CreateTopicsResponse)
 
-        Raises ``AdminError`` if the answer as a whole has an error code. Those of single topics and the like are up to
-        the caller. After an error code in ``final`` there is no other try, though the code allows one.
+        Raises ``AdminError`` for a top-level error code; the caller checks those of single topics and the like. Error
+        codes in ``final`` are not retried.
         """
         return self._do(self._admin.request, message, answer, final=final)
 
@@ -90,7 +94,7 @@ class AdminClient(Blocking):
 
         Raises ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
         UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. Its text never has the value of a sensitive or unknown
-        config, even if the server's text had it (C8).
+        config, even if the server's text had it.
         """
         return self._do(self._admin.alter_configs, resource, changes, validate_only=validate_only)
 
@@ -115,25 +119,31 @@ class AdminClient(Blocking):
         return self._do(self._admin.list_groups)
 
     def describe_features(self, node_id: int | None = None) -> NodeApiVersions:
-        """What one node says of features. Without ``node_id`` this is the active controller, or any broker.
+        """One node's view of the features. Without ``node_id`` this is the active controller, or any broker.
 
         Raises ``NotReadyError`` if no node of that id is listed.
         """
         return self._do(self._admin.describe_features, node_id)
 
+    def has_dynamic_quorum(self) -> bool:
+        """Whether kraft.version 1 is in effect. Kafka 3.9 and 4.0 accept that level and stay static."""
+        return self._do(self._admin.has_dynamic_quorum)
+
     def update_features(
         self, updates: Sequence[FeatureUpdate], *, validate_only: bool = False
     ) -> Mapping[str, AdminError | None]:
-        """Finalize these levels: all of them or none. Returns the error of each feature, or ``None`` for success.
+        """Finalize these levels. Returns the error of each feature, or ``None`` if the controller accepted it.
 
-        Raises ``AdminError`` if the request is refused as a whole. CLUSTER_AUTHORIZATION_FAILED is one such error.
-        INVALID_UPDATE_VERSION is another; its text names the first feature that can't be changed, and the node that is
-        the reason. Raises ``UnsupportedByServerError`` for servers before 3.3.
+        Kafka raises kraft.version irreversibly even when it rejects another feature of the request, so such a request
+        is validated first. `has_dynamic_quorum` shows whether kraft.version took effect.
+
+        Raises ``AdminError`` if the whole request is rejected; INVALID_UPDATE_VERSION names the first blocked feature
+        and the blocking node. Raises ``UnsupportedByServerError`` for servers before 3.3.
         """
         return self._do(self._admin.update_features, updates, validate_only=validate_only)
 
     def describe_metadata_quorum(self) -> QuorumInfo:
-        """The state of the quorum, as its leader tells it. The error can be CLUSTER_AUTHORIZATION_FAILED."""
+        """The state of the quorum, from its leader. The error can be CLUSTER_AUTHORIZATION_FAILED."""
         return self._do(self._admin.describe_metadata_quorum)
 
     def add_raft_voter(self, voter_id: int, directory_id: uuid.UUID, endpoints: Sequence[RaftEndpoint]) -> None:

@@ -1,12 +1,10 @@
-"""The calls about a cluster's nodes, and what all admin calls share: which node gets one, and when it is tried again.
+"""Calls about a cluster's nodes, and the routing and retries that all admin calls share.
 
-As in Kafka (KIP-919), a client with bootstrap controllers sends its calls to the active controller. Any controller can
-tell which one that is, in its answer to DescribeCluster. A client with bootstrap servers sends them to any broker,
-which passes them on.
+As in Kafka (KIP-919), a client with bootstrap controllers finds the active controller with DescribeCluster. A client
+with bootstrap servers sends its calls to any broker, which forwards them.
 
-After a lost connection or a retriable error code, most often NOT_CONTROLLER, the call is tried again until its time is
-over. Another node is then asked who is active. Where the answer to a change was lost, the next try may find it made:
-that is success.
+A lost connection or a retriable error is retried until the call's deadline. A write whose response was lost, or that
+got NOT_CONTROLLER or a timeout, may still be committed: any later error of that call has ``outcome_unknown`` set.
 """
 
 from __future__ import annotations
@@ -15,7 +13,7 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from contextlib import suppress
 from types import TracebackType
-from typing import Self, TypeVar
+from typing import Any, Self, TypeVar
 
 import trio
 
@@ -31,9 +29,11 @@ from kafkaproto.client.errors import (
     DeadlineError,
     NodeUnreachableError,
     NotReadyError,
+    OutcomeUnknownError,
+    ProtocolError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.views import ClusterDescription, Node, NodeApiVersions
+from kafkaproto.client.views import ClusterDescription, Decommission, Node, NodeApiVersions
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeClusterResponse,
@@ -57,11 +57,26 @@ R = TypeVar("R", bound=Message)
 BROKERS, CONTROLLERS = 1, 2
 """The endpoint types of DescribeCluster."""
 
-_ONLY_ASK = ("ApiVersions", "DescribeCluster", "Metadata", "SaslAuthenticate", "SaslHandshake")
+_SETUP_APIS = ("ApiVersions", "DescribeCluster", "Metadata", "SaslAuthenticate", "SaslHandshake")
+_READS = (*_SETUP_APIS, "Describe", "Fetch", "List", "FindCoordinator")
+_INCONCLUSIVE = (
+    ErrorCode.NOT_CONTROLLER,
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    ErrorCode.REQUEST_TIMED_OUT,
+    ErrorCode.UNKNOWN_SERVER_ERROR,
+)
+"""Errors that Kafka also returns for a write that is already appended."""
+_STATE_READS = 5
+"""How often reading the state may fail before a change is sent without it."""
+_PUBLISH_DELAYS_S = (0, 0.1, 0.3, 0.6, 1, 2)
+"""The waits between reads, until a node has published a committed change."""
+
+Verifier = Callable[[], Awaitable[bool]]
+"""Returns whether the cluster's state now shows the change."""
 
 
 class ClusterAdmin:
-    """An admin client with the calls about nodes. `AdminClient` has them too, and says what the arguments are."""
+    """The calls about nodes. `AdminClient` documents the arguments."""
 
     def __init__(
         self,
@@ -88,6 +103,9 @@ class ClusterAdmin:
         self._connect = connect
         self._set = schema_set or SchemaSet.bundled()
         self._on_retry = on_retry
+        self._bootstrap = tuple(self._order)
+        self._cluster_id: str | None = None
+        self._nodes: tuple[Node, ...] = ()
         self._active: Address | None = None
         self._connections: dict[Address, Connection] = {}
         self._connecting: defaultdict[Address, trio.Lock] = defaultdict(trio.Lock)
@@ -119,14 +137,26 @@ class ClusterAdmin:
         return await self._call(attempt)
 
     async def api_versions(self, node: Node) -> NodeApiVersions:
-        """What that node takes. There is only one try, since the question is about this node now."""
+        """What that node supports. Not retried."""
         deadline = trio.current_time() + self._config.default_api_timeout_ms / 1000
         return (await self._connected(node.address, deadline)).versions
 
     async def unregister_broker(self, broker_id: int) -> None:
         """Delete a broker's registration. The error can be BROKER_ID_NOT_REGISTERED."""
+
+        async def observe(deadline: float) -> Verifier | None:
+            if self._endpoint_type == CONTROLLERS:
+                return await self._observe_log(broker_id, deadline)
+            connection = await self._any(deadline)
+            lists_fenced = connection.version_of(DescribeClusterRequest) >= 2
+            if (await self._describe(deadline, lists_fenced)).node(broker_id):
+                return lambda: self._is_unlisted(broker_id, include_fenced_brokers=lists_fenced)
+            if lists_fenced:
+                return None
+            raise UnsupportedByServerError(connection.address, "DescribeCluster", "it can't list fenced brokers")
+
         request = UnregisterBrokerRequest(broker_id=broker_id)
-        await self._change(request, UnregisterBrokerResponse, ErrorCode.BROKER_ID_NOT_REGISTERED)
+        await self._change(request, UnregisterBrokerResponse, ErrorCode.BROKER_ID_NOT_REGISTERED, observe)
 
     async def unregister_controller(self, controller_id: int) -> None:
         """Delete a controller's registration (KIP-1312, Kafka 4.4).
@@ -134,105 +164,203 @@ class ClusterAdmin:
         The errors are CONTROLLER_ID_NOT_REGISTERED, INVALID_REQUEST for the active controller, and UNSUPPORTED_VERSION
         below metadata.version 4.4-IV2. Raises ``UnsupportedByServerError`` if the cluster does not have the request.
         """
+
+        async def observe(deadline: float) -> Verifier | None:
+            if self._endpoint_type == BROKERS:
+                raise ClientError("brokers don't list controllers")
+            listed = any(node.id == controller_id for node in self._nodes)
+            return (lambda: self._is_unlisted(controller_id)) if listed else None
+
+        # Finding the active controller again refreshes the list of registered ones.
+        self._active = None
         request = UnregisterControllerRequest(controller_id=controller_id)
-        await self._change(request, UnregisterControllerResponse, ErrorCode.CONTROLLER_ID_NOT_REGISTERED)
+        await self._change(request, UnregisterControllerResponse, ErrorCode.CONTROLLER_ID_NOT_REGISTERED, observe)
 
-    async def decommission_controller(self, controller_id: int) -> None:
-        """Take a controller out of all decisions about features (KAFKA-20295).
+    async def decommission_controller(
+        self, controller_id: int, *, reregister: bool = False, dry_run: bool = False
+    ) -> Decommission | None:
+        """Exclude a controller from all feature decisions (KAFKA-20295), with API key 94.
 
-        It is sent as UnregisterController (D14).
+        The registration is deleted, or marked and still listed. The errors are INVALID_REQUEST for the active
+        controller and for voters, CONTROLLER_ID_NOT_REGISTERED, and UNSUPPORTED_VERSION below metadata.version 3.7-IV0
+        (4.4-IV2 on stock 4.4). Raises ``UnsupportedByServerError`` if the cluster does not have the API.
 
-        Success means that the registration was deleted, or that it was marked and stays listed. The answer does not
-        tell which. The errors are INVALID_REQUEST for the active controller and for voters,
-        CONTROLLER_ID_NOT_REGISTERED, and UNSUPPORTED_VERSION below metadata.version 3.7-IV0 (4.4-IV2 on an unpatched
-        4.4). Raises ``UnsupportedByServerError`` if the cluster does not have the request.
+        With ``reregister``, a cluster that cannot serve key 94 gets a registration with ranges that the node never had,
+        which Apache Kafka does not endorse. The client first checks that the controller is stopped and no voter
+        (``GuardError``), and returns what it checked and wrote; ``dry_run`` writes nothing. This takes about 15 s, and
+        needs bootstrap controllers and ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster.
         """
-        await self.unregister_controller(controller_id)
+        if not reregister:
+            if dry_run:
+                raise ConfigError("dry_run", "requires reregister")
+            await self.unregister_controller(controller_id)
+            return None
+        if self._endpoint_type == BROKERS:
+            raise ConfigError("reregister", "requires bootstrap controllers: brokers can't check the guards")
+        from kafkaproto.client.decommission import Decommissioner
+
+        async with Decommissioner(**self._arguments()) as decommissioner:
+            return await decommissioner.run(controller_id, dry_run=dry_run)
 
     async def request(self, message: Message, answer: type[R], *, final: Collection[int] = ()) -> R:
         """Send any request to the active controller, or to a broker if the client has bootstrap servers.
 
             await admin.request(CreateTopicsRequest(topics=[...]), CreateTopicsResponse)
 
-        Raises ``AdminError`` if the answer as a whole has an error code. Those of single topics and the like are up to
-        the caller. After an error code in ``final`` there is no other try, though the code allows one.
+        Raises ``AdminError`` for a top-level error code; the caller checks those of single topics and the like. Error
+        codes in ``final`` are not retried.
         """
+        return await self._call(lambda deadline: self._send(message, answer, deadline), final, _written_api(message))
 
-        async def attempt(deadline: float) -> R:
-            connection = await self._for_writing(deadline)
-            got = await connection.request(message, answer, deadline)
-            name = message.NAME.removesuffix("Request")
-            check(name, getattr(got, "error_code", 0), getattr(got, "error_message", None), connection)
-            if ErrorCode.NOT_CONTROLLER in errors_of(got):
-                # Some answers have this error in each result. The node did nothing then, and another one can.
-                check(name, ErrorCode.NOT_CONTROLLER, None, connection)
-            return got
+    async def _send(self, message: Message, answer: type[R], deadline: float, results: str = "") -> R:
+        """Send a request once. ``results`` names a list in the response whose errors are raised too."""
+        connection = await self._for_writing(deadline)
+        response = await connection.request(message, answer, deadline)
+        name = message.NAME.removesuffix("Request")
+        for part in (response, *getattr(response, results, ())):
+            check(name, getattr(part, "error_code", 0), getattr(part, "error_message", None), connection)
+        if ErrorCode.NOT_CONTROLLER in errors_of(response):
+            check(name, ErrorCode.NOT_CONTROLLER, None, connection)
+        return response
 
-        return await self._call(attempt, final)
+    def _arguments(self) -> dict[str, Any]:
+        """The arguments for another client of the same controllers."""
+        return {
+            "bootstrap_controllers": [str(address) for address in (*self._bootstrap, self._active) if address],
+            "config": self._config,
+            "connect": self._connect,
+            "schema_set": self._set,
+            "on_retry": self._on_retry,
+        }
+
+    # -- changes that are not idempotent
 
     async def _change(
         self,
         message: Message,
         answer: type[Message],
-        refusal: ErrorCode,
+        rejection: ErrorCode,
+        observe: Callable[[float], Awaitable[Verifier | None]],
         *,
         final: Collection[int] = (),
-        is_made: Callable[[], Awaitable[bool]] | None = None,
+        results: str = "",
     ) -> None:
-        """Send a request whose change can be made only once, since a second one ends with this ``refusal``.
+        """Send a request that gets the same ``rejection`` for an invalid target as for a repeat.
 
-        After a lost answer the refusal means that the earlier try made the change. If it can mean something else too,
-        ``is_made`` finds out.
+        Only the state tells the two apart. ``observe`` reads it before the first attempt: it returns ``None`` for an
+        invalid target, and raises ``ClientError`` if it can't tell.
         """
+        verify: Verifier | ClientError | None = None
+        reads_left = _STATE_READS
+
+        async def attempt(deadline: float) -> None:
+            nonlocal verify, reads_left
+            (await self._for_writing(deadline)).version_of(type(message))
+            if reads_left:
+                reads_left -= 1
+                now = trio.current_time()
+                try:
+                    # A read that hangs must leave time for the change.
+                    verify = await observe(now + (deadline - now) / _STATE_READS)
+                except ClientError as error:
+                    if reads_left and self._config.retries >= _STATE_READS and _is_retriable(error):
+                        raise
+                    verify = error
+                reads_left = 0
+            await self._send(message, answer, deadline, results)
+
         try:
-            await self.request(message, answer, final=final)
+            await self._call(attempt, final, _written_api(message))
         except AdminError as error:
-            if error.code != refusal or not error.after_lost_connection or (is_made and not await is_made()):
+            if error.code != rejection or not error.outcome_unknown:
                 raise
+            error.outcome_unknown = False
+            if not await _verified(verify, error):
+                raise
+
+    async def _eventually(self, verify: Verifier) -> bool:
+        """Whether the state shows a change within a few seconds."""
+        for delay in _PUBLISH_DELAYS_S:
+            await trio.sleep(delay)
+            if await verify():
+                return True
+        return False
+
+    async def _is_unlisted(self, node_id: int, *, include_fenced_brokers: bool = False) -> bool:
+        async def verify() -> bool:
+            return (await self.describe_cluster(include_fenced_brokers=include_fenced_brokers)).node(node_id) is None
+
+        if not await self._eventually(verify):
+            raise ClientError(f"node {node_id} is still listed")
+        return True
+
+    async def _observe_log(self, broker_id: int, deadline: float) -> Verifier:
+        """Controllers don't list brokers, so note the end of the log and later look for the record after it."""
+        from kafkaproto.client.quorum import read_quorum
+
+        connection = await self._for_writing(deadline)
+        quorum = await read_quorum(connection, deadline)
+        if quorum.high_watermark < 0:
+            raise NotReadyError(connection.address, "the new leader has no high watermark yet")
+
+        async def verify() -> bool:
+            from kafkaproto.client.registrations import RegistrationReader, Registrations
+
+            state = Registrations(quorum.high_watermark, quorum.leader_epoch)
+            async with RegistrationReader(**self._arguments()) as reader:
+                if await reader.catch_up(state) is not state:
+                    raise ClientError("a snapshot has replaced that part of the log")
+            return broker_id in state.unregistered_brokers
+
+        return verify
 
     # -- retries
 
-    async def _call(self, attempt: Callable[[float], Awaitable[T]], final: Collection[int] = ()) -> T:
-        """Try until there is success or a final error, or until the time is over."""
+    async def _call(
+        self, attempt: Callable[[float], Awaitable[T]], final: Collection[int] = (), writes: str | None = None
+    ) -> T:
+        """Retry until success, a final error or the deadline. ``writes`` is the API by which the call changes state."""
         seconds = self._config.default_api_timeout_ms / 1000
         deadline = trio.current_time() + seconds
         backoff = self._config.retry_backoff_ms / 1000
-        lost = False
-        for tried in range(self._config.retries + 1):
-            try:
-                return await self._on_open_connections(attempt, deadline)
-            except ClientError as error:
-                # Another controller may be active now. The next try finds out.
-                self._active = None
-                if isinstance(error, AdminError):
-                    error.after_lost_connection = lost
-                    again = error.retriable and error.code not in final
-                else:
-                    again = isinstance(error, NodeUnreachableError | NotReadyError)
-                    await self._check_login(error)
-                if not again or tried == self._config.retries:
-                    raise
-                lost = lost or (isinstance(error, ConnectionLostError) and error.api not in _ONLY_ASK)
-                last = error
-            if trio.current_time() + backoff >= deadline:
-                raise DeadlineError(seconds, last) from last
-            if self._on_retry is not None:
-                self._on_retry(last)
-            if not isinstance(last, NodeUnreachableError):
-                # This node may not know the latest state, so the next one is asked.
-                self._order.append(self._order.pop(0))
-            await trio.sleep(backoff)
-            backoff = min(backoff * 2, self._config.retry_backoff_max_ms / 1000)
+        lost = in_doubt = False
+        try:
+            for tried in range(self._config.retries + 1):
+                try:
+                    return await self._on_open_connections(attempt, deadline)
+                except ClientError as error:
+                    # Another controller may be active now. The next attempt finds out.
+                    self._active = None
+                    if isinstance(error, AdminError):
+                        error.after_lost_connection = lost
+                    await self._check_sasl(error)
+                    in_doubt = in_doubt or _may_have_written(error, writes)
+                    if not _is_retriable(error, final) or tried == self._config.retries:
+                        raise
+                    lost = lost or (isinstance(error, ConnectionLostError) and error.api not in _SETUP_APIS)
+                    last = error
+                if trio.current_time() + backoff >= deadline:
+                    raise DeadlineError(seconds, last) from last
+                if self._on_retry is not None:
+                    self._on_retry(last)
+                if not isinstance(last, NodeUnreachableError):
+                    # This node's view may be stale, so ask the next one.
+                    self._order.append(self._order.pop(0))
+                await trio.sleep(backoff)
+                backoff = min(backoff * 2, self._config.retry_backoff_max_ms / 1000)
+        except ClientError as error:
+            error.outcome_unknown = in_doubt
+            raise
         raise AssertionError("unreachable")
 
     async def _on_open_connections(self, attempt: Callable[[float], Awaitable[T]], deadline: float) -> T:
-        """One try. If another call closes the connection for which this one waits, it takes the next connection."""
+        """One attempt, restarted if another call closes the connection that it waits for."""
         while True:
             with suppress(ConnectionClosedError):
                 return await attempt(deadline)
 
-    async def _check_login(self, error: ClientError) -> None:
-        """Raise ``AuthenticationError`` if the connection ended because it had no login."""
+    async def _check_sasl(self, error: ClientError) -> None:
+        """Raise ``AuthenticationError`` if the connection ended because the listener requires SASL."""
         if isinstance(error, ConnectionLostError):
             connection = self._connections.get(error.address)
             if connection is not None and not connection.has_answered:
@@ -245,6 +373,8 @@ class ClusterAdmin:
         # Tasks that want the same node wait for one connection; different nodes don't wait for each other.
         async with self._connecting[address]:
             known = self._connections.get(address)
+            if known is not None:
+                await known.close_if_stale()
             if known is None or known.closed:
                 known = await self._open(address, deadline)
                 self._connections[address] = known
@@ -257,10 +387,7 @@ class ClusterAdmin:
         return await open_connection(self._connect, address, self._config, make, deadline)
 
     async def _any(self, deadline: float) -> Connection:
-        """A connection to the first node that can be reached.
-
-        Those that can't be reached are tried last from now on.
-        """
+        """A connection to the first reachable node. Unreachable ones move to the end of the list."""
         failure: NodeUnreachableError | None = None
         for address in tuple(self._order):
             try:
@@ -327,11 +454,12 @@ class ClusterAdmin:
     def _learn(
         self, connection: Connection, cluster_id: str | None, controller_id: int, nodes: Iterable[Node]
     ) -> ClusterDescription:
-        """The description of the cluster. Its nodes are remembered.
-
-        Raises ``NotReadyError`` in those cases in which Kafka's clients wait too.
-        """
+        """Remember the cluster's nodes. Raises ``NotReadyError`` where Kafka's clients wait too."""
         cluster = ClusterDescription(cluster_id, controller_id, tuple(sorted(nodes, key=lambda node: node.id)))
+        if connection.address not in self._bootstrap and self._cluster_id not in (None, cluster_id):
+            # The host of a stale registration may have been reused.
+            raise NotReadyError(connection.address, f"the cluster id is {cluster_id} instead of {self._cluster_id}")
+        self._cluster_id, self._nodes = cluster_id, cluster.nodes
         self._order += [node.address for node in cluster.nodes if node.address not in self._order]
         if not cluster.nodes:
             raise NotReadyError(connection.address, "no node is listed")
@@ -343,15 +471,42 @@ class ClusterAdmin:
         return cluster
 
 
+def _written_api(message: Message) -> str | None:
+    read_only = message.NAME.startswith(_READS) or getattr(message, "validate_only", False)
+    return None if read_only else message.NAME.removesuffix("Request")
+
+
+def _is_retriable(error: ClientError, final: Collection[int] = ()) -> bool:
+    if isinstance(error, AdminError):
+        return error.retriable and error.code not in final
+    return isinstance(error, NodeUnreachableError | NotReadyError)
+
+
+def _may_have_written(error: ClientError, api: str | None) -> bool:
+    if isinstance(error, AdminError):
+        return error.api == api and error.code in _INCONCLUSIVE
+    return isinstance(error, ConnectionLostError | ProtocolError) and error.api == api
+
+
+async def _verified(verify: Verifier | ClientError | None, rejection: AdminError) -> bool:
+    """Whether an earlier attempt made the change. Raises ``OutcomeUnknownError`` if the state can't be read."""
+    if not isinstance(verify, ClientError):
+        try:
+            return verify is not None and await verify()
+        except ClientError as error:
+            verify = error
+    raise OutcomeUnknownError(
+        f"a retry of {rejection.api} got {rejection.name} ({rejection.code}), so either an earlier attempt succeeded "
+        f"or the target is invalid, and the state does not show which ({verify})"
+    ) from rejection
+
+
 def _lists(connection: Connection, request: type[Message]) -> bool:
     return request.schema().api_key in connection.versions.apis
 
 
 def _check_broker(connection: Connection) -> None:
-    """Find out at once if a controller was given as a bootstrap server.
-
-    Brokers take Metadata, and controllers don't.
-    """
+    """Fail fast if a controller was given as a bootstrap server: only brokers support Metadata."""
     if ApiKey.METADATA not in connection.versions.apis:
         raise UnsupportedByServerError(
             connection.address, "Metadata", "it is a controller, not a broker; give it as a bootstrap controller"
@@ -359,10 +514,7 @@ def _check_broker(connection: Connection) -> None:
 
 
 def report_retries(say: Callable[[str], object], config: ClientConfig) -> Callable[[ClientError], None]:
-    """For ``on_retry``: says why there is another try.
-
-    Each cause is told only once, since there are some sixty tries in a minute.
-    """
+    """An ``on_retry`` callback that reports each distinct cause once."""
     told = set()
 
     def tell(error: ClientError) -> None:
@@ -374,6 +526,6 @@ def report_retries(say: Callable[[str], object], config: ClientConfig) -> Callab
 
 
 def check(api: str, code: int, message: str | None, connection: Connection) -> None:
-    """Raise ``AdminError`` if the answer of that api has an error code."""
+    """Raise ``AdminError`` if the response of that API has an error code."""
     if code:
         raise AdminError(api, code, message, connection.address)

@@ -1,4 +1,4 @@
-"""The calls about configs and about the levels of loggers: read them, and change them (KIP-339, KIP-412).
+"""Calls that describe and alter configs and logger levels (KIP-339, KIP-412).
 
 Brokers, topics, groups and subscriptions to client metrics have configs.
 
@@ -7,7 +7,7 @@ Brokers, topics, groups and subscriptions to client metrics have configs.
 
 The configs of one broker are read from that broker, and changed through it. With bootstrap controllers, the active
 controller changes them, for any broker that is registered. Loggers are read and changed at their own node. Calls are
-tried again as those of `AdminClient`.
+retried as those of `AdminClient`.
 """
 
 from __future__ import annotations
@@ -34,9 +34,11 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
+from kafkaproto.protocol.error_codes import ErrorCode
 
+_FINAL = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,)
 _SOURCES_FIRST_VERSION = 1
-"""DescribeConfigs 0 does not tell where a value comes from, nor its synonyms."""
+"""DescribeConfigs 0 returns neither sources nor synonyms."""
 _TYPES_FIRST_VERSION = 1
 """Version 0 of ListConfigResources, then named ListClientMetricsResources, only lists subscriptions."""
 
@@ -52,8 +54,8 @@ class Resource:
     name: str
 
 
-class _Discreet:
-    """Gives a config a repr that hides a value which must not be shown (C8)."""
+class _Redacted:
+    """Gives a config a repr that hides a value which must not be shown."""
 
     __slots__ = ()
 
@@ -67,7 +69,7 @@ class _Discreet:
 
 
 @dataclass(frozen=True, slots=True, repr=False)
-class Synonym(_Discreet):
+class Synonym(_Redacted):
     """One of the values that a config could take. The first in the list is in force."""
 
     name: str
@@ -76,8 +78,8 @@ class Synonym(_Discreet):
 
 
 @dataclass(frozen=True, slots=True, repr=False)
-class ConfigEntry(_Discreet):
-    """A config as the server tells it. Sensitive ones come without their value."""
+class ConfigEntry(_Redacted):
+    """A config as the server returns it. Sensitive ones come without their value."""
 
     name: str
     value: str | None
@@ -88,7 +90,7 @@ class ConfigEntry(_Discreet):
 
 
 @dataclass(frozen=True, slots=True, repr=False)
-class ConfigChange(_Discreet):
+class ConfigChange(_Redacted):
     """A change of a config. ``value`` is ``None`` only for DELETE."""
 
     name: str
@@ -97,13 +99,10 @@ class ConfigChange(_Discreet):
 
 
 def _without_values(text: str, resource: Resource, changes: Sequence[ConfigChange]) -> str:
-    """The text of a server's refusal, which may repeat values that were sent.
-
-    Those that must not be shown are hidden (C8).
-    """
+    """Redact the secret values that a server's error message repeats."""
     from kafkaproto.secrets import HIDDEN, is_open
 
-    # A value may be the beginning of another, so the longest one is hidden first.
+    # A value may be a prefix of another, so the longest is hidden first.
     for candidate in sorted(changes, key=lambda change: -len(change.value or "")):
         if candidate.value and not is_open(candidate.name, resource.type):
             text = re.sub(rf"(?<!\w){re.escape(candidate.value)}(?!\w)", HIDDEN, text)
@@ -124,7 +123,7 @@ class ConfigsAdmin(ClusterAdmin):
         async def attempt(deadline: float) -> Sequence[ConfigEntry]:
             connection = await self._for_configs(resource, deadline, own_node=True)
             if connection.version_of(DescribeConfigsRequest) < _SOURCES_FIRST_VERSION:
-                raise UnsupportedByServerError(connection.address, name, "it can't tell where values come from")
+                raise UnsupportedByServerError(connection.address, name, "it does not return config sources")
             request = DescribeConfigsRequest(
                 resources=[
                     DescribeConfigsResource(
@@ -133,8 +132,8 @@ class ConfigsAdmin(ClusterAdmin):
                 ],
                 include_synonyms=True,
             )
-            answer = await connection.request(request, DescribeConfigsResponse, deadline)
-            for found in answer.results:
+            response = await connection.request(request, DescribeConfigsResponse, deadline)
+            for found in response.results:
                 if (found.resource_type, found.resource_name) == (resource.type, resource.name):
                     check(name, found.error_code, found.error_message, connection)
                     entries = (
@@ -149,9 +148,9 @@ class ConfigsAdmin(ClusterAdmin):
                         for config in found.configs
                     )
                     return sorted(entries, key=lambda entry: entry.name)
-            raise ProtocolError(connection.address, f"{name} says nothing of what was asked")
+            raise ProtocolError(connection.address, f"{name} has no result for the resource")
 
-        return await self._call(attempt)
+        return await self._call(attempt, _FINAL)
 
     async def alter_configs(
         self, resource: Resource, changes: Sequence[ConfigChange], *, validate_only: bool = False
@@ -160,7 +159,7 @@ class ConfigsAdmin(ClusterAdmin):
 
         Raises ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
         UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. Its text never has the value of a sensitive or unknown
-        config, even if the server's text had it (C8).
+        config, even if the server's text had it.
         """
         name = "IncrementalAlterConfigs"
 
@@ -180,15 +179,15 @@ class ConfigsAdmin(ClusterAdmin):
                 ],
                 validate_only=validate_only,
             )
-            answer = await connection.request(request, IncrementalAlterConfigsResponse, deadline)
-            if not answer.responses:
-                raise ProtocolError(connection.address, f"{name} says nothing of what was asked")
-            for response in answer.responses:
-                if response.error_code:
-                    text = _without_values(response.error_message or "", resource, changes)
-                    raise AdminError(name, response.error_code, text, connection.address)
+            response = await connection.request(request, IncrementalAlterConfigsResponse, deadline)
+            if not response.responses:
+                raise ProtocolError(connection.address, f"{name} has no result for the resource")
+            for result in response.responses:
+                if result.error_code:
+                    text = _without_values(result.error_message or "", resource, changes)
+                    raise AdminError(name, result.error_code, text, connection.address)
 
-        await self._call(attempt)
+        await self._call(attempt, _FINAL, None if validate_only else name)
 
     async def list_topics(self) -> Sequence[str]:
         """Names of all topics, also of Kafka's internal ones.
@@ -199,9 +198,9 @@ class ConfigsAdmin(ClusterAdmin):
         async def attempt(deadline: float) -> Sequence[str]:
             connection = await self._any(deadline)
             request = MetadataRequest(topics=None, allow_auto_topic_creation=False)
-            answer = await connection.request(request, MetadataResponse, deadline)
-            check("Metadata", answer.error_code, None, connection)
-            return sorted(topic.name for topic in answer.topics if topic.name is not None and not topic.error_code)
+            response = await connection.request(request, MetadataResponse, deadline)
+            check("Metadata", response.error_code, None, connection)
+            return sorted(topic.name for topic in response.topics if topic.name is not None and not topic.error_code)
 
         return await self._call(attempt)
 
@@ -221,10 +220,10 @@ class ConfigsAdmin(ClusterAdmin):
             if version >= _TYPES_FIRST_VERSION:
                 request.resource_types = [resource_type]
             elif resource_type is not ConfigResourceType.CLIENT_METRICS:
-                raise UnsupportedByServerError(connection.address, name, "it can tell subscriptions alone")
-            answer = await connection.request(request, ListConfigResourcesResponse, deadline)
-            check(name, answer.error_code, None, connection)
-            return sorted(resource.resource_name for resource in answer.config_resources)
+                raise UnsupportedByServerError(connection.address, name, "it lists only client metrics")
+            response = await connection.request(request, ListConfigResourcesResponse, deadline)
+            check(name, response.error_code, None, connection)
+            return sorted(resource.resource_name for resource in response.config_resources)
 
         return await self._call(attempt)
 
@@ -236,9 +235,9 @@ class ConfigsAdmin(ClusterAdmin):
             found: set[str] = set()
             for node in (await self._describe(deadline)).nodes:
                 connection = await self._connected(node.address, deadline)
-                answer = await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
-                check(name, answer.error_code, None, connection)
-                found |= {group.group_id for group in answer.groups}
+                response = await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
+                check(name, response.error_code, None, connection)
+                found |= {group.group_id for group in response.groups}
             return sorted(found)
 
         return await self._call(attempt)

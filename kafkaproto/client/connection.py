@@ -1,13 +1,10 @@
-"""One connection to one node, which sends requests and reads their answers in order.
+"""A connection to one node: version negotiation (KIP-511), authentication, and one request at a time.
 
-The two sides first agree on versions (KIP-511), and the client logs in if its config has a login. A server may say how
-long that lasts. Shortly before the end, the next request is preceded by another login (KIP-368).
+Shortly before a SASL session expires, the next request is preceded by reauthentication (KIP-368). A response's length
+is checked first, and memory is allocated only for bytes that have arrived.
 
-Each answer is matched to its request by correlation id. The length of an answer is checked before the rest of it is
-read, and memory is only taken for bytes that came.
-
-After a fault, a time-out or a cancelled wait, the connection is closed: what came next might be the answer to an
-earlier request. Connecting again and trying again is up to the caller.
+An error, timeout or cancellation closes the connection, since the next bytes might belong to an earlier response. The
+caller reconnects and retries.
 """
 
 from __future__ import annotations
@@ -45,20 +42,19 @@ _CORRELATION_BYTES = 4
 _RECEIVE_BYTES = 65_536
 _CORRELATION_IDS = 2**31
 
-# The first bytes of an answer tell its length. If another protocol answers, they are these, and the length would be far
-# above any limit.
+# What other protocols send where Kafka has the response length.
 _OTHER_PROTOCOLS = ((b"HTTP", "HTTP"), (b"SSH-", "SSH"))
 _TLS = (b"\x15\x03", b"\x16\x03")
 
-_USED_OF_LOGIN = 0.85
-"""The part of a login's lifetime after which it is repeated. Kafka's clients do that then, or a little later."""
+_REAUTHENTICATE_AT = 0.85
+"""The fraction of the session lifetime after which Kafka's clients reauthenticate at the earliest."""
 
 
 class Connection:
-    """Call ``handshake`` first, then ``request``. Several tasks may send requests; each waits for its turn.
+    """Call ``handshake`` first, then ``request``. Concurrent requests are serialized.
 
-    The connection owns ``stream``, and closes it. A ``deadline`` is a time of trio's clock, by which the whole answer
-    must have come. The config's time-out for a request counts too, if it is earlier.
+    The connection owns ``stream``. A ``deadline`` is a time on trio's clock by which the whole response must have
+    arrived; ``request.timeout.ms`` applies too.
     """
 
     def __init__(
@@ -75,34 +71,33 @@ class Connection:
         self._set = schema_set or SchemaSet.bundled()
         self._versions: NodeApiVersions | None = None
         self._next_id = 0
-        self._turn = trio.Lock()
+        self._lock = trio.Lock()
         self._login_until = float("inf") if self._config.login is None else float("-inf")
         self.has_answered = False
-        """Whether the node has answered a request, beyond telling its versions."""
+        """Whether the node has responded to a request after the handshake."""
 
     @property
     def versions(self) -> NodeApiVersions:
-        """What the node takes. Known only after ``handshake``."""
+        """What the node supports. Known only after ``handshake``."""
         assert self._versions is not None, "handshake first"
         return self._versions
 
     async def handshake(self, deadline: float = float("inf")) -> NodeApiVersions:
-        """Ask the node for its versions, and log in if that hasn't happened yet.
+        """Negotiate API versions, and authenticate if needed.
 
-        The question is sent in our newest version. If the node does not have that, it is repeated on the same
-        connection, in the newest version of the node. Raises ``AdminError``, ``AuthenticationError``,
-        ``ConnectionLostError``, ``ProtocolError``, or ``UnsupportedByServerError`` if no version is common to both.
+        Raises ``AdminError``, ``AuthenticationError``, ``ConnectionLostError``, ``ProtocolError``, or
+        ``UnsupportedByServerError`` if there is no common version of ApiVersions.
         """
-        async with self._turn:
+        async with self._lock:
             self._versions = await self._ask_versions(deadline)
-            await self._log_in(deadline)
+            await self._authenticate(deadline)
             return self._versions
 
     async def _ask_versions(self, deadline: float) -> NodeApiVersions:
         version = ApiVersionsRequest.schema().valid_versions.highest
         answer = await self._ask_versions_in(version, deadline)
         if answer.error_code == ErrorCode.UNSUPPORTED_VERSION:
-            # This answer has one entry, the versions of ApiVersions itself. Nodes from before KIP-511 send none.
+            # This response has one entry, the versions of ApiVersions itself. Nodes from before KIP-511 send none.
             own = next((key for key in answer.api_keys if key.api_key == ApiKey.API_VERSIONS), None)
             retry_at = min(version - 1, own.max_version if own else 0)
             if retry_at < (own.min_version if own else 0) or retry_at < 0:
@@ -131,25 +126,24 @@ class Connection:
         assert schema.api_key is not None
         theirs = self.versions.apis.get(schema.api_key)
         if theirs is None:
-            raise UnsupportedByServerError(self.address, name, f"it does not list api key {schema.api_key}")
+            raise UnsupportedByServerError(self.address, name, f"it does not list API key {schema.api_key}")
         ours = schema.valid_versions
         version = min(ours.highest, theirs.max)
         if version < max(ours.lowest, theirs.min):
             raise UnsupportedByServerError(
-                self.address, name, f"it has the versions {theirs.min} to {theirs.max}, here are {ours}"
+                self.address, name, f"it supports versions {theirs.min} to {theirs.max}, this client {ours}"
             )
         return version
 
     async def request(self, message: Message, answer: type[R], deadline: float = float("inf")) -> R:
-        """Send the request in the highest common version, and return its answer.
+        """Send the request in the highest common version, and return its response.
 
         Raises ``UnsupportedByServerError`` before anything is sent, ``UnsupportedVersionError`` for a field that the
-        version lacks, ``ConnectionLostError`` or ``ProtocolError``. ``AuthenticationError`` is possible too, since the
-        login may have to be repeated.
+        version lacks, ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
         """
         version = self.version_of(type(message))
-        async with self._turn:
-            await self._log_in(deadline)
+        async with self._lock:
+            await self._authenticate(deadline)
             got = await self._exchange(message, version, deadline)
         assert isinstance(got, answer)
         self.has_answered = True
@@ -160,10 +154,18 @@ class Connection:
         self.closed = True
         await trio.aclose_forcefully(self._stream)
 
-    # -- login
+    async def close_if_stale(self) -> None:
+        """Close an idle connection that the peer has closed, so that no request is lost on it."""
+        transport = getattr(self._stream, "transport_stream", self._stream)
+        idle = not self.closed and not self._lock.locked()
+        # Kafka sends nothing unasked, so a readable idle socket has reached its end.
+        if idle and isinstance(transport, trio.SocketStream) and transport.socket.is_readable():
+            await self.aclose()
 
-    async def _log_in(self, deadline: float) -> None:
-        """Log in, unless the last login still lasts."""
+    # -- authentication
+
+    async def _authenticate(self, deadline: float) -> None:
+        """Authenticate, unless the session is still valid."""
         if self._config.login is None or trio.current_time() < self._login_until:
             return
         from kafkaproto.client.sasl_handshake import authenticate
@@ -173,7 +175,7 @@ class Connection:
         except BaseException:
             await self.aclose()
             raise
-        self._login_until = trio.current_time() + lifetime * _USED_OF_LOGIN
+        self._login_until = trio.current_time() + lifetime * _REAUTHENTICATE_AT
 
     async def _ask(self, message: Message, answer: type[R], deadline: float) -> R:
         got = await self._exchange(message, self.version_of(type(message)), deadline)
@@ -183,7 +185,7 @@ class Connection:
     # -- frames
 
     async def _exchange(self, message: Message, version: int, deadline: float) -> Message:
-        """Send a message and return its answer. Only whoever has the turn may call this."""
+        """Send a message and return its response. The caller must hold the lock."""
         api_key = message.schema().api_key
         assert api_key is not None
         name = message.schema().name.removesuffix("Request")
@@ -202,7 +204,9 @@ class Connection:
         except BaseException as error:
             await self.aclose()
             if isinstance(error, trio.TooSlowError):
-                raise ConnectionLostError(self.address, name, "nothing came in time") from None
+                raise ConnectionLostError(self.address, name, "timed out") from None
+            if isinstance(error, ProtocolError):
+                error.api = name
             raise
 
     async def _send_and_receive(self, frame: bytes, name: str) -> bytes:
@@ -220,15 +224,12 @@ class Connection:
             raise ConnectionLostError(self.address, name, _reason(error)) from error
 
     async def _receive(self, size: int, start: bytes | bytearray, name: str) -> bytearray:
-        """Read until there are ``size`` bytes, with ``start`` as the first of them.
-
-        It never reads beyond them, so there is nothing to keep for the next answer.
-        """
+        """Extend ``start`` to exactly ``size`` bytes."""
         got = bytearray(start)
         while len(got) < size:
             piece = await self._stream.receive_some(min(size - len(got), _RECEIVE_BYTES))
             if not piece:
-                where = f"after {len(got)} bytes of an answer" if got else "before an answer"
+                where = f"after {len(got)} bytes of a response" if got else "before a response"
                 raise ConnectionLostError(self.address, name, f"it closed the connection {where}")
             got += piece
         return got
@@ -237,13 +238,13 @@ class Connection:
         for prefix, protocol in _OTHER_PROTOCOLS:
             if head.startswith(prefix):
                 return f"it speaks {protocol}"
-        return f"an answer of {size} bytes (allowed are {_CORRELATION_BYTES} to {self._config.max_frame_bytes})"
+        return f"a response of {size} bytes (expected {_CORRELATION_BYTES} to {self._config.max_frame_bytes})"
 
     def _decode(self, frame: bytes, api_key: int, version: int, correlation_id: int, name: str) -> Message:
         came = int.from_bytes(frame[_LENGTH_BYTES : _LENGTH_BYTES + _CORRELATION_BYTES], "big", signed=True)
         if came != correlation_id:
             raise ProtocolError(
-                self.address, f"the answer to {name} has the correlation id {came} instead of {correlation_id}"
+                self.address, f"the response to {name} has the correlation id {came} instead of {correlation_id}"
             )
         if api_key == ApiKey.API_VERSIONS and version > 0 and _first_error(frame) == ErrorCode.UNSUPPORTED_VERSION:
             # This error always comes in version 0, which every client can read (KIP-511).

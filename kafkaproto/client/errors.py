@@ -1,19 +1,4 @@
-"""What can go wrong for a client. Each kind of failure has a class, which keeps the data and makes the text from it.
-
-An admin call can end with:
-
-* ``AdminError``: the server answered with an error code.
-* ``UnsupportedByServerError``: the server does not have the request, or no version of it that we have too. Nothing was
-  sent.
-* ``NodeUnreachableError``: there is no connection. It is a ``ConnectionLostError`` if there was one, and it ended
-  before the answer.
-* ``AuthenticationError``: the two sides don't agree on how the connection is secured, or one refuses the other's
-  certificate or login.
-* ``NotReadyError``: the cluster can't take calls yet, because no controller is active or no node is listed.
-* ``ProtocolError``: what came back is not Kafka's protocol.
-* ``DeadlineError``: the time for the whole call is over.
-* ``ConfigError``: a setting, an address or a properties file is wrong. Nothing was tried.
-"""
+"""The client's errors. Each keeps its data as attributes and builds its message from them."""
 
 from __future__ import annotations
 
@@ -23,33 +8,54 @@ from kafkaproto.protocol.error_codes import ErrorCode
 
 
 class ClientError(KafkaProtoError):
-    """Base of every error of the client."""
+    """Base class of all client errors."""
+
+    outcome_unknown = False
+    """Whether the call may have made its change: a response was lost, or the leader resigned or timed out."""
+
+    def _describe(self) -> str:
+        return super().__str__()
+
+    def __str__(self) -> str:
+        if not self.outcome_unknown:
+            return self._describe()
+        return f"{self._describe().rstrip('. ')}; the outcome is unknown: check whether the change was made"
+
+
+class OutcomeUnknownError(ClientError):
+    """A change may or may not have been made, and the state that would show it cannot be read."""
+
+    outcome_unknown = True
+
+
+class GuardError(ClientError):
+    """A client-side safety check failed or could not be run. Nothing was written."""
 
 
 class ConfigError(ClientError):
-    """A setting that can't be used. ``option`` is its name, and ``file`` is where it was read (empty for arguments)."""
+    """An invalid setting. ``option`` is its name, and ``file`` its source (empty for arguments)."""
 
     def __init__(self, option: str, reason: str, file: str = "") -> None:
         self.option, self.reason, self.file = option, reason, file
         super().__init__(option, reason, file)
 
-    def __str__(self) -> str:
+    def _describe(self) -> str:
         return ": ".join(part for part in (self.file, self.option, self.reason) if part)
 
 
 class NodeUnreachableError(ClientError):
-    """There is no connection to ``address``. ``reason`` is the cause in words."""
+    """There is no connection to ``address``."""
 
     def __init__(self, address: Address, reason: str) -> None:
         self.address, self.reason = address, reason
         super().__init__(address, reason)
 
-    def __str__(self) -> str:
+    def _describe(self) -> str:
         return f"can't reach {self.address}: {self.reason}"
 
 
 class ConnectionClosedError(NodeUnreachableError):
-    """The connection was closed before anything was sent on it, since a call of another task ended badly there."""
+    """Another task's failed call closed the connection before this request was sent."""
 
     def __init__(self, address: Address) -> None:
         super().__init__(address, "the connection is closed")
@@ -57,72 +63,68 @@ class ConnectionClosedError(NodeUnreachableError):
 
 
 class ConnectionLostError(NodeUnreachableError):
-    """While ``api`` waited for its answer, the connection ended, or nothing came on it in time.
-
-    The server may or may not have carried the request out.
-    """
+    """The connection ended or timed out before the response to ``api``. The request may have been executed."""
 
     def __init__(self, address: Address, api: str, reason: str) -> None:
         super().__init__(address, reason)
         self.api = api
         self.args = (address, api, reason)
 
-    def __str__(self) -> str:
-        return f"no answer to {self.api} from {self.address}: {self.reason}"
+    def _describe(self) -> str:
+        return f"no response to {self.api} from {self.address}: {self.reason}"
 
 
 class AuthenticationError(ClientError):
-    """``address`` and this side can't talk to each other securely. Another try would end alike.
-
-    ``reason`` is a sentence about the node at this address, such as "refuses the login as alice".
-    """
+    """TLS or SASL failed for a reason that a retry won't fix. ``reason`` is a predicate about ``address``."""
 
     def __init__(self, address: Address, reason: str) -> None:
         self.address, self.reason = address, reason
         super().__init__(address, reason)
 
-    def __str__(self) -> str:
+    def _describe(self) -> str:
         return f"{self.address} {self.reason}"
 
 
 class NotReadyError(ClientError):
-    """According to ``address``, the cluster has nobody to talk to. The next election or registration ends this."""
+    """``address`` reports no active controller, or does not list the node that is needed."""
 
     def __init__(self, address: Address, reason: str) -> None:
         self.address, self.reason = address, reason
         super().__init__(address, reason)
 
-    def __str__(self) -> str:
+    def _describe(self) -> str:
         return f"{self.reason}, says {self.address}"
 
 
 class ProtocolError(ClientError):
-    """``address`` sent something that is not the answer to the request. The connection is closed."""
+    """``address`` sent an invalid response."""
+
+    api = ""
+    """The API whose response could not be decoded, if that is the cause."""
 
     def __init__(self, address: Address, reason: str) -> None:
         self.address, self.reason = address, reason
         super().__init__(address, reason)
 
-    def __str__(self) -> str:
-        return f"{self.address} does not answer as Kafka does: {self.reason}"
+    def _describe(self) -> str:
+        return f"{self.address} sent an invalid Kafka response: {self.reason}"
 
 
 class UnsupportedByServerError(ClientError):
-    """The server at ``address`` does not take ``api``, or no version or form of it that we have."""
+    """The server at ``address`` supports no usable version of ``api``. Nothing was sent."""
 
     def __init__(self, address: Address, api: str, reason: str) -> None:
         self.address, self.api, self.reason = address, api, reason
         super().__init__(address, api, reason)
 
-    def __str__(self) -> str:
+    def _describe(self) -> str:
         return f"{self.address} does not support {self.api}: {self.reason}"
 
 
 class AdminError(ClientError):
-    """The server refused. ``code`` is Kafka's error code, and ``server_message`` the server's text, which may be empty.
+    """The server returned the error ``code``. ``server_message`` may be empty.
 
-    ``after_lost_connection`` is true if an earlier try of the same call lost its connection. That try may have been
-    carried out.
+    ``after_lost_connection`` is true if an earlier attempt of the same call lost its response.
     """
 
     def __init__(self, api: str, code: int, server_message: str | None, address: Address) -> None:
@@ -137,25 +139,25 @@ class AdminError(ClientError):
 
     @property
     def retriable(self) -> bool:
-        """Whether the same call may succeed when it is tried again."""
+        """Whether a retry may succeed."""
         try:
             return ErrorCode(self.code).retriable
         except ValueError:
             return False
 
-    def __str__(self) -> str:
+    def _describe(self) -> str:
         text = f"{self.name} ({self.code}) from {self.address}"
         return f"{text}: {self.server_message}" if self.server_message else text
 
 
 class DeadlineError(ClientError):
-    """The call had no success within ``seconds``. ``last`` is how its last try ended."""
+    """The call did not succeed within ``seconds``. ``last`` is the error of its last attempt."""
 
     def __init__(self, seconds: float, last: ClientError) -> None:
         self.seconds, self.last = seconds, last
         super().__init__(seconds, last)
 
-    def __str__(self) -> str:
+    def _describe(self) -> str:
         return f"{self.last} (gave up after {self.seconds:g} s)"
 
 

@@ -1,10 +1,9 @@
-"""The calls about features (KIP-584): which levels a node supports, which are finalized in the cluster, and changes of
-these.
+"""Calls that describe and update feature levels (KIP-584).
 
     async with FeaturesAdmin(bootstrap_controllers="127.0.0.1:9093") as admin:
         results = await admin.update_features([FeatureUpdate("metadata.version", 33)], validate_only=True)
 
-Calls are routed and tried again as those of `AdminClient`.
+Calls are routed and retried as those of `AdminClient`.
 """
 
 from __future__ import annotations
@@ -12,19 +11,18 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-import trio
-
 from kafkaproto.client.cluster import ClusterAdmin, check
-from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import AdminError, UnsupportedByServerError
+from kafkaproto.client.quorum import read_quorum
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.constants import UpgradeType
 from kafkaproto.messages import UpdateFeaturesRequest, UpdateFeaturesResponse
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
+from kafkaproto.protocol.releases import KRAFT_VERSION
 
 API = "UpdateFeatures"
 UPGRADE_TYPE_FIRST_VERSION = 1
-"""In a request below this version there is no way to ask for a dry run, or to say whether a downgrade is allowed."""
+"""Earlier versions have neither a dry run nor upgrade types."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,29 +38,40 @@ class FeaturesAdmin(ClusterAdmin):
     """An admin client that also has the calls about features."""
 
     async def describe_features(self, node_id: int | None = None) -> NodeApiVersions:
-        """What one node says of features. Without ``node_id`` this is the active controller, or any broker.
+        """One node's view of the features. Without ``node_id`` this is the active controller, or any broker.
 
         Raises ``NotReadyError`` if no node of that id is listed.
         """
 
-        async def attempt(deadline: float) -> Connection:
-            if node_id is None:
-                return await self._for_writing(deadline)
-            return await self._listed(node_id, deadline)
+        async def attempt(deadline: float) -> NodeApiVersions:
+            connection = await (self._for_writing(deadline) if node_id is None else self._listed(node_id, deadline))
+            # Levels may have changed since the connection's handshake.
+            return await connection.handshake(deadline)
 
-        connection = await self._call(attempt)
-        # Asked again, since features may have changed after the connection was made.
-        return await connection.handshake(trio.current_time() + self._config.request_timeout_ms / 1000)
+        return await self._call(attempt)
+
+    async def has_dynamic_quorum(self) -> bool:
+        """Whether kraft.version 1 is in effect. Kafka 3.9 and 4.0 accept that level and stay static."""
+
+        async def attempt(deadline: float) -> bool:
+            quorum = await read_quorum(await self._for_writing(deadline), deadline)
+            return any(voter.directory_id.int for voter in quorum.voters)
+
+        return await self._call(attempt)
 
     async def update_features(
         self, updates: Sequence[FeatureUpdate], *, validate_only: bool = False
     ) -> Mapping[str, AdminError | None]:
-        """Finalize these levels: all of them or none. Returns the error of each feature, or ``None`` for success.
+        """Finalize these levels. Returns the error of each feature, or ``None`` if the controller accepted it.
 
-        Raises ``AdminError`` if the request is refused as a whole. CLUSTER_AUTHORIZATION_FAILED is one such error.
-        INVALID_UPDATE_VERSION is another; its text names the first feature that can't be changed, and the node that is
-        the reason. Raises ``UnsupportedByServerError`` for servers before 3.3.
+        Kafka raises kraft.version irreversibly even when it rejects another feature of the request, so such a request
+        is validated first. `has_dynamic_quorum` shows whether kraft.version took effect.
+
+        Raises ``AdminError`` if the whole request is rejected; INVALID_UPDATE_VERSION names the first blocked feature
+        and the blocking node. Raises ``UnsupportedByServerError`` for servers before 3.3.
         """
+        if not validate_only and len(updates) > 1 and any(u.feature == KRAFT_VERSION and u.level for u in updates):
+            await self.update_features(updates, validate_only=True)
 
         async def attempt(deadline: float) -> Mapping[str, AdminError | None]:
             connection = await self._for_writing(deadline)
@@ -78,13 +87,13 @@ class FeaturesAdmin(ClusterAdmin):
                 ],
                 validate_only=validate_only,
             )
-            answer = await connection.request(request, UpdateFeaturesResponse, deadline)
-            check(API, answer.error_code, answer.error_message, connection)
+            response = await connection.request(request, UpdateFeaturesResponse, deadline)
+            check(API, response.error_code, response.error_message, connection)
             found: dict[str, AdminError | None] = {update.feature: None for update in updates}
-            # Only servers before 4.0 may change some features and refuse others.
-            for result in answer.results:
+            # Only servers before 4.0 may change some features and reject others.
+            for result in response.results:
                 if result.error_code:
                     found[result.feature] = AdminError(API, result.error_code, result.error_message, connection.address)
             return found
 
-        return await self._call(attempt)
+        return await self._call(attempt, writes=None if validate_only else API)

@@ -4,9 +4,7 @@
         quorum = await admin.describe_metadata_quorum()
         await admin.remove_raft_voter(3001, quorum.voters[1].directory_id)
 
-Calls are routed and tried again as those of `AdminClient`, with one exception. If the leader answers a change of the
-voters with REQUEST_TIMED_OUT (7), the change may have been carried out. As in Kafka's client, it is then not tried
-again.
+As in Kafka's client, a voter change that gets REQUEST_TIMED_OUT is not retried; its outcome is unknown.
 """
 
 from __future__ import annotations
@@ -14,8 +12,9 @@ from __future__ import annotations
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 
-from kafkaproto.client.cluster import ClusterAdmin, check
+from kafkaproto.client.cluster import ClusterAdmin, Verifier, check
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import ProtocolError
 from kafkaproto.constants import METADATA_TOPIC
@@ -41,7 +40,7 @@ _MAY_BE_MADE = (ErrorCode.REQUEST_TIMED_OUT,)
 
 @dataclass(frozen=True, slots=True)
 class RaftEndpoint:
-    """The listener on which a voter takes the requests of the quorum."""
+    """A listener on which a voter receives Raft requests."""
 
     listener: str
     host: str
@@ -68,10 +67,7 @@ class Replica:
 
 @dataclass(frozen=True, slots=True)
 class QuorumInfo:
-    """The state of the metadata quorum.
-
-    ``endpoints`` has the addresses of the voters by id, if the server tells them.
-    """
+    """The state of the metadata quorum. ``endpoints`` has the voters' addresses by id, if the server returns them."""
 
     leader_id: int
     leader_epoch: int
@@ -81,10 +77,7 @@ class QuorumInfo:
     endpoints: Mapping[int, tuple[RaftEndpoint, ...]]
 
     def listeners(self) -> dict[str, list[Address]]:
-        """By the names of the listeners, where the voters take requests, the leader first.
-
-        Empty if the server tells no endpoints. It never tells how a listener is secured.
-        """
+        """The voters' addresses by listener name, the leader first. Security protocols are not available."""
         found: dict[str, list[Address]] = {}
         for voter_id in sorted(self.endpoints, key=lambda listener: (listener != self.leader_id, listener)):
             for endpoint in self.endpoints[voter_id]:
@@ -96,13 +89,10 @@ class QuorumAdmin(ClusterAdmin):
     """An admin client that also has the calls about the quorum."""
 
     async def describe_metadata_quorum(self) -> QuorumInfo:
-        """The state of the quorum, as its leader tells it. The error can be CLUSTER_AUTHORIZATION_FAILED."""
+        """The state of the quorum, from its leader. The error can be CLUSTER_AUTHORIZATION_FAILED."""
 
         async def attempt(deadline: float) -> QuorumInfo:
-            connection = await self._for_writing(deadline)
-            request = DescribeQuorumRequest(topics=[TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData()])])
-            answer = await connection.request(request, DescribeQuorumResponse, deadline)
-            return _quorum(answer, connection)
+            return await read_quorum(await self._for_writing(deadline), deadline)
 
         return await self._call(attempt)
 
@@ -112,10 +102,6 @@ class QuorumAdmin(ClusterAdmin):
         The errors are DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION in a static quorum, and REQUEST_TIMED_OUT
         if the leader can't reach the observer or another change is still under way.
         """
-
-        async def is_made() -> bool:
-            return await self._has_voter(voter_id, directory_id)
-
         request = AddRaftVoterRequest(
             cluster_id=None,
             timeout_ms=self._config.request_timeout_ms,
@@ -125,8 +111,8 @@ class QuorumAdmin(ClusterAdmin):
                 Listener(name=endpoint.listener, host=endpoint.host, port=endpoint.port) for endpoint in endpoints
             ],
         )
-        refusal = ErrorCode.DUPLICATE_VOTER
-        await self._change(request, AddRaftVoterResponse, refusal, final=_MAY_BE_MADE, is_made=is_made)
+        observe = partial(self._observe_voter, (voter_id, directory_id), wanted=True)
+        await self._change(request, AddRaftVoterResponse, ErrorCode.DUPLICATE_VOTER, observe, final=_MAY_BE_MADE)
 
     async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID) -> None:
         """Make a voter an observer. Returns when the change is committed.
@@ -134,29 +120,30 @@ class QuorumAdmin(ClusterAdmin):
         The errors are VOTER_NOT_FOUND, also for the only voter, UNSUPPORTED_VERSION in a static quorum, and
         REQUEST_TIMED_OUT if another change is still under way.
         """
-
-        async def is_made() -> bool:
-            return not await self._has_voter(voter_id, directory_id)
-
         request = RemoveRaftVoterRequest(cluster_id=None, voter_id=voter_id, voter_directory_id=directory_id)
-        refusal = ErrorCode.VOTER_NOT_FOUND
-        await self._change(request, RemoveRaftVoterResponse, refusal, final=_MAY_BE_MADE, is_made=is_made)
+        observe = partial(self._observe_voter, (voter_id, directory_id), wanted=False)
+        await self._change(request, RemoveRaftVoterResponse, ErrorCode.VOTER_NOT_FOUND, observe, final=_MAY_BE_MADE)
 
-    async def _has_voter(self, voter_id: int, directory_id: uuid.UUID) -> bool:
-        voters = (await self.describe_metadata_quorum()).voters
-        return (voter_id, directory_id) in ((voter.replica_id, voter.directory_id) for voter in voters)
+    async def _observe_voter(self, key: tuple[int, uuid.UUID], deadline: float, *, wanted: bool) -> Verifier | None:
+        def is_done(quorum: QuorumInfo) -> bool:
+            return wanted == any((voter.replica_id, voter.directory_id) == key for voter in quorum.voters)
+
+        async def verify() -> bool:
+            return is_done(await self.describe_metadata_quorum())
+
+        return None if is_done(await read_quorum(await self._for_writing(deadline), deadline)) else verify
 
 
-def _quorum(answer: DescribeQuorumResponse, connection: Connection) -> QuorumInfo:
-    partitions = [partition for topic in answer.topics for partition in topic.partitions]
-    found = [
-        (answer.error_code, answer.error_message),
-        *((partition.error_code, partition.error_message) for partition in partitions),
-    ]
-    for code, message in found:
-        check("DescribeQuorum", code, message, connection)
+async def read_quorum(connection: Connection, deadline: float) -> QuorumInfo:
+    """Send DescribeQuorum once."""
+    request = DescribeQuorumRequest(topics=[TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData()])])
+    response = await connection.request(request, DescribeQuorumResponse, deadline)
+    check("DescribeQuorum", response.error_code, response.error_message, connection)
+    partitions = [partition for topic in response.topics for partition in topic.partitions]
+    for partition in partitions:
+        check("DescribeQuorum", partition.error_code, partition.error_message, connection)
     if len(partitions) != 1:
-        raise ProtocolError(connection.address, f"DescribeQuorum has {len(partitions)} partitions instead of one")
+        raise ProtocolError(connection.address, f"DescribeQuorum has {len(partitions)} partitions instead of 1")
     partition = partitions[0]
     return QuorumInfo(
         partition.leader_id,
@@ -168,7 +155,7 @@ def _quorum(answer: DescribeQuorumResponse, connection: Connection) -> QuorumInf
             node.node_id: tuple(
                 RaftEndpoint(listener.name, listener.host, listener.port) for listener in node.listeners
             )
-            for node in answer.nodes
+            for node in response.nodes
         },
     )
 

@@ -1,11 +1,11 @@
-"""What admin calls return. The objects are frozen, and have no details of the protocol."""
+"""Immutable results of admin calls."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from kafkaproto.messages import ApiVersionsResponse
+from kafkaproto.messages import ApiVersionsResponse, RegisterControllerRecord
 from kafkaproto.protocol.addresses import Address
 
 
@@ -26,12 +26,9 @@ class Node:
 
 @dataclass(frozen=True, slots=True)
 class ClusterDescription:
-    """The nodes of a cluster: brokers if a broker was asked, else controllers.
+    """The brokers (if a broker was asked) or controllers of a cluster, ordered by id.
 
-    They are in ascending order of their ids.
-
-    If a controller was asked, ``controller_id`` is the active controller. If a broker was asked, it is any broker,
-    since each passes calls on to that one. It is -1 if there is none.
+    ``controller_id`` is the active controller, or an arbitrary broker if a broker was asked; -1 if there is none.
     """
 
     cluster_id: str | None
@@ -54,7 +51,7 @@ class ApiRange:
 class NodeApiVersions:
     """What a node supports.
 
-    * ``apis`` has the versions that it takes of each api, by api key.
+    * ``apis`` has the version range of each API, by API key.
     * ``supported_features`` has the lowest and the highest level of each feature, by name.
     * ``finalized_features`` has the level of each feature that is in force, by name.
     """
@@ -66,10 +63,24 @@ class NodeApiVersions:
 
     @classmethod
     def of(cls, response: ApiVersionsResponse) -> NodeApiVersions:
-        """What the answer says, which must have no error code."""
+        """Convert a successful response."""
         return cls(
             {key.api_key: ApiRange(key.min_version, key.max_version) for key in response.api_keys},
             {feature.name: (feature.min_version, feature.max_version) for feature in response.supported_features},
             {feature.name: feature.max_version_level for feature in response.finalized_features},
             response.finalized_features_epoch,
         )
+
+
+@dataclass(frozen=True, slots=True)
+class Decommission:
+    """The result of ``decommission_controller(..., reregister=True)``.
+
+    ``checks`` describes the guards that passed. ``api`` made the change, and is ``None`` if none was needed. ``record``
+    is the stored registration, or ``None`` if it was deleted. A dry run returns the API that would be tried first, and
+    the record that ControllerRegistration would write.
+    """
+
+    checks: tuple[str, ...]
+    api: str | None
+    record: RegisterControllerRecord | None

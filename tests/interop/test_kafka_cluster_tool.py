@@ -111,7 +111,7 @@ def test_what_a_mock_does_not_support() -> None:
     """35 and a missing key 94: exit 0 and stdout for upstream's command, a refusal for ours."""
     for options, reason in (
         (("--metadata-version", "4.3"), "UNSUPPORTED_VERSION"),
-        (("--release", "4.2"), "does not list api key 94"),
+        (("--release", "4.2"), "does not list API key 94"),
     ):
         with mock("--behaviour", "vanilla", "--register", "9990=4.0", *options) as bootstrap:
             code, out, err = unregister(bootstrap, 9990)
@@ -249,7 +249,7 @@ def test_the_wrong_kind_of_bootstrap(real_cluster: RealCluster, kafka_tools: Get
     ("version", "metadata_version", "reason"),
     [
         ("4.4.0", "4.3", "raise metadata.version"),
-        ("4.2.1", None, "does not list api key 94"),
+        ("4.2.1", None, "does not list API key 94"),
         ("4.0.2", "3.6", "3.7-IV0"),
     ],
 )

@@ -1,6 +1,6 @@
 """What ``kafka-cluster`` prints: the table of endpoints, and the versions of each node.
 
-Columns, their widths and the blanks at the end of a line are those of Kafka 4.4.0's tool.
+Columns, their widths and trailing spaces are those of Kafka 4.4.0's tool.
 """
 
 from __future__ import annotations
@@ -8,9 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kafkaproto.client.errors import ClientError
-from kafkaproto.client.views import ApiRange, Node, NodeApiVersions
+from kafkaproto.client.views import ApiRange, Decommission, Node, NodeApiVersions
+from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import RELEASES, ApiFacts, release_facts
 from kafkaproto.tools.runner import one_line
+from kafkaproto.uuids import uuid_to_text
 
 
 def endpoints_table(nodes: Sequence[Node], *, controllers: bool) -> Iterator[str]:
@@ -34,14 +36,14 @@ def endpoints_table(nodes: Sequence[Node], *, controllers: bool) -> Iterator[str
 
 
 def api_versions_lines(node: Node, found: NodeApiVersions | ClientError) -> Iterator[str]:
-    """A line for the node, one for each api, and a closing one. A node that did not answer has only one line."""
+    """A line for the node, one for each API, and a closing one. A node that did not respond has only one line."""
     rack = "null" if node.rack is None else node.rack
     head = f"{node.host}:{node.port} (id: {node.id} rack: {rack} isFenced: {str(node.is_fenced).lower()}) ->"
     if isinstance(found, ClientError):
         yield f"{head} ERROR: {one_line(str(found))}"
         return
     known = release_facts(RELEASES[-1]).apis
-    # The apis that the node lists, and those that it lacks but a broker has.
+    # The APIs that the node lists, and those that it lacks but a broker has.
     keys = sorted({*found.apis, *(key for key, api in known.items() if "broker" in api.listeners)})
     yield f"{head} ("
     for key in keys:
@@ -65,3 +67,28 @@ def _api_line(key: int, theirs: ApiRange | None, ours: ApiFacts | None) -> str:
     else:
         usable = f"usable: {min(ours.max_unstable, theirs.max)}"
     return f"{name}{versions} [{usable}]"
+
+
+def decommission_lines(controller_id: int, result: Decommission, *, dry_run: bool) -> Iterator[str]:
+    """The checks that passed, what was or would be written, and the record."""
+    yield f"Checks of controller {controller_id}:"
+    yield from (f"  ok: {check}" for check in result.checks)
+    record = result.record
+    if record is None:
+        yield "The registration is deleted."
+        return
+    if result.api is None:
+        yield "Nothing to write: the registration is already decommissioned."
+        return
+    if not dry_run:
+        yield f"Written with {result.api}, and read back:"
+    elif result.api == "UnregisterController":
+        yield "DRY RUN: would send API key 94, and if the cluster can't serve it, write:"
+    else:
+        yield "DRY RUN: would write:"
+    yield f"  incarnation id: {uuid_to_text(record.incarnation_id)}"
+    yield f"  ZkMigrationReady: {str(record.zk_migration_ready).lower()}"
+    for point in record.end_points:
+        yield f"  endpoint: {point.name}://{Address(point.host, point.port)}"
+    for feature in record.features:
+        yield f"  {feature.name}: {feature.min_supported_version}-{feature.max_supported_version}"

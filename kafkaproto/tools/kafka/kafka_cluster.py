@@ -1,9 +1,7 @@
-"""``kafka-cluster``: Kafka's own tool, with one more command, ``decommission-controller``.
+"""``kafka-cluster`` with the options, output and exit codes of Kafka 4.4.0, plus ``decommission-controller``.
 
-The other commands have the options, forms of output and exit codes of 4.4.0. If the cluster does not support what is
-asked (UNSUPPORTED_VERSION, or no such request), they print a line on stdout and end with 0. After other failures they
-print a line on stderr and end with 1. ``decommission-controller`` does the latter after every refusal (KAFKA-20295,
-D18).
+As in Kafka, a command that the cluster does not support prints a line on stdout and exits with 0.
+``decommission-controller`` exits with 1 after every rejection.
 """
 
 from __future__ import annotations
@@ -17,7 +15,7 @@ from kafkaproto.tools.arguments import ToolParser, add_bootstrap, add_command_co
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, one_line, run_tool
 
 if TYPE_CHECKING:
-    from kafkaproto.client import AdminError
+    from kafkaproto.client import ClientError
     from kafkaproto.client.cluster import ClusterAdmin
 
 TOOL = "kafka-cluster"
@@ -36,26 +34,39 @@ Only for a controller whose process is stopped and not coming back:
   - One that starts again registers again, and counts again.
   - One that still runs while it is decommissioned does not count until it restarts, and meanwhile the cluster may be
     upgraded to what it can't run. One that still runs while it is unregistered registers again at once.
-  - The active controller can't be taken. A voter is removed from the quorum first, by "kafka-metadata-quorum
+  - The active controller is rejected. A voter is removed from the quorum first, by "kafka-metadata-quorum
     remove-controller". An id that stays in a setting controller.quorum.voters after its registration is gone blocks
     every upgrade: take it out of that setting on every node first."""
 
-_RELEASES_WITH_IT = "let all controllers run a release that has it: 4.4, or 4.0 to 4.3 with this command"
+_REREGISTER = """
+
+--reregister, for stock Kafka from 3.7 on:
+  Where the cluster can't serve API key 94, this replaces the registration by one that supports every feature level.
+  That records ranges the node never had, and Apache Kafka does not endorse it. Starting the node undoes it, but only
+  until higher levels are finalized: after that the node can't run on its old release.
+  The id must be registered, not active, not a voter, not in controller.quorum.voters, and not fetch for 10 s.
+  It needs --bootstrap-controller, and the permissions ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster.
+
+with Kafka's own software alone, in a dynamic quorum:
+  Format an empty directory for the id with --no-initial-controllers, start a controller of the new release on it, and
+  stop it once it has registered. Repeat that before each later upgrade."""
+
+_USE_REREGISTER = "on stock Kafka, add --reregister (see --help)"
 
 _WHAT_TO_DO = {
     31: "ask for the permission ALTER on the cluster",
-    35: "raise metadata.version first: a controller with this command needs 3.7-IV0, any other needs 4.4-IV2",
+    35: f"it needs metadata.version 3.7-IV0, and stock 4.4 needs 4.4-IV2; {_USE_REREGISTER}",
     41: "try again when the quorum has elected a leader",
     42: "stop that controller and make sure that it is neither active nor a voter of the quorum, then try again",
     136: 'nothing counts under this id; "kafka-cluster list-endpoints" at the controllers shows which ids there are',
 }
 
 _INSTRUCTIONS = ("controller.quorum.voters", "remove-controller")
-"""If the server's text names this setting or this command, it already says what to do about a voter (D9, D10)."""
+"""If the server's text names this setting or this command, it already says what to do about a voter."""
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the tool, and return its exit code. Raises ``SystemExit`` for wrong arguments and for help."""
+    """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     arguments = build_parser().parse_args(argv)
     command: Callable[[ClusterAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
 
@@ -64,7 +75,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
         config = load_config(arguments, TOOL)
         if getattr(arguments, "include_fenced_brokers", False) and arguments.bootstrap_controller is not None:
-            raise ToolError("--include-fenced-brokers goes with --bootstrap-server: controllers are never fenced")
+            raise ToolError("--include-fenced-brokers requires --bootstrap-server: controllers are never fenced")
         async with ClusterAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             return await command(admin, arguments)
 
@@ -72,8 +83,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def build_parser() -> ToolParser:
-    """The parser for the words of the command."""
-    parser = ToolParser(prog=TOOL, description="Looks at a cluster, and takes nodes out of its metadata.")
+    """Build the argument parser."""
+    parser = ToolParser(prog=TOOL, description="Describes a cluster, and unregisters its nodes.")
     commands = parser.add_subparsers(metavar="COMMAND", required=True, dest="name")
 
     def add(
@@ -102,14 +113,16 @@ def build_parser() -> ToolParser:
         "decommission-controller",
         _decommission_controller,
         "Takes a controller that is stopped and not coming back out of upgrade decisions.",
-        _LIFECYCLE,
+        _LIFECYCLE + _REREGISTER,
     )
     retired.add_argument(
         "--controller-id", "--id", "-i", dest="id", type=int32, required=True, help="id of the controller"
     )
+    retired.add_argument("--reregister", action="store_true", help="also work on stock Kafka; see below")
+    retired.add_argument("--dry-run", action="store_true", help="with --reregister: show the checks and the record")
     endpoints = add("list-endpoints", _list_endpoints, "Lists the brokers, or the controllers, with their addresses.")
     endpoints.add_argument("--include-fenced-brokers", action="store_true", help="list fenced brokers as well")
-    add("api-versions", _api_versions, "Shows which requests each broker, or controller, takes.")
+    add("api-versions", _api_versions, "Shows the API versions of each broker or controller.")
     return parser
 
 
@@ -140,7 +153,7 @@ async def _or_unsupported(call: Awaitable[None], done: str, what: str) -> int:
     try:
         await call
     except (AdminError, UnsupportedByServerError) as error:
-        if isinstance(error, AdminError) and error.code != 35:
+        if error.outcome_unknown or (isinstance(error, AdminError) and error.code != 35):
             raise
         print(one_line(f"The target cluster does not support {what}: {error}"))
     else:
@@ -149,37 +162,49 @@ async def _or_unsupported(call: Awaitable[None], done: str, what: str) -> int:
 
 
 async def _decommission_controller(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
-    from kafkaproto.client import AdminError, DeadlineError, NotReadyError, UnsupportedByServerError
+    from kafkaproto.client import ClientError
+    from kafkaproto.tools.kafka.cluster_text import decommission_lines
 
+    if arguments.dry_run and not arguments.reregister:
+        raise ToolError("--dry-run requires --reregister")
+    if arguments.reregister and arguments.bootstrap_controller is None:
+        raise ToolError("--reregister requires --bootstrap-controller: its guards can't be checked through a broker")
     try:
-        await admin.decommission_controller(arguments.id)
-    except UnsupportedByServerError as error:
-        # UNSUPPORTED_VERSION is also the answer of a server that has the request, but not the metadata.version for it.
-        advice = "" if error.api != "UnregisterController" else f"; {_RELEASES_WITH_IT}"
-        raise ToolError(
-            f"controller {arguments.id} is not decommissioned: UNSUPPORTED_VERSION (35): {error}{advice}"
-        ) from None
-    except (AdminError, NotReadyError, DeadlineError) as error:
-        refusal = error.last if isinstance(error, DeadlineError) else error
-        if isinstance(refusal, NotReadyError):
-            # A controller answers a change with this error while none is active.
-            refusal = AdminError("UnregisterController", 41, str(refusal), refusal.address)
-        if not isinstance(refusal, AdminError):
-            raise
-        raise ToolError(_refused(arguments.id, refusal)) from None
-    print(
-        f"Controller {arguments.id} no longer counts for upgrades; it may still be listed. "
-        "It counts again if its process starts again."
-    )
+        result = await admin.decommission_controller(
+            arguments.id, reregister=arguments.reregister, dry_run=arguments.dry_run
+        )
+    except ClientError as error:
+        if error.outcome_unknown:
+            raise ToolError(f"controller {arguments.id} may or may not be decommissioned: {error}") from None
+        reason = str(error) if arguments.reregister else _explain(error)
+        raise ToolError(f"controller {arguments.id} is not decommissioned: {reason}") from None
+    if result is not None:
+        for line in decommission_lines(arguments.id, result, dry_run=arguments.dry_run):
+            print(line)
+    if not arguments.dry_run:
+        print(
+            f"Controller {arguments.id} no longer counts for upgrades; it may still be listed. "
+            "It counts again if its process starts again."
+        )
     return SUCCESS
 
 
-def _refused(controller_id: int, error: AdminError) -> str:
-    reason = error.server_message.rstrip(". ") or "no reason given"
-    refused = f"controller {controller_id} is not decommissioned: {error.name} ({error.code}): {reason}"
-    if error.code == 42 and any(instruction in reason for instruction in _INSTRUCTIONS):
-        return refused
-    return f"{refused}; {_WHAT_TO_DO.get(error.code, 'nothing was changed')}"
+def _explain(error: ClientError) -> str:
+    """The error, with what to do about it."""
+    from kafkaproto.client import AdminError, DeadlineError, NotReadyError, UnsupportedByServerError
+
+    cause = error.last if isinstance(error, DeadlineError) else error
+    if isinstance(cause, UnsupportedByServerError):
+        advice = f"; {_USE_REREGISTER}" if cause.api == "UnregisterController" else ""
+        return f"UNSUPPORTED_VERSION (35): {cause}{advice}"
+    if isinstance(cause, NotReadyError):
+        return f"NOT_CONTROLLER (41): {cause}; {_WHAT_TO_DO[41]}"
+    if not isinstance(cause, AdminError):
+        return str(error)
+    text = f"{cause.name} ({cause.code}): {cause.server_message.rstrip('. ') or 'no reason given'}"
+    if cause.code == 42 and any(instruction in text for instruction in _INSTRUCTIONS):
+        return text
+    return f"{text}; {_WHAT_TO_DO.get(cause.code, 'nothing was changed')}"
 
 
 async def _list_endpoints(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:

@@ -28,7 +28,7 @@ NODES = (BROKERS, LOGGERS)
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the tool, and return its exit code. Raises ``SystemExit`` for wrong arguments and for help."""
+    """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
     _resolve(parser, arguments)
@@ -58,13 +58,13 @@ class _Parser(ToolParser):
 
 
 def build_parser() -> ToolParser:
-    """The parser for the words of the command."""
+    """Build the argument parser."""
     what = "Shows and changes configs of topics, brokers, groups and client metrics, and levels of loggers."
     parser = _Parser(prog=TOOL, description=what)
     where = parser.add_mutually_exclusive_group(required=True)
     where.add_argument("--bootstrap-server", metavar="HOST:PORT,...", help="brokers to connect to first")
     where.add_argument("--bootstrap-controller", metavar="HOST:PORT,...", help="controllers to connect to first")
-    parser.add_argument("--command-config", metavar="FILE", help="properties file with settings of the client")
+    parser.add_argument("--command-config", metavar="FILE", help="client properties file")
     action = parser.add_mutually_exclusive_group(required=True)
     action.add_argument("--alter", action="store_true", help="change configs")
     action.add_argument("--describe", action="store_true", help="show configs")

@@ -1,44 +1,43 @@
-"""``kafka-features``: Kafka's own tool, with the options, forms of output and exit codes of 4.4.0.
+"""``kafka-features`` with the options, output and exit codes of Kafka 4.4.0.
 
-An update prints a line for each feature on stdout, whether it succeeded or not. If any failed, stderr says how many,
-and the exit code is 1. If all failed for the same reason, that reason is printed once, after these lines. Kafka's own
-tool repeats it in each line.
+An update prints a line per feature on stdout. Unlike Kafka's tool, it checks the response against the cluster's state:
+a rejected request may have changed a level, and an accepted kraft.version may have had no effect.
 """
 
 from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.arguments import FAILURE, HelpfulToolParser, ToolParser, int32
+from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, int32
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, one_line, run_tool
 
 if TYPE_CHECKING:
-    from kafkaproto.client.errors import ClientError
     from kafkaproto.client.features import FeaturesAdmin
     from kafkaproto.client.views import NodeApiVersions
-    from kafkaproto.constants import UpgradeType
 
 TOOL = "kafka-features"
 
 _DEPRECATED_METADATA = "The option --metadata is deprecated and may go away; use --release-version."
 
 _BLOCKED = """\
-All features are changed, or none. A refusal names the first node that stands against it:
+An update can be partial: Kafka raises kraft.version irreversibly even when it rejects another feature, and before 4.0
+it decides each feature separately. So a request with kraft.version is validated first, and after a failure the levels
+that did change are reported. A rejection names the first blocking node:
   a broker      Start it with a release that supports the level, or, if it is gone for good:
                 kafka-cluster unregister --id ID
   a controller  Start it with a release that supports the level, or, if it is stopped and not coming back:
                 kafka-cluster unregister-controller --id ID, where metadata.version is 4.4-IV2 or later;
-                kafka-cluster decommission-controller --controller-id ID, on releases that have that command.
+                kafka-cluster decommission-controller --controller-id ID below that (--reregister on stock Kafka).
                 A voter is removed from the quorum first, by kafka-metadata-quorum remove-controller.
   not registered  An id of controller.quorum.voters that no controller has registered under. Start that controller,
                 or take the id out of the setting on every node."""
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the tool, and return its exit code. Raises ``SystemExit`` for wrong arguments and for help."""
+    """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
     if arguments.lookup is not None:
@@ -60,14 +59,14 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def build_parser() -> ToolParser:
-    """The parser for the words of the command."""
+    """Build the argument parser."""
     parser = HelpfulToolParser(
         prog=TOOL, description="Shows the features of a cluster, and changes their finalized levels."
     )
     where = parser.add_mutually_exclusive_group()
     where.add_argument("--bootstrap-server", metavar="HOST:PORT,...", help="brokers to connect to first")
     where.add_argument("--bootstrap-controller", metavar="HOST:PORT,...", help="controllers to connect to first")
-    parser.add_argument("--command-config", metavar="FILE", help="properties file with settings of the client")
+    parser.add_argument("--command-config", metavar="FILE", help="client properties file")
     commands = parser.add_subparsers(metavar="COMMAND", required=True, dest="name")
 
     def add(name: str, summary: str, epilog: str | None = None) -> ToolParser:
@@ -79,25 +78,25 @@ def build_parser() -> ToolParser:
     describe.add_argument("--node-id", type=int32, metavar="ID", help="node to ask; default: any")
     describe.set_defaults(command=_describe)
     upgrade = add("upgrade", "Raises finalized levels.", _BLOCKED)
-    upgrade.set_defaults(command=_upgrade, check=_upgrade_levels)
+    upgrade.set_defaults(command=_update, verb="upgrade", check=_upgrade_levels)
     downgrade = add("downgrade", "Lowers finalized levels.")
-    downgrade.set_defaults(command=_downgrade, check=_downgrade_levels)
+    downgrade.set_defaults(command=_update, verb="downgrade", check=_downgrade_levels)
     for changing in (upgrade, downgrade):
         changing.add_argument("--metadata", metavar="VERSION", help="deprecated: a metadata.version, as 3.9-IV0")
         changing.add_argument("--release-version", metavar="VERSION",
-                              help="all features as that release has them, as 4.0 or 3.9-IV0")  # fmt: skip
+                              help="the default levels of a release, such as 4.0 or 3.9-IV0")  # fmt: skip
     disable = add("disable", "Lowers finalized levels to 0.")
-    disable.set_defaults(command=_disable, check=_disabled_levels)
+    disable.set_defaults(command=_update, verb="disable", check=_disabled_levels)
     for changing, form in ((upgrade, "FEATURE=LEVEL"), (downgrade, "FEATURE=LEVEL"), (disable, "FEATURE")):
         changing.add_argument("--feature", metavar=form, action="append", default=[], help="may be repeated")
-        changing.add_argument("--dry-run", action="store_true", help="let the cluster check it, and change nothing")
+        changing.add_argument("--dry-run", action="store_true", help="validate only")
     for changing in (downgrade, disable):
         changing.add_argument("--unsafe", action="store_true", help="even if metadata is lost")
 
-    mapping = add("version-mapping", "Shows the levels that a release's metadata.version goes with.")
+    mapping = add("version-mapping", "Shows the default feature levels of a release.")
     mapping.add_argument("--release-version", metavar="VERSION", help="as 4.0 or 3.9-IV0; default: the latest")
     mapping.set_defaults(lookup=_mapping)
-    dependencies = add("feature-dependencies", "Shows what levels of features need.")
+    dependencies = add("feature-dependencies", "Shows the dependencies of feature levels.")
     dependencies.add_argument(
         "--feature", metavar="FEATURE=LEVEL", action="append", required=True, help="may be repeated"
     )
@@ -105,7 +104,7 @@ def build_parser() -> ToolParser:
     return parser
 
 
-# -- what needs no cluster
+# -- offline commands
 
 
 async def _look_up(arguments: argparse.Namespace) -> int:
@@ -131,6 +130,8 @@ def _dependencies(arguments: argparse.Namespace) -> None:
 
 
 async def _describe(admin: FeaturesAdmin, arguments: argparse.Namespace) -> int:
+    if arguments.node_id is not None and arguments.node_id < 0:
+        raise ToolError(f"--node-id can't be negative: {arguments.node_id}")
     for line in description_lines(await admin.describe_features(arguments.node_id)):
         print(line)
     return SUCCESS
@@ -207,73 +208,10 @@ def _some(levels: dict[str, int], verb: str) -> dict[str, int]:
     return levels
 
 
-async def _upgrade(admin: FeaturesAdmin, arguments: argparse.Namespace) -> int:
-    from kafkaproto.constants import UpgradeType
+async def _update(admin: FeaturesAdmin, arguments: argparse.Namespace) -> int:
+    from kafkaproto.tools.kafka.feature_updates import update_features
 
-    return await _update(admin, arguments, UpgradeType.UPGRADE, "upgrade", "upgraded")
-
-
-async def _downgrade(admin: FeaturesAdmin, arguments: argparse.Namespace) -> int:
-    return await _update(admin, arguments, _downgrade_type(arguments), "downgrade", "downgraded")
-
-
-async def _disable(admin: FeaturesAdmin, arguments: argparse.Namespace) -> int:
-    return await _update(admin, arguments, _downgrade_type(arguments), "disable", "disabled", with_level=False)
-
-
-def _downgrade_type(arguments: argparse.Namespace) -> UpgradeType:
-    from kafkaproto.constants import UpgradeType
-
-    return UpgradeType.UNSAFE_DOWNGRADE if arguments.unsafe else UpgradeType.SAFE_DOWNGRADE
-
-
-async def _update(
-    admin: FeaturesAdmin,
-    arguments: argparse.Namespace,
-    upgrade_type: UpgradeType,
-    verb: str,
-    done: str,
-    *,
-    with_level: bool = True,
-) -> int:
-    from kafkaproto.client.errors import ClientError
-    from kafkaproto.client.features import FeatureUpdate
-
-    levels: Mapping[str, int] = arguments.levels
-    updates = [FeatureUpdate(name, level, upgrade_type) for name, level in sorted(levels.items())]
-    found: Mapping[str, ClientError | None]
-    try:
-        found = await admin.update_features(updates, validate_only=arguments.dry_run)
-    except ClientError as refusal:
-        found = dict.fromkeys(levels, refusal)
-    reasons = {name: _reason(error) for name, error in found.items() if error is not None}
-    common = len(updates) > 1 and len(reasons) == len(updates) and len({*reasons.values()}) == 1
-    for update in updates:
-        to = f" to {update.level}" if with_level else ""
-        if update.feature not in reasons:
-            success = f"can be {done}" if arguments.dry_run else f"was {done}"
-            print(f"{one_line(update.feature)} {success}{to}.")
-        else:
-            failure = "Can not" if arguments.dry_run else "Could not"
-            reason = "" if common else f" {reasons[update.feature]}"
-            print(f"{failure} {verb} {one_line(update.feature)}{to}.{reason}")
-    if not reasons:
-        return SUCCESS
-    if common:
-        print(f"The reason for each: {reasons[updates[0].feature]}")
-    print(f"{len(reasons)} out of {len(updates)} operation(s) failed.", file=sys.stderr)
-    return FAILURE
-
-
-def _reason(error: ClientError) -> str:
-    from kafkaproto.client.errors import AdminError
-    from kafkaproto.protocol.error_codes import ErrorCode
-
-    if isinstance(error, AdminError) and error.server_message:
-        # If a controller refuses a level, its text alone says enough.
-        named = "" if error.code == ErrorCode.INVALID_UPDATE_VERSION else f"{error.name} ({error.code}): "
-        return one_line(f"{named}{error.server_message}")
-    return one_line(str(error))
+    return await update_features(admin, arguments, TOOL)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,6 @@
-"""``kafka-metadata-quorum``: Kafka's own tool, with the options, forms of output and exit codes of 4.4.0.
+"""``kafka-metadata-quorum`` with the options, output and exit codes of Kafka 4.4.0.
 
-``remove-controller --unregister`` removes the voter, and unregisters it only if that succeeded. If either step fails,
-the tool says how far it came, points to ``kafka-cluster unregister-controller``, and ends with 1 (U4).
+``remove-controller --unregister`` unregisters only after the removal succeeded, and reports which step failed.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, int32
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
 
 if TYPE_CHECKING:
-    from kafkaproto.client import ClientConfig
+    from kafkaproto.client import ClientConfig, ClientError
     from kafkaproto.client.quorum import QuorumAdmin
 
 TOOL = "kafka-metadata-quorum"
@@ -31,7 +30,7 @@ If the first fails, the second is not tried. If the second fails, the controller
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the tool, and return its exit code. Raises ``SystemExit`` for wrong arguments and for help."""
+    """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     arguments = build_parser().parse_args(argv)
     command: Callable[[QuorumAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
     check: Callable[[argparse.Namespace], None] = arguments.check
@@ -48,11 +47,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _own_settings(arguments: argparse.Namespace) -> ClientConfig | None:
-    """The settings for ``add-controller``, which are in the controller's own file.
-
-    Most settings in there are not for clients, so there is no warning about them.
-    """
-    if arguments.name != "add-controller":
+    """The client settings for ``add-controller``: the controller's own file, so unknown keys get no warning."""
+    if arguments.command is not _add:
         return None
     from kafkaproto.client import ClientConfig
 
@@ -60,7 +56,7 @@ def _own_settings(arguments: argparse.Namespace) -> ClientConfig | None:
 
 
 def build_parser() -> ToolParser:
-    """The parser for the words of the command."""
+    """Build the argument parser."""
     parser = HelpfulToolParser(
         prog=TOOL, description="Shows the quorum of a cluster's controllers, and changes its voters."
     )
@@ -68,20 +64,20 @@ def build_parser() -> ToolParser:
     where.add_argument("--bootstrap-server", metavar="HOST:PORT,...", help="brokers to connect to first")
     where.add_argument("--bootstrap-controller", metavar="HOST:PORT,...", help="controllers to connect to first")
     parser.add_argument("--command-config", metavar="FILE",
-                        help="properties file with settings of the client; for add-controller the new controller's own "
+                        help="client properties file; for add-controller the new controller's own "
                         "file, from which its id, directory and listeners are taken too")  # fmt: skip
     commands = parser.add_subparsers(metavar="COMMAND", required=True, dest="name")
 
     describe = commands.add_parser("describe", help="show the quorum", description="Shows the quorum.")
     describe.add_argument("--status", action="store_true", help="leader, epoch, voters and observers in short")
-    describe.add_argument("--replication", action="store_true", help="how far each voter and observer has come")
+    describe.add_argument("--replication", action="store_true", help="offset and lag of each replica")
     describe.add_argument("--human-readable", action="store_true", help="with --replication: times as ages")
     describe.set_defaults(command=_describe, check=_check_describe)
 
     add = commands.add_parser(
         "add-controller", help="make an observer a voter", description="Makes a running observer a voter."
     )
-    add.add_argument("--dry-run", action="store_true", help="say what would be done")
+    add.add_argument("--dry-run", action="store_true", help="show the change without making it")
     add.set_defaults(command=_add, check=_check_add)
 
     remove = commands.add_parser(
@@ -90,7 +86,7 @@ def build_parser() -> ToolParser:
     remove.add_argument("--controller-id", "-i", type=int32, required=True, metavar="ID", help="id of the voter")
     remove.add_argument("--controller-directory-id", "-d", required=True, metavar="ID",
                         help="id of the voter's metadata directory, as describe shows it")  # fmt: skip
-    remove.add_argument("--dry-run", action="store_true", help="say what would be done")
+    remove.add_argument("--dry-run", action="store_true", help="show the change without making it")
     remove.add_argument("--unregister", action="store_true", help="delete the controller's registration afterwards")
     remove.set_defaults(command=_remove, check=_check_remove)
     return parser
@@ -105,7 +101,7 @@ def _check_describe(arguments: argparse.Namespace) -> None:
     if not arguments.status and not arguments.replication:
         raise ToolError("describe needs --status or --replication")
     if arguments.status and arguments.human_readable:
-        raise ToolError("--human-readable goes with --replication only")
+        raise ToolError("--human-readable requires --replication")
 
 
 async def _describe(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
@@ -181,20 +177,42 @@ async def _remove(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
     try:
         await admin.remove_raft_voter(controller_id, arguments.directory)
     except ClientError as error:
+        state = "may or may not be" if error.outcome_unknown else "is not"
         raise ToolError(
-            f"controller {controller_id} is not removed from the voters, and was not unregistered: "
-            f"{str(error).rstrip('. ')}{_pointer(controller_id)}"
+            f"controller {controller_id} {state} removed from the voters, and was not unregistered: "
+            f"{str(error).rstrip('. ')}{await _advice(admin, controller_id, error)}"
         ) from None
     print(f"Removed {what}")
     try:
         await admin.unregister_controller(controller_id)
     except ClientError as error:
+        state = "may or may not be" if error.outcome_unknown else "is not"
         raise ToolError(
-            f"controller {controller_id} is removed from the voters and stays so, but is not unregistered: "
+            f"controller {controller_id} is removed from the voters and stays so, but {state} unregistered: "
             f"{str(error).rstrip('. ')}{_pointer(controller_id)}"
         ) from None
     print(f"Unregistered KRaft controller {controller_id}")
     return SUCCESS
+
+
+async def _advice(admin: QuorumAdmin, controller_id: int, error: ClientError) -> str:
+    """What to do after a failed removal. Unregistering is safe only for an id that is not a voter."""
+    from kafkaproto.client import AdminError, ClientError
+    from kafkaproto.protocol.error_codes import ErrorCode
+    from kafkaproto.uuids import uuid_to_text
+
+    definite = (ErrorCode.UNSUPPORTED_VERSION, ErrorCode.VOTER_NOT_FOUND)
+    if error.outcome_unknown or not isinstance(error, AdminError) or error.code not in definite:
+        return ""
+    try:
+        voters = {voter.replica_id: voter.directory_id for voter in (await admin.describe_metadata_quorum()).voters}
+    except ClientError:
+        return f". Make sure that it is not a voter{_pointer(controller_id)}"
+    if controller_id not in voters:
+        return _pointer(controller_id)
+    if not voters[controller_id].int:
+        return f". First remove it from controller.quorum.voters on every node{_pointer(controller_id)}"
+    return f". It is still a voter, with directory id {uuid_to_text(voters[controller_id])}"
 
 
 def _pointer(controller_id: int) -> str:

@@ -17,7 +17,7 @@ TOOL = "kafka-storage"
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the tool, and return its exit code. Raises ``SystemExit`` for wrong arguments and for help."""
+    """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     arguments = build_parser().parse_args(argv)
     command: Callable[[argparse.Namespace], int] = arguments.command
 
@@ -28,7 +28,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def build_parser() -> ToolParser:
-    """The parser for the words of the command."""
+    """Build the argument parser."""
     parser = HelpfulToolParser(
         prog=TOOL, description="Prepares the log directories of a node, and shows what they hold."
     )

@@ -23,6 +23,7 @@ from kafkaproto.client import (
     Node,
     NodeUnreachableError,
     NotReadyError,
+    OutcomeUnknownError,
     UnsupportedByServerError,
 )
 from kafkaproto.messages import (
@@ -34,7 +35,6 @@ from kafkaproto.messages import (
     RemoveRaftVoterResponse,
     UnregisterControllerRequest,
 )
-from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_quorum_response import PartitionData, ReplicaState, TopicData
 from kafkaproto.messages.metadata_response import MetadataResponseBroker
 from tests.unit.client.scripted import (
@@ -52,6 +52,7 @@ from tests.unit.client.scripted import (
 
 A, B, C = Address("a", 1), Address("b", 2), Address("c", 3)
 DIRECTORY, OTHER = uuid.UUID(int=1), uuid.UUID(int=2)
+DENIED = DescribeQuorumResponse(error_code=31)
 
 
 def client(network: Network, *bootstrap: Address, retries: int = 2**31 - 1) -> AdminClient:
@@ -203,7 +204,7 @@ async def test_a_lost_connection_is_tried_again(nursery: trio.Nursery, autojump_
     async with admin:
         await admin.unregister_controller(5)
     assert node.keys() == [60, 94, 60, 94]
-    assert heard == ["no answer to UnregisterController from a:1: it closed the connection before an answer"]
+    assert heard == ["no response to UnregisterController from a:1: it closed the connection before a response"]
 
 
 Change = Callable[[AdminClient], Awaitable[None]]
@@ -223,38 +224,65 @@ def voters(*directories: uuid.UUID) -> DescribeQuorumResponse:
 
 
 @pytest.mark.parametrize(
-    ("change", "key", "refusal", "quorum", "is_made"),
+    ("change", "key", "rejection", "states", "error"),
     [
-        (lambda admin: admin.unregister_controller(5), 94, retired(136), voters(), True),
-        (lambda admin: admin.decommission_controller(5), 94, retired(136), voters(), True),
-        (lambda admin: admin.unregister_controller(5), 94, retired(42), voters(), False),
-        (lambda admin: admin.unregister_broker(5), 64, unregistered(102), voters(), True),
-        (remove, 81, RemoveRaftVoterResponse(error_code=127), voters(OTHER), True),
+        (remove, 81, RemoveRaftVoterResponse(error_code=127), [voters(DIRECTORY), voters()], None),
+        (remove, 81, RemoveRaftVoterResponse(error_code=127), [voters(OTHER)], AdminError),
         # The only voter can't be removed, and the error code is the same.
-        (remove, 81, RemoveRaftVoterResponse(error_code=127), voters(DIRECTORY), False),
-        (add, 80, AddRaftVoterResponse(error_code=126), voters(DIRECTORY), True),
-        (add, 80, AddRaftVoterResponse(error_code=126), voters(OTHER), False),
+        (remove, 81, RemoveRaftVoterResponse(error_code=127), [voters(DIRECTORY)], AdminError),
+        (remove, 81, RemoveRaftVoterResponse(error_code=127), [DENIED], OutcomeUnknownError),
+        (remove, 81, RemoveRaftVoterResponse(error_code=127), [CLOSE], OutcomeUnknownError),
+        (remove, 81, RemoveRaftVoterResponse(error_code=127), [SILENCE], OutcomeUnknownError),
+        (remove, 81, RemoveRaftVoterResponse(error_code=127), [voters(DIRECTORY), DENIED], OutcomeUnknownError),
+        (add, 80, AddRaftVoterResponse(error_code=126), [voters(), voters(DIRECTORY)], None),
+        (add, 80, AddRaftVoterResponse(error_code=126), [voters(DIRECTORY)], AdminError),
+        (add, 80, AddRaftVoterResponse(error_code=126), [voters(OTHER)], AdminError),
+        (lambda admin: admin.unregister_controller(5), 94, retired(136), [], AdminError),
+        (lambda admin: admin.unregister_broker(5), 64, unregistered(102), [DENIED], OutcomeUnknownError),
     ],
 )
-async def test_a_change_whose_answer_was_lost(
-    nursery: trio.Nursery,
-    autojump_clock: trio.testing.MockClock,
-    change: Change,
-    key: int,
-    refusal: Message,
-    quorum: DescribeQuorumResponse,
-    is_made: bool,
-) -> None:
-    """The next try finds that it is made already: that is success, but no other refusal is."""
+@pytest.mark.parametrize("lost", [True, False])
+async def test_only_the_state_turns_a_rejected_retry_into_success(
+    nursery, autojump_clock, change, key, rejection, states, error, lost
+):
     apis = {**CONTROLLER_APIS, 55: (0, 2), 80: (0, 1), 81: (0, 0)}
-    node = ScriptedNode(apis=apis, handlers={55: quorum, 60: cluster(1, (1, A)), key: [CLOSE, refusal, refusal]})
+    first = CLOSE if lost else type(rejection)(error_code=41)
+    node = ScriptedNode(apis=apis, handlers={55: list(states), 60: cluster(1, (1, A)), key: [first, rejection]})
     async with client(Network(nursery, {A: node}), A) as admin:
-        with nullcontext() if is_made else pytest.raises(AdminError):
+        with pytest.raises(error) if error else nullcontext() as caught:
             await change(admin)
-        # Where no answer was lost, it is a refusal like any other.
+        assert not error or caught.value.outcome_unknown == (error is OutcomeUnknownError)
         with pytest.raises(AdminError):
             await change(admin)
     assert node.keys().count(key) == 3
+
+
+async def test_a_closed_idle_connection_is_replaced_before_sending(nursery):
+    node, served = ScriptedNode(apis=BROKER_APIS, handlers={94: retired(136)}), []
+
+    async def connect(address):
+        ours, theirs = map(trio.SocketStream, trio.socket.socketpair())
+        served.append(theirs)
+        nursery.start_soon(node.serve, theirs)
+        return ours
+
+    async with AdminClient(bootstrap_servers="a:1", connect=connect, config=ClientConfig(retries=0)) as admin:
+        for _ in range(2):
+            await admin.describe_features()
+            await served[-1].send_eof()
+        with pytest.raises(AdminError) as caught:
+            await admin.unregister_controller(777)
+    assert (caught.value.outcome_unknown, node.connections) == (False, 3)
+
+
+async def test_a_stale_address_never_leads_to_another_cluster(nursery, autojump_clock):
+    foreign = cluster(2, (2, B))
+    foreign.cluster_id = "another"
+    ours = ScriptedNode(handlers={60: cluster(1, (1, A), (2, B)), 94: [retired(41), retired()]})
+    theirs = ScriptedNode(handlers={60: foreign})
+    async with client(Network(nursery, {A: ours, B: theirs}), A) as admin:
+        await admin.unregister_controller(2)
+    assert theirs.keys() == [60]
 
 
 async def test_silence_costs_one_request_time_out(
@@ -331,11 +359,12 @@ async def test_the_versions_of_a_node_take_one_try(nursery: trio.Nursery) -> Non
 
 async def test_any_broker_passes_changes_on(nursery: trio.Nursery) -> None:
     broker = ScriptedNode(apis=BROKER_APIS, handlers={94: retired(), 64: unregistered(102, "unknown")})
+    broker.handlers[60] = cluster(7, (7, A), endpoint_type=1)
     async with through_brokers(Network(nursery, {A: broker}), A) as admin:
         await admin.decommission_controller(5)
         with pytest.raises(AdminError, match="BROKER_ID_NOT_REGISTERED"):
             await admin.unregister_broker(5)
-    assert broker.keys() == [94, 64]
+    assert broker.keys() == [94, 60, 64]
 
 
 async def test_the_cluster_as_brokers_describe_it(nursery: trio.Nursery) -> None:
@@ -390,7 +419,7 @@ async def test_a_cluster_without_key_94_is_never_sent_it(nursery: trio.Nursery) 
     apis = {key: one for key, one in CONTROLLER_APIS.items() if key != 94}
     node = ScriptedNode(apis=apis, handlers={60: cluster(1, (1, A))})
     async with client(Network(nursery, {A: node}), A) as admin:
-        with pytest.raises(UnsupportedByServerError, match="does not list api key 94"):
+        with pytest.raises(UnsupportedByServerError, match="does not list API key 94"):
             await admin.decommission_controller(5)
     assert node.keys() == [60]
 

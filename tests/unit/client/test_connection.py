@@ -120,7 +120,7 @@ async def test_a_request_goes_in_the_highest_common_version(connect: Opener) -> 
     assert answer.controller_id == 3000
 
 
-@pytest.mark.parametrize(("apis", "why"), [({}, "does not list api key 66"), ({66: (7, 9)}, "7 to 9, here are 0-2")])
+@pytest.mark.parametrize(("apis", "why"), [({}, "does not list API key 66"), ({66: (7, 9)}, "7 to 9, this client 0-2")])
 async def test_what_the_node_lacks_is_never_sent(connect: Opener, apis: dict[int, tuple[int, int]], why: str) -> None:
     node = ScriptedNode(apis={**CONTROLLER_APIS, **apis})
     connection = await connect(node)
@@ -184,14 +184,14 @@ def garbage(request: Request) -> Raw:
     [
         (with_other_id, ProtocolError, "correlation id 2 instead of 1"),
         (garbage, ProtocolError, "UnregisterController version 0: "),
-        (cut_short, ConnectionLostError, "closed the connection after 16 bytes of an answer"),
-        (CLOSE, ConnectionLostError, "closed the connection before an answer"),
+        (cut_short, ConnectionLostError, "closed the connection after 16 bytes of a response"),
+        (CLOSE, ConnectionLostError, "closed the connection before a response"),
         (Raw(b"\0\0", True), ConnectionLostError, "after 2 bytes"),
         (Raw(b"HTTP/1.1 400 Bad Request\r\n", False), ProtocolError, "speaks HTTP"),
         (Raw(bytes.fromhex("15030300020250"), False), AuthenticationError, "speaks TLS; security.protocol must be"),
-        (Raw(bytes.fromhex("7fffffff"), False), ProtocolError, "an answer of 2147483647 bytes"),
-        (Raw(bytes.fromhex("ffffffff"), False), ProtocolError, "an answer of -1 bytes"),
-        (Raw(bytes.fromhex("00000003"), False), ProtocolError, "an answer of 3 bytes"),
+        (Raw(bytes.fromhex("7fffffff"), False), ProtocolError, "a response of 2147483647 bytes"),
+        (Raw(bytes.fromhex("ffffffff"), False), ProtocolError, "a response of -1 bytes"),
+        (Raw(bytes.fromhex("00000003"), False), ProtocolError, "a response of 3 bytes"),
     ],
 )
 async def test_faulty_answers_end_the_connection(
@@ -222,7 +222,7 @@ async def test_an_answer_over_the_limit_is_refused_by_its_length(connect: Opener
     config = ClientConfig(max_frame_bytes=64)
     connection = await connect(ScriptedNode(handlers={94: Raw(bytes.fromhex("00000041"), then_close=False)}), config)
     await connection.handshake()
-    with pytest.raises(ProtocolError, match="allowed are 4 to 64"):
+    with pytest.raises(ProtocolError, match="expected 4 to 64"):
         await connection.request(UnregisterControllerRequest(controller_id=1), UnregisterControllerResponse)
 
 
@@ -230,7 +230,7 @@ async def test_no_answer_in_time(connect: Opener, autojump_clock: trio.testing.M
     connection = await connect(ScriptedNode(handlers={94: SILENCE}))
     await connection.handshake()
     start = trio.current_time()
-    with pytest.raises(ConnectionLostError, match="nothing came in time"):
+    with pytest.raises(ConnectionLostError, match="timed out"):
         await connection.request(UnregisterControllerRequest(controller_id=1), UnregisterControllerResponse)
     assert trio.current_time() - start == 30
     assert connection.closed

@@ -77,8 +77,8 @@ def test_kafkas_tools_have_a_second_name_that_kafka_lacks_and_their_help_tells_i
         ("real-kafka 4.4.0 broker --bootstrap-contoller x:1", "(did you mean --bootstrap-controller?)"),
         ("kafkaproto schemas list --fromat", "--fromat (did you mean --format?)"),
         ("kafkaproto --shcemas x schemas list", "--shcemas (did you mean --schemas?)"),
-        ("kafka-features describe --bootstrap-server x:1", "--bootstrap-server must stand in front of the command"),
-        ("kafka-cluster --bootstrap-server x:1 cluster-id", "--bootstrap-server must stand behind the command"),
+        ("kafka-features describe --bootstrap-server x:1", "--bootstrap-server must come before the command"),
+        ("kafka-cluster --bootstrap-server x:1 cluster-id", "--bootstrap-server must come after the command"),
     ],
 )
 def test_a_misspelt_option_is_named_and_not_the_one_that_is_missing_then(

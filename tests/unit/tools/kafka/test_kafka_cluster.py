@@ -106,7 +106,7 @@ def test_names_from_a_server_give_a_terminal_no_orders(controller: Served, capsy
 
 def test_controllers_have_no_fences(controller: Served, capsys: Capture) -> None:
     assert main(["list-endpoints", "-C", controller.bootstrap, "--include-fenced-brokers"]) == 1
-    assert "--include-fenced-brokers goes with --bootstrap-server" in refusal(capsys)
+    assert "--include-fenced-brokers requires --bootstrap-server" in refusal(capsys)
 
 
 def test_api_versions_with_one_node_gone(controller: Served, capsys: Capture) -> None:
@@ -168,7 +168,7 @@ def test_what_the_cluster_does_not_support_is_no_failure_of_upstreams_commands(
     assert main(["unregister-controller", "-C", controller.bootstrap, "-i", "5"]) == 0
     out, err = capsys.readouterr()
     assert (out.count("\n"), err) == (1, "")
-    assert "does not list api key 94" in out
+    assert "does not list API key 94" in out
 
 
 def test_below_metadata_version_15(controller: Served, capsys: Capture) -> None:
@@ -211,11 +211,11 @@ def test_decommissioning_through_a_broker(broker: Served, capsys: Capture) -> No
     ("answer", "name", "advice"),
     [
         (retired(31, None), "CLUSTER_AUTHORIZATION_FAILED (31)", "permission ALTER on the cluster"),
-        (retired(35, "old"), "UNSUPPORTED_VERSION (35): old", "raise metadata.version"),
-        (retired(41, "not me"), "NOT_CONTROLLER (41): not me", "elected a leader"),
+        (retired(35, "old"), "UNSUPPORTED_VERSION (35): old", "--reregister"),
+        (retired(41, "not me"), "NOT_CONTROLLER (41)", "outcome is unknown"),
         (retired(42, "it is a voter."), "INVALID_REQUEST (42): it is a voter;", "nor a voter"),
         (retired(136, "a\nb\x1b[0m"), "CONTROLLER_ID_NOT_REGISTERED (136): a b [0m;", "list-endpoints"),
-        (retired(-1, "x"), "UNKNOWN_SERVER_ERROR (-1): x", "nothing was changed"),
+        (retired(-1, "x"), "UNKNOWN_SERVER_ERROR (-1)", "outcome is unknown"),
     ],
 )
 def test_every_refusal_is_one_line_on_stderr(
@@ -225,7 +225,7 @@ def test_every_refusal_is_one_line_on_stderr(
     controller.node.handlers[94] = answer
     assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990", *hurry]) == 1
     line = refusal(capsys)
-    assert "controller 9990 is not decommissioned: " in line
+    assert ("controller 9990 is not decommissioned: " in line) == ("unknown" not in advice)
     assert name in line
     assert advice in line
 
@@ -261,7 +261,7 @@ def test_a_cluster_without_key_94_is_a_refusal_too(controller: Served, capsys: C
     assert main(["decommission-controller", "-C", controller.bootstrap, "-i", "9990"]) == 1
     line = refusal(capsys)
     assert "controller 9990 is not decommissioned: UNSUPPORTED_VERSION" in line
-    assert "4.0 to 4.3 with this command" in line
+    assert "--reregister" in line
 
 
 def test_a_controller_given_as_a_server_is_a_refusal_too(controller: Served, capsys: Capture) -> None:
@@ -283,7 +283,7 @@ def test_a_wrong_port_is_told_of_once_while_it_goes_on_trying(capsys: Capture, t
 def test_nobody_there(capsys: Capture, hurry: list[str]) -> None:
     for command in (["cluster-id"], ["decommission-controller", "-i", "1"]):
         assert main([*command, "-C", "127.0.0.1:1", *hurry]) == 1
-        assert refusal(capsys).startswith("kafka-cluster: can't reach 127.0.0.1:1: ")
+        assert "can't reach 127.0.0.1:1: " in refusal(capsys)
 
 
 def test_a_peer_that_is_not_kafka(controller: Served, capsys: Capture) -> None:

@@ -225,7 +225,7 @@ def test_other_refusals_are_named(run: Run) -> None:
         node.handlers[60] = cluster(3000, (3000, address))
         code, out, err = run("--bootstrap-controller", str(address), "upgrade", "--feature", "a=1")
         assert (code, "can't tell an upgrade from a downgrade" in out) == (1, True)
-        assert node.keys() == [60]
+        assert set(node.keys()) == {60}
 
 
 # -- wrong arguments

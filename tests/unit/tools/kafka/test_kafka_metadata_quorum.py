@@ -77,7 +77,7 @@ def test_describe(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
     [
         (["describe"], "--status or --replication"),
         (["describe", "--status", "--replication"], "only one"),
-        (["describe", "--status", "--human-readable"], "--replication only"),
+        (["describe", "--status", "--human-readable"], "requires --replication"),
         (["add-controller"], "--command-config"),
         (["remove-controller", "-i", "1", "-d", "xx"], "'xx' is no uuid"),
         (["remove-controller", "-i", "1", "-d", "x"], "'x' is no uuid"),
@@ -138,7 +138,7 @@ def test_remove_and_unregister(make_mock_cluster: MakeMockCluster, tool: Run) ->
     code, out, err = tool(cluster, "remove-controller", "-i", "3003", "-d", directory, "--unregister")
     assert (code, err) == (0, "")
     assert out == f"Removed KRaft controller 3003 with directory id {directory}\nUnregistered KRaft controller 3003\n"
-    assert _sent(cluster) == [18, 60, 81, 94]
+    assert _sent(cluster) == [18, 60, 55, 81, 60, 94]
     peers = [one.peer for one in cluster.nodes[3000].received if one.api_key in (81, 94)]
     assert len(set(peers)) == 1
     assert [one.NAME for one in cluster.records[-2:]] == ["VotersRecord", "UnregisterControllerRecord"]

@@ -1,0 +1,29 @@
+"""Kafka 4.4.0's tools in one resident JVM, which saves a second per command."""
+
+import subprocess
+from base64 import b64decode, b64encode
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+from mockcontroller.real_kafka.tools import java_environment, main_class
+
+
+@contextmanager
+def resident_tools(tools):
+    """Yields ``run(tool, *arguments)``, which returns the exit code, stdout and stderr."""
+    command = tools.command(str(Path(__file__).with_name("Tools.java")), log_level="off")
+    java = None
+
+    def run(tool, *arguments):
+        nonlocal java
+        if java is None or java.returncode is not None:
+            java = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=java_environment())
+            stack.callback(stack.enter_context(java).kill)
+        fields = (main_class(tool, tools.version), *map(str, arguments))
+        java.stdin.write(b"\t".join(b64encode(field.encode()) for field in fields) + b"\n")
+        java.stdin.flush()
+        code, out, err = java.stdout.readline().split(b"\t")
+        return int(code or java.wait()), b64decode(out).decode(), b64decode(err).decode()
+
+    with ExitStack() as stack:
+        yield run

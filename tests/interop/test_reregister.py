@@ -1,0 +1,78 @@
+"""``decommission-controller --reregister`` on real stock controllers."""
+
+import subprocess
+import sys
+
+import trio
+
+from kafkaproto.client.registrations import RegistrationReader, Registrations
+from kafkaproto.tools.kafka import kafka_features
+from tests.unit.tools.in_process import run
+
+from .conftest import NEWEST
+from .real_kafka import RealBroker, RealQuorum, stale_registration
+
+OLD = {"metadata.version": (1, 15)}
+
+
+def reregister(node, target):
+    command = [sys.executable, "-m", "kafkaproto.tools.kafka.kafka_cluster", "decommission-controller", "--reregister"]
+    arguments = ["-C", node.bootstrap, "--controller-id", str(target)]
+    return subprocess.run([*command, *arguments], capture_output=True, text=True, timeout=120, check=False)
+
+
+async def read_registrations(node):
+    async with RegistrationReader(node.bootstrap) as reader:
+        return (await reader.catch_up(Registrations())).controllers
+
+
+def assert_rejected(node, target, reason):
+    before = trio.run(read_registrations, node)
+    done = reregister(node, target)
+    assert (done.returncode, done.stdout) == (1, "")
+    assert reason in done.stderr
+    assert trio.run(read_registrations, node) == before
+
+
+def test_a_static_quorum_where_a_broker_has_the_stale_id(kafka_tools, any_release):
+    kafka_tools(any_release)
+    snapshots = {"metadata.log.max.snapshot.interval.ms": "1000"}
+    with RealQuorum(any_release, (1, 2), metadata_version="3.7-IV0", properties=snapshots) as quorum:
+        leader, (follower,) = quorum.active(), quorum.followers()
+        stale_registration(leader, 9, features=OLD)
+        assert_rejected(follower, leader.node_id, "is the active controller")
+        assert_rejected(follower, follower.node_id, "is a voter")
+        assert_rejected(follower, 8, "is not registered")
+        upgrade = ("--bootstrap-controller", quorum.bootstrap, "upgrade", "--feature", "metadata.version=19")
+        assert run(kafka_features.main, *upgrade)[0] == 1
+        with RealBroker(leader, 9):
+            done = reregister(follower, 9)
+            assert done.returncode == 0, done.stderr
+            assert "fetches as 9 is a broker" in done.stdout
+            assert run(kafka_features.main, *upgrade)[0] == 0
+
+
+def test_a_running_observer_and_a_leftover_static_voter(make_real_controller):
+    leader = make_real_controller(NEWEST, 1)
+    observer = make_real_controller(NEWEST, 2, join=leader)
+    assert_rejected(leader, 2, "is fetching")
+    observer.kill()
+    leader.kill()
+    with (leader.folder / "server.properties").open("a") as file:
+        file.write(f"controller.quorum.voters=1@{leader.bootstrap},2@{observer.bootstrap}\n")
+    leader.restart()
+    assert_rejected(leader, 2, "is in controller.quorum.voters")
+
+
+def test_a_guard_that_cannot_be_checked(make_real_controller):
+    authorizer = {
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found": "true",
+    }
+    node = make_real_controller(NEWEST, properties=authorizer)
+    stale_registration(node, 9)
+    grant = ("--bootstrap-controller", node.bootstrap, "--add", "--cluster", "--allow-principal", "User:ANONYMOUS")
+    assert node.tools.acls(*grant, "--operation", "Alter", "--operation", "ClusterAction").returncode == 0
+    assert_rejected(node, 9, "without DESCRIBE_CONFIGS")
+    assert node.tools.acls(*grant, "--operation", "DescribeConfigs").returncode == 0
+    assert "The registration is deleted." in reregister(node, 9).stdout

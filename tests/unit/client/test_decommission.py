@@ -1,0 +1,114 @@
+"""``decommission-controller --reregister`` against the mock, with its waits shortened."""
+
+import pytest
+
+from kafkaproto.client import GuardError, OutcomeUnknownError, decommission
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.messages import ControllerRegistrationRequest, ControllerRegistrationResponse
+from kafkaproto.messages.controller_registration_request import Feature, Listener
+from kafkaproto.protocol.releases import DECOMMISSION_MARKER
+from kafkaproto.tools.kafka import kafka_cluster, kafka_features
+from mockcontroller import running, running_cluster
+from tests.unit.tools.in_process import run
+
+STOCK = {"release": "4.2", "behaviour": "vanilla", "metadata_version": "4.0", "register": ["9990=4.0"]}
+THREE = "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"
+
+
+@pytest.fixture(autouse=True)
+def short_waits(monkeypatch):
+    monkeypatch.setattr(decommission, "SILENCE_S", 0.02)
+    monkeypatch.setattr(decommission, "READ_BACK_S", 0)
+    monkeypatch.setattr("kafkaproto.client.observer._WAIT_MS", 0)
+
+
+def reregister(mock, target=9990, *more):
+    return run(kafka_cluster.main, "decommission-controller", "-C", mock.bootstrap, "-i", target, "--reregister", *more)
+
+
+@pytest.mark.parametrize(
+    ("release", "behaviour", "api"),
+    [
+        ("4.2", "vanilla", "ControllerRegistration"),
+        ("4.4", "vanilla", "ControllerRegistration"),
+        ("4.2", "patched", "UnregisterController"),
+    ],
+)
+def test_it_unblocks_the_upgrade_and_writes_once(release, behaviour, api):
+    with running(**STOCK | {"release": release, "behaviour": behaviour}) as mock:
+        count = len(mock.records)
+        code, out, _ = reregister(mock, 9990, "--dry-run")
+        assert (code, out.count("  ok: "), len(mock.records)) == (0, 5, count)
+        assert "metadata.version: 1-32767" in out
+        assert f"Written with {api}" in reregister(mock)[1]
+        assert "Nothing to write" in reregister(mock)[1]
+        assert len(mock.records) == count + 1
+        upgrade = ("--bootstrap-controller", mock.bootstrap, "upgrade", "--release-version", release)
+        assert run(kafka_features.main, *upgrade)[0] == 0
+
+
+def test_a_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
+    request = ControllerRegistrationRequest(
+        controller_id=7,
+        zk_migration_ready=True,
+        listeners=[Listener(name="OTHER", host="127.0.0.1", port=1, security_protocol=3)],
+        features=[
+            Feature(name=name, min_supported_version=1, max_supported_version=1)
+            for name in ("vendor.version", DECOMMISSION_MARKER)
+        ],
+    )
+    with running(**STOCK) as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+        admin.request(request, ControllerRegistrationResponse)
+        old = mock.registrations[7]
+        new = admin.decommission_controller(7, reregister=True).record
+        assert new == mock.registrations[7]
+    assert (new.end_points, new.zk_migration_ready) == (old.end_points, True)
+    assert new.incarnation_id != old.incarnation_id
+    maxima = {feature.name: feature.max_supported_version for feature in new.features}
+    assert (maxima["vendor.version"], maxima["share.version"]) == (1, 32767)
+
+
+@pytest.mark.parametrize(
+    ("target", "options", "reason"),
+    [
+        (1, {}, "is the active controller"),
+        (8, {}, "is not registered"),
+        (2, {}, "is a voter"),
+        (9990, {"nodes": f"{THREE}/static-voters=3+9990"}, "controller.quorum.voters of controller 3"),
+        (3, {"voters": [1, 2]}, "is fetching"),
+        (3, {"voters": [1, 2], "broker_listen": "127.0.0.1:0"}, "is fetching"),
+        (9990, {"fault": ["DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED"]}, "without DESCRIBE_CONFIGS"),
+        (9990, {"fault": ["DescribeQuorum error=CLUSTER_AUTHORIZATION_FAILED"]}, "cannot check the voters"),
+    ],
+)
+def test_a_guard_rejects_and_nothing_is_written(target, options, reason):
+    with (
+        running_cluster(**{"nodes": THREE, "register": ["9990=4.2"], **options}) as mock,
+        AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
+    ):
+        before = dict(mock.registrations)
+        with pytest.raises(GuardError, match=reason):
+            admin.decommission_controller(target, reregister=True)
+        assert mock.registrations == before
+
+
+def test_a_target_that_registers_again_is_a_failure(monkeypatch):
+    read_back = decommission.Decommissioner._read_back
+
+    async def register_first(self, target, state):
+        await self.request(ControllerRegistrationRequest(controller_id=target), ControllerRegistrationResponse)
+        return await read_back(self, target, state)
+
+    monkeypatch.setattr(decommission.Decommissioner, "_read_back", register_first)
+    with running(**STOCK) as mock:
+        code, out, err = reregister(mock)
+    assert (code, out) == (1, "")
+    assert "registered again" in err
+
+
+def test_a_failed_read_back_is_an_unknown_outcome():
+    with running(**STOCK) as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+        # The first three fetches find the leader, and read the log before and after the checks.
+        mock.fault("Fetch", skip=3, error="CLUSTER_AUTHORIZATION_FAILED")
+        with pytest.raises(OutcomeUnknownError, match="read the registration back"):
+            admin.decommission_controller(9990, reregister=True)
