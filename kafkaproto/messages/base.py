@@ -77,10 +77,10 @@ class Struct:
         return f"{kind}({', '.join(shown)})"
 
 
-def _same_tags(element: object, other: object) -> bool:
+def _same_tags(tags: object, other: object) -> bool:
     """Whether the tagged fields are equal. One may be a list and the other a tuple."""
-    return element == other or (
-        isinstance(element, list | tuple) and isinstance(other, list | tuple) and list(element) == list(other)
+    return tags == other or (
+        isinstance(tags, list | tuple) and isinstance(other, list | tuple) and list(tags) == list(other)
     )
 
 

@@ -36,7 +36,7 @@ from mockcontroller.state.node import NodeState
 def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
     """The next batch that is needed until the right nodes are brokers. There is none once they are."""
     brokers = node.pending.brokers
-    own = {broker_id for broker_id, registered_id in brokers.items() if node.is_own(registered_id)}
+    own = {broker_id for broker_id, broker in brokers.items() if node.is_own(broker)}
     real = [broker.broker_id for broker in brokers.values() if broker.broker_id not in own and _serves(broker)]
     if own and real:
         return [data_batch(node, *_handed_over(node, own, real))]

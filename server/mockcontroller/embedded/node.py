@@ -128,7 +128,7 @@ class MockNode(ForClients, _Handle):
         """
         state = self._node.controller.state
         return self._in_its_run(
-            lambda: {key: controller_id.record() for key, controller_id in state.committed.registrations.items()}
+            lambda: {key: registration.record() for key, registration in state.committed.registrations.items()}
         )
 
     @property

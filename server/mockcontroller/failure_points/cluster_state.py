@@ -65,8 +65,8 @@ def _is_settled(cluster: Cluster) -> bool:
         not image.features.at_least(CONTROLLER_REGISTRATION_LEVEL)
         or all(
             node_id in image.registrations
-            and image.registrations[node_id].incarnation_id == member_id.controller.state.incarnation_id
-            for node_id, member_id in nodes.items()
+            and image.registrations[node_id].incarnation_id == node.controller.state.incarnation_id
+            for node_id, node in nodes.items()
         )
     )
 

@@ -134,11 +134,7 @@ class Cluster:
             node_id: next((listener for listener in listeners if listener.kind == kind), None)
             for node_id, listeners in self.listeners.items()
         }
-        return {
-            node_id: loopback_of(node_listeners.listen)
-            for node_id, node_listeners in found.items()
-            if node_listeners is not None
-        }
+        return {node_id: loopback_of(listener.listen) for node_id, listener in found.items() if listener is not None}
 
     @property
     def changes(self) -> Notifier:

@@ -118,7 +118,7 @@ def _quorum_at(address: Address, bootstrap: str) -> Quorum:
     if levels.get(KRAFT_VERSION, 0) > 0:
         found_by = ("controller.quorum.bootstrap.servers", bootstrap)
     else:
-        listed = ",".join(f"{node_id}@{Address(voter_id.host, voter_id.port)}" for node_id, voter_id in voters.items())
+        listed = ",".join(f"{node_id}@{Address(voter.host, voter.port)}" for node_id, voter in voters.items())
         found_by = ("controller.quorum.voters", listed)
     return Quorum(cluster.cluster_id, frozenset(voters), at_leader, listener, found_by)
 

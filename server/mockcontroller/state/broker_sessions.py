@@ -62,14 +62,16 @@ class BrokerSessions:
 
     def lowest_offset(self, brokers: Brokers, epoch: int) -> float:
         """What all brokers have read that are unfenced and stay."""
-        staying = (it for session, it in self._all(brokers, epoch) if not session.fenced and it.leaves_at is None)
+        staying = (
+            session for broker, session in self._all(brokers, epoch) if not broker.fenced and session.leaves_at is None
+        )
         return min((session.offset for session in staying), default=float("inf"))
 
     def end_expired(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
         """End the sessions that are over. Returns their brokers, fenced or not."""
-        expired = [candidate for candidate, session in self._all(brokers, epoch) if self._seconds_left(session) <= 0]
-        for expired_session in expired:
-            del self._sessions[expired_session.broker_id, expired_session.epoch]
+        expired = [broker for broker, session in self._all(brokers, epoch) if self._seconds_left(session) <= 0]
+        for broker in expired:
+            del self._sessions[broker.broker_id, broker.epoch]
         return expired
 
     def seconds_left(self, brokers: Brokers, epoch: int) -> float | None:

@@ -77,7 +77,7 @@ class ReplicaPlacer:
         leading = next(at for at in self._from(first) if self._racks[at].unfenced)
         found: list[int] = []
         for number in count():
-            for at in chain([leading], (broker_id for broker_id in self._from(first) if broker_id != leading)):
+            for at in chain([leading], (rack for rack in self._from(first) if rack != leading)):
                 broker = self._racks[at].broker(number, turn)
                 if broker is not None:
                     found.append(broker)
