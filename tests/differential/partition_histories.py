@@ -107,6 +107,33 @@ class History:
         for name in self._random.choices(list(WEIGHTS), list(WEIGHTS.values()), k=steps):
             getattr(self, f"_{name}")()
 
+    def compare_placement(self):
+        """Take broker 2 through every state. Returns the highest replication factor that each state allows."""
+        first, second = self._brokers[1], self._brokers[2]
+        leader = creating.CreatableReplicaAssignment(partition_index=0, broker_ids=[2])
+        led = creating.CreatableTopic(name="led", num_partitions=-1, replication_factor=-1, assignments=[leader])
+
+        transitions = {
+            "no broker": lambda: None,
+            "absent": lambda: self._start(first),
+            "unfenced": lambda: self._start(second),
+            "fenced": lambda: self._beat(2, want_fence=True),
+            "leader": lambda: (self._beat(2), self._take(7, CreateTopicsRequest(topics=[led]))),
+            "in controlled shutdown": lambda: self._beat(2, want_shut_down=True),
+            "shut down": lambda: (self._beat(1), self._beat(2, want_shut_down=True)),
+            "all fenced": lambda: self._beat(1, want_fence=True),
+            "unregistered": lambda: (self._beat(1), self._take(0, UnregisterBrokerRequest(broker_id=2))),
+        }
+        topics = [creating.CreatableTopic(name=f"r{n}", num_partitions=2, replication_factor=n) for n in (1, 2, 3)]
+        highest = {}
+        for state, enter in transitions.items():
+            enter()
+            # No background heartbeats, which would unfence them.
+            first.runs = second.runs = False
+            response = self._take(7, CreateTopicsRequest(topics=topics, validate_only=True))
+            highest[state] = sum(topic["errorCode"] == 0 for topic in response["topics"])
+        return highest
+
     # -- steps
 
     def _create(self) -> None:

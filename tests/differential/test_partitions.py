@@ -41,3 +41,13 @@ def test_n2_the_same_history_makes_the_same_records(
             with pair(scenario, folder, tally, session_ms=SESSION_MS) as both:
                 History(both, both.node, both.mock_node, random.Random(f"{SEED + number} {scenario}")).run(STEPS)
     print(tally)
+
+
+@pytest.mark.parametrize("scenario", [Scenario("4.4"), Scenario("4.0", release="4.0.2")], ids=str)
+def test_automatic_placement_in_every_broker_state(kafka_tools, tmp_path, scenario):
+    kafka_tools(scenario.release)
+    with pair(scenario, tmp_path / "node", Tally()) as both:
+        assert History(both, both.node, both.mock_node, random.Random(SEED)).compare_placement() == {
+            "no broker": 0, "absent": 1, "unfenced": 2, "fenced": 2, "leader": 2, "in controlled shutdown": 1,
+            "shut down": 2, "all fenced": 0, "unregistered": 1,
+        }  # fmt: skip

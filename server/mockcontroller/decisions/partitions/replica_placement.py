@@ -47,7 +47,8 @@ class ReplicaPlacer:
         self._cordoned = frozenset(broker_id for broker_id, broker in brokers.items() if _is_cordoned(broker))
         takers: dict[str, list[int]] = {}
         for broker_id, broker in brokers.items():
-            if not broker.in_controlled_shutdown and broker_id not in self._cordoned:
+            # A broker that has shut down keeps its controlled-shutdown flag, and counts like any fenced broker.
+            if (broker.fenced or broker.active) and broker_id not in self._cordoned:
                 takers.setdefault(broker.rack or "", []).append(broker_id)
         self._racks = [
             _Rack(
