@@ -16,7 +16,7 @@ from kafkaproto.records.log import read_log
 from kafkaproto.records.state_files import read_meta_properties
 from kafkaproto.tools.kafka import kafka_storage
 from mockcontroller import MockOptions, running
-from tests.unit.mock_broker.process import started, until
+from tests.unit.mock_broker.process import run, started, until
 
 from .real_kafka import CLUSTER_ID, NodeFailedError, RealBroker, RealController, wait_until
 
@@ -230,3 +230,13 @@ def dumped(controller: RealController) -> list[str]:
     assert done.returncode == 0, done.stderr
     payloads = (line.partition("payload: ")[2] for line in done.stdout.splitlines())
     return [json.loads(one)["type"] for one in payloads if one.startswith("{")]
+
+
+def test_config_alone_never_registers_at_a_real_controller_on_loopback(kafka_tools, tmp_path):
+    kafka_tools("4.4.0")
+    with RealController("4.4.0", 3000, "dynamic", folder=tmp_path / "node") as real:
+        (tmp_path / "server.properties").write_text(f"node.id=5\ncontroller.quorum.voters=3000@{real.host}:{real.port}")
+        code, out, error = run("--config", str(tmp_path / "server.properties"))
+        assert (code, out) == (1, "")
+        assert "does not identify itself as mock-controller" in error
+        assert "RegisterBrokerRecord" not in real.log()

@@ -83,8 +83,8 @@ def build_parser() -> argparse.ArgumentParser:
         allow_abbrev=False,
     )
     parser.add_argument("--bootstrap-controller", "-C", metavar="HOST:PORT,...",
-                        help="controllers to begin with; the active one is found through them; must be given: those "
-                        "that --config names may be a real cluster's, and are not used")  # fmt: skip
+                        help="bootstrap controllers; default: those in --config, if they are on loopback and "
+                        "identify themselves as mock-controller")  # fmt: skip
     parser.add_argument("--id", metavar="ID", dest="broker_id", type=_int,
                         help="broker id; default: node.id of --config")  # fmt: skip
     parser.add_argument("--config", metavar="FILE",
@@ -182,6 +182,7 @@ async def _run(settings: BrokerSettings, shutdown_timeout_s: float) -> int:
 
     from kafkaproto.tools.runner import print_error
     from mockcontroller.mock_broker.lifecycle import MockBroker, RegistrationError, ShutdownResult
+    from mockcontroller.mock_broker.mock_check import NotAMockError
 
     broker = MockBroker(settings, on_ready=_print_ready)
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
@@ -189,7 +190,7 @@ async def _run(settings: BrokerSettings, shutdown_timeout_s: float) -> int:
             nursery.start_soon(_stop_on_signal, signals, broker, shutdown_timeout_s)
             try:
                 end: ShutdownResult | str = await broker.run()
-            except RegistrationError as error:
+            except (RegistrationError, NotAMockError) as error:
                 end = str(error)
             nursery.cancel_scope.cancel()
     if isinstance(end, str):

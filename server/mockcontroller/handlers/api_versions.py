@@ -27,6 +27,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.decisions.results import ReadResult
+from mockcontroller.exchange.identification import MOCK_TAG
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -73,6 +74,7 @@ def api_versions(node: NodeState, context: RequestContext) -> ReadResult:
                 FinalizedFeatureKey(name=name, max_version_level=level, min_version_level=level)
                 for name, level in _finalized(node).items()
             ],
+            unknown_tagged_fields=(MOCK_TAG,) if MOCK_TAG in request.unknown_tagged_fields else (),
         )
     )
 

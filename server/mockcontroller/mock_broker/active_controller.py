@@ -25,6 +25,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaproto.sets import SchemaSet
+from mockcontroller.mock_broker.mock_check import require_loopback, require_mock
 
 logger = logging.getLogger("mockcontroller.broker")
 
@@ -77,13 +78,15 @@ class ActiveController:
         cluster_id: str | None = None,
         max_versions: Mapping[int, int],
         connect: Connector = open_stream,
+        mocks_only: bool = False,
     ) -> None:
         self.cluster_id = cluster_id
         self._set = SchemaSet.bundled("static-configs")
         self._controllers = list(controllers)
         self._config = config
         self._max_versions = max_versions
-        self._connect = connect
+        self._connector = connect
+        self._mocks_only = mocks_only
         self._connection: BrokerConnection | None = None
         self.trouble = ""
         """Why there is no answer, while there is none."""
@@ -134,4 +137,13 @@ class ActiveController:
         def make(stream: trio.abc.Stream) -> BrokerConnection:
             return BrokerConnection(stream, address, self._config, self._set, self._max_versions)
 
-        return await open_connection(self._connect, address, self._config, make)
+        connection = await open_connection(self._connect, address, self._config, make)
+        if self._mocks_only:
+            # On every connection, since a real controller may take over the mock's quorum or its port.
+            await require_mock(connection)
+        return connection
+
+    async def _connect(self, address: Address) -> trio.abc.Stream:
+        if self._mocks_only:
+            require_loopback(address)
+        return await self._connector(address)

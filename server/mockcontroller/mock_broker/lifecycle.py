@@ -106,6 +106,7 @@ class MockBroker:
                 default_api_timeout_ms=session_ms,
             ),
             cluster_id=settings.cluster_id,
+            mocks_only=settings.mocks_only,
             max_versions={
                 ApiKey.BROKER_REGISTRATION: settings.max_version,
                 ApiKey.BROKER_HEARTBEAT: settings.max_heartbeat_version,

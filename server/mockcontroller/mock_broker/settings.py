@@ -26,6 +26,7 @@ from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
 from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.mock_broker.mock_check import require_loopback
 from mockcontroller.options.node_settings import read
 from mockcontroller.options.table import OptionError
 
@@ -51,7 +52,7 @@ _INT32_MAX = 2**31 - 1
 class BrokerSettings:
     """What the fields mean:
 
-    * ``controllers`` are the addresses to begin with.
+    * ``controllers`` are the bootstrap addresses. ``mocks_only`` is set if they come from the properties.
     * ``cluster_id`` is ``None`` if the controllers have to tell it.
     * ``features`` are the lowest and highest level by name.
     * ``max_version`` is the highest version of BrokerRegistration to be used, and ``max_heartbeat_version`` that of
@@ -75,6 +76,7 @@ class BrokerSettings:
     static_configs: tuple[tuple[str, str | None], ...] = ()
     max_version: int = NEWEST_REGISTRATION
     max_heartbeat_version: int
+    mocks_only: bool = False
     stay_fenced: bool = False
     client: ClientConfig = field(default_factory=ClientConfig)
     heartbeat_interval_ms: int = HEARTBEAT_INTERVAL_MS
@@ -121,7 +123,8 @@ class BrokerSettings:
         directories = tuple(_directories(properties, identity))
         return cls(
             broker_id=identity,
-            controllers=_controllers(bootstrap_controller),
+            controllers=_controllers(bootstrap_controller, properties),
+            mocks_only=not bootstrap_controller,
             listeners=tuple(_listeners(properties)),
             features=facts.feature_ranges(),
             log_dirs=tuple(directory.directory_id for directory in directories),
@@ -187,14 +190,23 @@ def _broker_id(properties: Mapping[str, str]) -> int:
     return _number(properties, name, 0, lowest=0)
 
 
-def _controllers(given: str | None) -> tuple[Address, ...]:
-    # Never taken from the properties. They may name a real cluster, which a mock joins only if it is told to.
-    if not given:
-        raise OptionError("where the controllers are: give --bootstrap-controller; those in --config are not used")
-    try:
-        return parse_addresses(given)
-    except ValueError as error:
-        raise OptionError(f"--bootstrap-controller: {error}") from None
+def _controllers(given: str | None, properties: Mapping[str, str]) -> tuple[Address, ...]:
+    voters = split_list(properties.get("controller.quorum.voters", ""))
+    sources = {
+        "--bootstrap-controller": given,
+        "controller.quorum.bootstrap.servers": properties.get("controller.quorum.bootstrap.servers"),
+        "controller.quorum.voters": ",".join(voter.rpartition("@")[2] for voter in voters),
+    }
+    for name, text in sources.items():
+        if text:
+            try:
+                controllers = parse_addresses(text)
+            except ValueError as error:
+                raise OptionError(f"{name}: {error}") from None
+            for address in () if given else controllers:
+                require_loopback(address)
+            return controllers
+    raise OptionError("--bootstrap-controller (-C) is required unless --config names the controllers of a mock")
 
 
 def _with_name(text: str) -> str:

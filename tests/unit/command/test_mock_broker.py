@@ -213,3 +213,11 @@ def test_at_a_secured_controller(tmp_path: Path) -> None:
         assert "settings that have no effect: acme.colour" in error.splitlines()[0]
         assert "refuses the login by SCRAM-SHA-512" in error.splitlines()[-1]
         assert "looking-glass" not in error
+
+
+@pytest.mark.parametrize("setting", ["controller.quorum.bootstrap.servers=", "controller.quorum.voters=3000@"])
+def test_config_alone_registers_at_a_mock(tmp_path, setting):
+    with running() as mock:
+        (tmp_path / "server.properties").write_text(f"node.id=5\n{setting}{mock.bootstrap}\n")
+        with started("--config", str(tmp_path / "server.properties")) as process:
+            assert process.ready()["state"] == "unfenced"

@@ -59,7 +59,7 @@ def test_a_file_says_it_all(tmp_path: Path) -> None:
 )
 def test_the_controllers_of_a_real_broker_are_never_asked(tmp_path: Path, entry: str) -> None:
     """S3: with its server.properties a mock would else register in the real cluster."""
-    with pytest.raises(ValueError, match=r"^where the controllers are: give --bootstrap-controller"):
+    with pytest.raises(ValueError, match=r"is required: controller c1:9093 is not on loopback"):
         of_file(tmp_path, f"node.id=7\n{entry}\n")
 
 
@@ -151,7 +151,7 @@ def test_every_start_is_another_incarnation() -> None:
     ("options", "text"),
     [
         (C, "which broker it is: give --id"),
-        ({"broker_id": 1}, "where the controllers are: give --bootstrap-controller"),
+        ({"broker_id": 1}, "--bootstrap-controller (-C) is required"),
         ({"broker_id": 1, "bootstrap_controller": "x"}, "--bootstrap-controller: 'x' has no port"),
         (C | {"broker_id": 1, "listener": ["x"]}, "--listener: 'x' has no port"),
         (C | {"broker_id": 1, "max_version": 7}, "--max-version: from 0 to 6, not 7"),

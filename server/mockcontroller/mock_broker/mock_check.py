@@ -1,0 +1,40 @@
+"""Keeps a mock broker from registering in a real cluster that only its ``server.properties`` named."""
+
+from __future__ import annotations
+
+from ipaddress import ip_address
+
+from kafkaproto.client import Address, Connection
+from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
+from mockcontroller.exchange.identification import MOCK_TAG
+from mockcontroller.options.table import OptionError
+
+
+class NotAMockError(OptionError):
+    """A controller from ``--config`` may belong to a real cluster."""
+
+    def __init__(self, address: Address, reason: str) -> None:
+        super().__init__(
+            f"--bootstrap-controller (-C) is required: controller {address} {reason}, "
+            "and --config alone never registers a broker in a real cluster"
+        )
+
+
+def require_loopback(address: Address) -> None:
+    """Raise `NotAMockError` unless the address is on loopback. No name is resolved."""
+    try:
+        is_loopback = ip_address(address.host).is_loopback
+    except ValueError:
+        is_loopback = address.host.lower() == "localhost"
+    if not is_loopback:
+        raise NotAMockError(address, "is not on loopback")
+
+
+async def require_mock(connection: Connection) -> None:
+    """Close the connection and raise `NotAMockError` unless it leads to mock-controller."""
+    request = ApiVersionsRequest(
+        client_software_name="mock-broker", client_software_version="1", unknown_tagged_fields=(MOCK_TAG,)
+    )
+    if MOCK_TAG not in (await connection.request(request, ApiVersionsResponse)).unknown_tagged_fields:
+        await connection.aclose()
+        raise NotAMockError(connection.address, "does not identify itself as mock-controller")
