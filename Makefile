@@ -22,6 +22,9 @@ PUBLISH := $(VENV)/publish
 PUBLISHING := twine==7.0.0 zizmor==1.33.1 check-jsonschema==0.40.0
 CODEC   := tests/golden tests/property tests/unit/codec tests/unit/compiler tests/unit/records
 SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile
+# Long forms draw a seed unless one is given, and have no per-test timeout. make prints the seed with the command.
+KAFKAPROTO_SEED ?= $(strip $(shell od -An -N4 -tu4 /dev/urandom))
+LONG     = KAFKAPROTO_SEED=$(KAFKAPROTO_SEED) KAFKAPROTO_ROUNDS=$(ROUNDS) PYTEST_TIMEOUT=0
 NATIVE  := kafkaproto/native/_native.abi3.so
 
 # Empty where no interpreter is new enough. Each is run, since a name on the path need not work.
@@ -32,7 +35,7 @@ find_python = for p in $(PYTHON) python3 python3.14 python3.13 python3.12 python
 .DEFAULT_GOAL := help
 .PHONY: help setup serve test lint docs pictures fmt generate fuzz bench schemas lock clean dist force kill-test power-test disk-test \
 	differential histories wheel workflows sanitize follow-test live-test nodes-test wireshark-test \
-	handshake-test clients-test failure-points
+	test-extended handshake-test clients-test failure-points
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
@@ -75,10 +78,13 @@ install_once = [ -d $(1) ] || { echo "make: installing what this needs into $(1)
 serve: setup ## run the mock controller on 127.0.0.1:9093 with one stale registration (SERVE="options", LISTEN=host:port)
 	@exec $(BIN)/mock-controller $(SERVE)
 
-# All tests are shared out among processes, file by file. Some tests run in a single one, as -s and --pdb need.
-test: setup ## run all tests, and those of the codec once more without its C (TESTS="paths or options" for some of them)
-	$(BIN)/pytest $(or $(TESTS),$(SHARED))
-	$(if $(TESTS),,KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) $(CODEC))
+# Test files are distributed among processes. With TESTS a single process runs, as -s and --pdb need.
+test: setup ## run the quick tests, with a fixed seed (TESTS="paths or options" selects any tests)
+	$(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended")
+
+test-extended: setup ## run all other tests: real nodes, other languages, docs, and the codec without its C extension
+	$(BIN)/pytest $(SHARED) -m extended
+	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) $(CODEC)
 
 lint: setup ## ruff, mypy, borders between parts, drift of generated files
 	$(BIN)/ruff check
@@ -99,7 +105,7 @@ generate: setup ## write what is generated anew: message classes from schemas/, 
 	$(BIN)/python -m scripts.generate_schemas
 
 fuzz: setup ## random and damaged input for the codec, many times as much as in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
-	KAFKAPROTO_ROUNDS=$(ROUNDS) $(BIN)/pytest -q -rA tests/property
+	$(LONG) $(BIN)/pytest -q -rA tests/property
 
 bench: setup ## measure codec, start and server beside others, into build/bench.json (BENCH="options" as --only codec, FIGURES=docs/bench.json to keep them)
 	@set -eu; [ -d $(PEERS) ] || { \
@@ -113,10 +119,10 @@ sanitize: setup ## the tests of the codec with a build of its C that notices wro
 	$(BIN)/python -m scripts.native.sanitize -q $(or $(TESTS),$(CODEC:tests/unit/codec=tests/unit/native))
 
 differential: setup ## the same random input to real Kafka and to us, far more than in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
-	KAFKAPROTO_ROUNDS=$(ROUNDS) $(BIN)/pytest -q -s tests/differential
+	$(LONG) $(BIN)/pytest -q -s tests/differential
 
 histories: setup ## random histories of nodes, brokers and partitions, far more than in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
-	KAFKAPROTO_ROUNDS=$(ROUNDS) $(BIN)/pytest -q -s tests/unit/controller/test_random_histories.py \
+	$(LONG) $(BIN)/pytest -q -s tests/unit/controller/test_random_histories.py \
 		tests/unit/handlers/test_partition_histories.py
 
 handshake-test: setup ## TLS handshakes that stall, break off or lie, and good clients beside them (COUNT=10000)
@@ -138,7 +144,7 @@ failure-points: setup ## what clients make of every fault, into docs/failure-poi
 	$(BIN)/python -m tests.clients.failure_points
 
 wireshark-test: setup ## more than 10,000 random messages in tshark, compared with the codec (ROUNDS=20, KAFKAPROTO_SEED=n)
-	KAFKAPROTO_ROUNDS=$(ROUNDS) $(BIN)/pytest -q -rA tests/interop/test_wireshark.py
+	$(LONG) $(BIN)/pytest -q -rA tests/interop/test_wireshark.py
 
 power-test: setup ## cut the power of a mock with a data directory at each change of a file (ROUNDS=20)
 	$(BIN)/python -m tests.soak.power --rounds $(ROUNDS)

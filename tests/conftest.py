@@ -1,6 +1,7 @@
 """What holds for all tests."""
 
 import logging
+import os
 from collections.abc import Iterator
 
 import pytest
@@ -10,11 +11,26 @@ from tests import browser as _browser
 from tests.seeding import SEED
 
 # A slow machine is no fault of what is tested.
-settings.register_profile("untimed", deadline=None)
+settings.register_profile("untimed", deadline=None, derandomize="KAFKAPROTO_SEED" not in os.environ)
 settings.load_profile("untimed")
 
 
 browser = _browser.browser
+
+EXTENDED = ("tests/differential/", "tests/interop/", "tests/soak/", "tests/unit/docs/test_pages.py")
+ALWAYS_QUICK = ("tests/interop/test_mock_with_real_tools.py", "tests/interop/test_kafka_cluster_tool.py")
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "extended: runs in `make test-extended` instead of `make test`")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items):
+    for item in items:
+        slow = item.nodeid.startswith(EXTENDED) or item.get_closest_marker("interop") or "browser" in item.fixturenames
+        if slow and not item.nodeid.startswith(ALWAYS_QUICK):
+            item.add_marker("extended")
 
 
 @pytest.fixture

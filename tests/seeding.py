@@ -1,6 +1,5 @@
-"""The seed of what is random in the tests: another one in each run, and the same one again by ``KAFKAPROTO_SEED=n``."""
+"""The seed of randomized tests. It is fixed unless ``KAFKAPROTO_SEED`` is set, as the long make targets do."""
 
 import os
-import random
 
-SEED = int(os.environ.get("KAFKAPROTO_SEED", "0")) or random.SystemRandom().randrange(1, 2**32)
+SEED = int(os.environ.get("KAFKAPROTO_SEED") or 1)
