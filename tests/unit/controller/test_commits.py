@@ -297,3 +297,28 @@ async def test_after_the_end_nobody_waits() -> None:
     assert len(errors) == 1
     with pytest.raises(trio.ClosedResourceError):
         await answered(controller, context)
+
+
+async def test_a_commit_from_an_old_term_is_not_acknowledged():
+    class LateCommitter(HeldCommitter):
+        async def commit(self, end_offset):
+            # Like a write to disk, this completes even though leadership is lost meanwhile.
+            with trio.CancelScope(shield=True):
+                await super().commit(end_offset)
+
+    committer = LateCommitter(holding=False)
+    async with running(register=[STALE_4_0], committer=committer) as peer, trio.open_nursery() as nursery:
+        waiting, state = Waiting(peer, nursery), peer.controller.state
+        high_watermark = state.committed.end_offset
+        committer.hold()
+        await waiting.send(STALE)
+        peer.controller.resign()
+        nursery.start_soon(peer.controller.lead)
+        await trio.testing.wait_all_tasks_blocked()
+        # The new term's first record now has the offset that the old term asked to commit.
+        committer.release(keep_holding=True)
+        await trio.testing.wait_all_tasks_blocked()
+        offsets = state.committed.end_offset, state.pending.end_offset
+        committer.release()
+    assert offsets == (high_watermark, high_watermark + 1)
+    assert waiting.codes == [(STALE, 41)]

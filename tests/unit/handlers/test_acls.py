@@ -333,3 +333,22 @@ async def test_a_snapshot_holds_them() -> None:
         again.acls.remove(RemoveAccessControlEntryRecord(id=next(iter(read))))
         again.acls.remove(RemoveAccessControlEntryRecord(id=uuid.UUID(int=1)))
         assert not again.same_content(image)
+
+
+async def test_authorization_ignores_uncommitted_acls():
+    committer = HeldCommitter(holding=False)
+    async with running(STANDARD, committer=committer) as peer:
+
+        async def describe_as_user():
+            request = DescribeAclsRequest(**FOR_ALL)
+            return (await peer.ask(DescribeAclsResponse, request, 3, principal="User:a")).error_code
+
+        grant = creation(resource_type=4, resource_name="kafka-cluster", operation=8)
+        for write, argument, before, after in ((create, grant, 31, 0), (delete, wanted(), 0, 31)):
+            committer.hold()
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(write, peer, argument)
+                await committer.held()
+                assert await describe_as_user() == before
+                committer.release()
+            assert await describe_as_user() == after
