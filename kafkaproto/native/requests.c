@@ -30,8 +30,12 @@ static int Requests_clear(PyObject *object) {
     return 0;
 }
 
-static PyObject *Requests_decode(PyObject *object, PyObject *frame) {
+static PyObject *Requests_decode(PyObject *object, PyObject *const *args, Py_ssize_t count, PyObject *keywords) {
     const Requests *self = (Requests *)object;
+    Py_ssize_t named = keywords ? PyTuple_Size(keywords) : 0;
+    if (count + named != 1 || (named && PyUnicode_CompareWithASCIIString(PyTuple_GetItem(keywords, 0), "frame")))
+        return PyErr_Format(PyExc_TypeError, "decode_request() takes exactly one argument, 'frame'");
+    PyObject *frame = args[0];
     if (self->readers && PyBytes_CheckExact(frame) && PyBytes_Size(frame) >= 8) {
         PyObject *kind = PyBytes_FromStringAndSize(PyBytes_AsString(frame) + 4, 4);
         PyObject *reader = kind ? PyDict_GetItemWithError(self->readers, kind) : NULL;
@@ -45,7 +49,9 @@ static PyObject *Requests_decode(PyObject *object, PyObject *frame) {
     return PyObject_CallFunctionObjArgs(self->otherwise, frame, NULL);
 }
 
-static PyMethodDef Requests_methods[] = {{"decode", Requests_decode, METH_O, "(frame) -> the request in it, whatever its api key and version"}, {0}};
+static PyMethodDef Requests_methods[] = {
+    {"decode", (PyCFunction)(void (*)(void))Requests_decode, METH_FASTCALL | METH_KEYWORDS,
+     "decode($self, /, frame)\n--\n\nDecode a request frame of any API key and version."}, {0}};
 static PyType_Slot Requests_slots[] = {
     {Py_tp_new, Requests_new}, {Py_tp_dealloc, free_object}, {Py_tp_traverse, Requests_traverse},
     {Py_tp_clear, Requests_clear}, {Py_tp_methods, Requests_methods}, {Py_tp_doc, "Reads requests of any kind."}, {0}};

@@ -107,12 +107,10 @@ class Comparison:
     Of a record that differs, it leaves out the fields that do. The record is known by the fields before them.
     """
 
-    def __init__(self, actual: State, other: State) -> None:
+    def __init__(self, one: State, other: State) -> None:
         """Both are states after such a run."""
         self._left_out: set[tuple[str, tuple[tuple[str, str], ...], str]] = set()
-        for first, second in zip(
-            sorted((actual - other).elements()), sorted((other - actual).elements()), strict=False
-        ):
+        for first, second in zip(sorted((one - other).elements()), sorted((other - one).elements()), strict=False):
             if first.name != second.name:
                 break
             same: list[tuple[str, str]] = []

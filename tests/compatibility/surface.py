@@ -1,0 +1,92 @@
+"""The surface of the importable checkout: definitions, signatures, flags, routes and JSON keys.
+
+To pin a release, run this file in its root with ``PYTHONPATH=.:server`` and save the output under ``surfaces/``.
+"""
+
+import argparse
+import inspect
+import json
+import tomllib
+from importlib import import_module
+from pathlib import Path
+
+PACKAGES = ("kafkaproto", "kafkaproto.client", "kafkaproto.config", "kafkaproto.records", "mockcontroller")
+
+
+def list_parameters(value):
+    """Parameter names, with ``*`` before keyword-only and ``=`` after optional ones. ``None`` without a signature."""
+    if inspect.isclass(value) and hasattr(value, "__members__"):
+        return None
+    try:
+        parameters = inspect.signature(value).parameters.values()
+    except (TypeError, ValueError):
+        return None
+    return " ".join(
+        "*" * (parameter.kind is parameter.KEYWORD_ONLY)
+        + parameter.name
+        + "=" * (parameter.default is not parameter.empty)
+        for parameter in parameters
+        if parameter.kind not in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD)
+    )
+
+
+def list_definitions(root):
+    """Every public class and function by module, and the members of the classes that a package exports."""
+    definitions = {}
+    for path in sorted([*root.glob("kafkaproto/**/*.py"), *root.glob("server/**/*.py")]):
+        name = ".".join(path.relative_to(root).with_suffix("").parts).removeprefix("server.").removesuffix(".__init__")
+        if name.startswith("kafkaproto.messages.") or "._" in name:
+            continue
+        module = import_module(name)
+        exported = getattr(module, "__all__", ())
+        defined = [key for key, value in vars(module).items() if getattr(value, "__qualname__", None) == key
+                   and value.__module__ == name and not key.startswith("_")]  # fmt: skip
+        members = definitions[name] = {}
+        for key in sorted({*exported, *defined}):
+            value = getattr(module, key)
+            members[key] = list_parameters(value)
+            if inspect.isclass(value) and (name in PACKAGES or key in ("AdminClient", "MockController", "KafkaTools")):
+                bases = [base for base in value.__mro__ if base.__module__.startswith(PACKAGES)]
+                for member in sorted({member for base in bases for member in vars(base) if member[0] != "_"}):
+                    members[f"{key}.{member}"] = list_parameters(getattr(value, member))
+    return definitions
+
+
+def list_flags(root):
+    """The options of each command and subcommand."""
+    flags = {}
+
+    def visit(command, parser):
+        flags[command] = " ".join(flag for action in parser._actions for flag in action.option_strings)
+        for action in parser._actions:
+            if isinstance(action, argparse._SubParsersAction):
+                for name, subparser in action.choices.items():
+                    visit(f"{command} {name}", subparser)
+
+    for script, entry in tomllib.loads((root / "pyproject.toml").read_text())["project"]["scripts"].items():
+        module = import_module(entry.partition(":")[0])
+        visit(script, module.build_parser())
+        for name, path in getattr(module, "COMMANDS", {}).items():
+            visit(f"{script} {name}", import_module(path).build_parser())
+    visit("kafkaproto dump-log", import_module("kafkaproto.tools.inspect.dump_log").build_parser())
+    return flags
+
+
+def list_http(root):
+    """The parameters of each route, and the keys of each JSON object. The options of a mock are among the keys."""
+    description = json.loads((root / "server/mockcontroller/control/openapi.json").read_text())
+    routes = {
+        f"{method} {path} {operation['operationId']}": " ".join(
+            item["name"] for item in operation.get("parameters", ())
+        )
+        for path, methods in description["paths"].items()
+        for method, operation in methods.items()
+    }
+    schemas = description["components"]["schemas"]
+    return routes | {name: " ".join(schema["properties"]) for name, schema in schemas.items()}
+
+
+if __name__ == "__main__":
+    root = Path.cwd()
+    surface = {"definitions": list_definitions(root), "flags": list_flags(root), "http": list_http(root)}
+    print(json.dumps(surface, indent=1))

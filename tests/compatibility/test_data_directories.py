@@ -1,0 +1,28 @@
+"""Data directories that a release wrote open whole."""
+
+import json
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from mockcontroller import running
+from tests.compatibility.data_directories import VARIANTS, dump_records
+
+
+@pytest.mark.parametrize("variant", VARIANTS)
+@pytest.mark.parametrize("release", ["ea31040", "8f7c9ce"])
+def test_a_released_directory_opens_whole(tmp_path, release, variant):
+    with tarfile.open(Path(__file__).with_name("data") / f"{release}.tar.gz") as archive:
+        archive.extraction_filter = lambda member, _: member
+        archive.extractall(tmp_path)
+    expected = json.loads((tmp_path / f"{variant}.json").read_text())
+    assert sum(record.startswith(("Topic", "Partition", "AccessControl")) for record in expected) == 40
+
+    with running(from_=tmp_path / variant, static_configs=variant == "static") as copy:
+        # A copy has no addresses of nodes.
+        assert [record.partition("host=")[0] for record in dump_records(copy)] == [
+            record.partition("host=")[0] for record in expected
+        ]
+    with running(data_dir=tmp_path / variant, static_configs=variant == "static") as mock:
+        assert dump_records(mock) == expected

@@ -1,0 +1,87 @@
+"""Programs written against a release keep working."""
+
+import json
+import subprocess
+import sys
+from importlib import import_module
+from operator import attrgetter
+from pathlib import Path
+
+import pytest
+
+import kafkaproto
+import mockcontroller
+from kafkaproto.messages import ApiVersionsRequest
+from tests.compatibility.surface import list_flags, list_http, list_parameters
+
+ROOT = Path(__file__).parents[2]
+SURFACES = {path.stem: json.loads(path.read_text()) for path in Path(__file__).with_name("surfaces").iterdir()}
+
+
+def accepts_same_calls(released, current):
+    old, new = released.split(), current.split()
+    positional = [[name.rstrip("=") for name in names if name[0] != "*"] for names in (old, new)]
+    required = [{name.strip("*") for name in names if name[-1] != "="} for names in (old, new)]
+    return (
+        positional[1][: len(positional[0])] == positional[0]
+        and required[1] <= required[0]
+        and {name.strip("*=") for name in old} <= {name.strip("*=") for name in new}
+    )
+
+
+@pytest.mark.parametrize("release", sorted(SURFACES))
+def test_definitions_import_and_accept_the_same_calls(release):
+    broken = []
+    for module, members in SURFACES[release]["definitions"].items():
+        for name, released in members.items():
+            try:
+                current = list_parameters(attrgetter(name)(import_module(module)))
+            except (ImportError, AttributeError):
+                broken.append(f"{module}.{name} is missing")
+                continue
+            if released is not None and not accepts_same_calls(released, current or ""):
+                broken.append(f"{module}.{name}({released}) became ({current})")
+    assert not broken, "\n".join(broken)
+
+
+@pytest.mark.parametrize(("kind", "list_current"), [("flags", list_flags), ("http", list_http)])
+def test_flags_routes_and_json_keys_remain(kind, list_current):
+    current = list_current(ROOT)
+    for surface in SURFACES.values():
+        for name, released in surface.get(kind, {}).items():
+            assert set(released.split()) <= set(current[name].split()), name
+
+
+@pytest.mark.parametrize("aliases", [kafkaproto._aliases, mockcontroller._aliases])
+def test_each_alias_is_the_object_that_it_stands_for(aliases):
+    for old, new in aliases.MODULES.items():
+        if not old.endswith("__main__"):
+            module = import_module(old)
+            assert module is import_module(new) or hasattr(module, "__path__"), old
+    for module, names in aliases.NAMES.items():
+        for old, target in names.items():
+            home, _, new = target.rpartition(":")
+            assert getattr(import_module(module), old) is getattr(import_module(home or module), new)
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ["-m", "mockcontroller.broker", "--help"],
+        ["-c", "from mockcontroller.broker.lifecycle import End"],
+        ["-c", "from mockcontroller.decisions.features import Situation"],
+        ["-c", "from kafkaproto.client.logins import LoginError"],
+        ["-c", "import mockcontroller.embedding\nwith mockcontroller.embedding.running() as mock: assert mock.port"],
+    ],
+)
+def test_old_names_work_in_a_fresh_interpreter(arguments):
+    result = subprocess.run([sys.executable, "-Werror", *arguments], capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stderr) == (0, "")
+
+
+def test_decode_request_takes_its_frame_by_keyword():
+    frame = kafkaproto.encode_request(ApiVersionsRequest(), 0)
+    assert kafkaproto.decode_request(frame=frame) == kafkaproto.decode_request(frame)
+    for arguments, keywords in (((), {}), ((), {"data": frame}), ((frame,), {"frame": frame}), ((frame, frame), {})):
+        with pytest.raises(TypeError):
+            kafkaproto.decode_request(*arguments, **keywords)
