@@ -15,7 +15,7 @@ from __future__ import annotations
 import struct
 from collections.abc import Callable, Mapping
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from kafkaproto.errors import DecodeError, Location, Refused
 from kafkaproto.layout.nodes import Layout
@@ -91,6 +91,21 @@ class Codec:
     def write(self) -> Write:
         """Writes a message. It may raise any error for unusual values, which ``encode_unusual`` then writes."""
         return self.native.encode if self.native else self.compiled_write
+
+    @cached_property
+    def to_json(self) -> Callable[[Message], dict[str, Any]]:
+        """Converts a message to its JSON form. May raise any error for unusual values, which ``JsonForm`` handles."""
+        return self.native.to_json if self.native else self._compile_json(to_json=True)
+
+    @cached_property
+    def from_json(self) -> Callable[[object], Message]:
+        """The reverse of ``to_json``."""
+        return self.native.from_json if self.native else self._compile_json(to_json=False)
+
+    def _compile_json(self, *, to_json: bool) -> Callable[[Any], Any]:
+        from kafkaproto.compiler.json_functions import json_converter
+
+        return json_converter(self.layout, self.classes, to_json=to_json)
 
     def decode(self, data: bytes, offset: int = 0) -> tuple[Message, int]:
         """The message that begins at ``offset``, and the offset after it. Raises ``DecodeError``."""
@@ -169,6 +184,9 @@ def frame_writer(header: Codec, body: Codec, values: Mapping[str, str]) -> Calla
     ``values`` has an expression for each attribute of the header. If the expression is a name, this is one more
     argument of the function, after the message.
     """
+    root = header.layout.root
+    if [field.attribute for field in root.fields] != list(values) or (root.tags and root.tags.fields):
+        return _refuse  # a header with other fields, which the caller encodes separately
     layouts = header.layout, body.layout, (header.classes, body.classes)
     if backend == "native":
         from kafkaproto.native import program

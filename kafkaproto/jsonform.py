@@ -20,29 +20,23 @@ from typing import Any
 from kafkaproto.errors import EncodeError, JsonFormError
 from kafkaproto.layout import nodes
 from kafkaproto.messages.base import Message, Struct
-from kafkaproto.reference.objects import Classes, Writer
-from kafkaproto.reference.tag_section import TAGGED
 from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
 JsonValue = None | bool | int | float | str | list["JsonValue"] | dict[str, "JsonValue"]
 
-_BOUNDS = {
-    nodes.Scalar.INT8: (-(2**7), 2**7 - 1),
-    nodes.Scalar.INT16: (-(2**15), 2**15 - 1),
-    nodes.Scalar.UINT16: (0, 2**16 - 1),
-    nodes.Scalar.INT32: (-(2**31), 2**31 - 1),
-    nodes.Scalar.UINT32: (0, 2**32 - 1),
-    nodes.Scalar.INT64: (-(2**63), 2**63 - 1),
-}
 _FLOAT_TEXTS = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
 
 
 class JsonForm:
-    """The JSON form of one version of a message."""
+    """Interprets the layout: slow, but it converts or explains what the compiled converters in ``Codec`` reject."""
 
     def __init__(self, layout: nodes.Layout, message: type[Message]) -> None:
-        self.layout = layout
-        self._classes: Classes = {**message.STRUCTS, message.__name__: message}
+        # Imported late, because the reference codec loads construct.
+        from kafkaproto.reference.objects import Writer
+        from kafkaproto.reference.tag_section import TAGGED
+
+        self.layout, self._tagged = layout, TAGGED
+        self._classes: Mapping[str, type[Struct]] = {**message.STRUCTS, message.__name__: message}
         self._writer = Writer(layout, self._classes)
 
     def to_json(self, message: Message) -> dict[str, JsonValue]:
@@ -65,7 +59,7 @@ class JsonForm:
             for field in node.fields
         }
         if node.tags is not None:
-            known = container[TAGGED]["known"]
+            known = container[self._tagged]["known"]
             for field in (tagged.field for tagged in node.tags.fields):
                 if field.attribute in known:
                     shown[field.json_name] = self._show(field.node, known[field.attribute], dot + field.attribute)
@@ -92,9 +86,9 @@ class JsonForm:
                 return self._struct(node, value, path)
 
     def _show_scalar(self, scalar: nodes.Scalar, value: Any, path: str) -> JsonValue:
-        if scalar in _BOUNDS:
+        if scalar in nodes.INTEGER_RANGES:
             number = int(self._held(value, path, int))
-            low, high = _BOUNDS[scalar]
+            low, high = nodes.INTEGER_RANGES[scalar]
             if not low <= number <= high:
                 raise EncodeError(f"outside {scalar.value}, {low} to {high}", path, message=self.layout.message)
             return number
@@ -153,8 +147,8 @@ class JsonForm:
         return made
 
     def _read_scalar(self, scalar: nodes.Scalar, value: object, path: str) -> object:
-        if scalar in _BOUNDS:
-            low, high = _BOUNDS[scalar]
+        if scalar in nodes.INTEGER_RANGES:
+            low, high = nodes.INTEGER_RANGES[scalar]
             number = self._expect(int, value, path)
             if not low <= number <= high:
                 raise self._fail(f"an integer outside {scalar.value}, {low} to {high}", path)

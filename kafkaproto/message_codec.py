@@ -164,6 +164,10 @@ class MessageCodec:
 
     def to_json(self, message: Message, version: int) -> dict[str, JsonValue]:
         """The message in Kafka's JSON form, for ``json.dumps``. Raises the same errors as ``encode``."""
+        try:
+            return codec_of(message.schema(), version).to_json(message)
+        except Exception:  # an unusual value may cause any error
+            pass
         return _json_form(message.schema(), version).to_json(message)
 
     @overload
@@ -172,6 +176,10 @@ class MessageCodec:
     def from_json(self, which: str, version: int, value: object) -> Message: ...
     def from_json(self, which: type[Message] | str, version: int, value: object) -> Message:
         """Read a message from Kafka's JSON form, as ``json.loads`` returns it. Raises ``JsonFormError``."""
+        try:
+            return codec_of(self._schema_of(which), version).from_json(value)
+        except Exception:  # as in to_json
+            pass
         return _json_form(self._schema_of(which), version).from_json(value)
 
     # -- The annotated view

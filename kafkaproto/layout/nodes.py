@@ -44,6 +44,15 @@ _SIZES = {
     Scalar.UUID: 16,
 }
 
+INTEGER_RANGES = {
+    Scalar.INT8: (-(2**7), 2**7 - 1),
+    Scalar.INT16: (-(2**15), 2**15 - 1),
+    Scalar.UINT16: (0, 2**16 - 1),
+    Scalar.INT32: (-(2**31), 2**31 - 1),
+    Scalar.UINT32: (0, 2**32 - 1),
+    Scalar.INT64: (-(2**63), 2**63 - 1),
+}
+
 
 class Blank(Enum):
     """Defaults that have to be made anew for each message."""

@@ -28,13 +28,14 @@ static int make_node(Node *node, PyObject *description) {
     return inner == Py_None || (node->of = make_struct(inner)) != NULL;
 }
 
-/* A description is (attribute, type or None, blank, constant or struct, ignorable, tag). */
+/* A description is (attribute, type or None, blank, constant or struct, ignorable, tag, key in JSON). */
 static int make_field(Field *field, PyTypeObject *type, PyObject *description) {
     const char *attribute;
     int blank;
-    PyObject *node, *value;
-    if (!PyArg_ParseTuple(description, "sOiOpi", &attribute, &node, &blank, &value, &field->ignorable, &field->tag))
+    PyObject *node, *value, *key;
+    if (!PyArg_ParseTuple(description, "sOiOpiU", &attribute, &node, &blank, &value, &field->ignorable, &field->tag, &key))
         return 0;
+    field->json_name = kept(key);
     field->blank = (Blank)blank;
     if (field->blank == CONSTANT) field->constant = kept(value);
     if (field->blank == NEW_STRUCT && !(field->made = make_struct(value))) return 0;
@@ -93,7 +94,7 @@ static void free_fields(Fields *fields) {
         if (element) free_struct(element->of);
         PyMem_Free(element);
         free_struct(field->made);
-        Py_XDECREF(field->constant);
+        Py_XDECREF(field->constant), Py_XDECREF(field->json_name);
     }
     PyMem_Free(fields->items);
 }

@@ -138,12 +138,30 @@ static PyObject *Program_encode_frame(PyObject *object, PyObject *const *args, P
     return finish(&out, written && size <= INT32_MAX);
 }
 
+static PyObject *convert_whole(
+    const Program *self, PyObject *(*convert)(const State *, const Struct *, PyObject *), PyObject *value) {
+    int was_on = PyGC_Disable();
+    PyObject *made = self->root ? convert(self->state, self->root, value) : NULL;
+    if (was_on) PyGC_Enable();
+    return made ? made : refuse(self->state);
+}
+
+static PyObject *Program_to_json(PyObject *object, PyObject *message) {
+    return convert_whole((Program *)object, struct_to_json, message);
+}
+
+static PyObject *Program_from_json(PyObject *object, PyObject *form) {
+    return convert_whole((Program *)object, struct_from_json, form);
+}
+
 #define FAST(function) (PyCFunction)(void (*)(void))(function)
 static PyMethodDef Program_methods[] = {
     {"decode", FAST(Program_decode), METH_FASTCALL, "(data, offset) -> (message, offset after it)"},
     {"decode_frame", decode_frame, METH_O, "(frame) -> an object with header and body"},
     {"encode", Program_encode, METH_O, "(message) -> bytes"},
     {"encode_frame", FAST(Program_encode_frame), METH_FASTCALL, "(message, the header's values) -> frame"},
+    {"to_json", Program_to_json, METH_O, "(message) -> its JSON form"},
+    {"from_json", Program_from_json, METH_O, "(JSON form) -> message"},
     {0}};
 static PyType_Slot Program_slots[] = {
     {Py_tp_new, Program_new}, {Py_tp_dealloc, free_object}, {Py_tp_traverse, Program_traverse},

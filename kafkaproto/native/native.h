@@ -20,7 +20,7 @@
  *
  * The files: wire.h has numbers and lengths as they are in bytes; values.h texts, uuids and all other single values;
  * layout.c makes and frees layouts; defaults.c knows the values of fields that are not set; records.c has the records of
- * a batch; requests.c finds out which message a frame has; module.c is what Python sees. */
+ * a batch; requests.c identifies the message of a frame; json.c has the JSON form; module.c is what Python sees. */
 #ifndef KAFKAPROTO_NATIVE_H
 #define KAFKAPROTO_NATIVE_H
 
@@ -72,6 +72,7 @@ typedef struct {
     Struct *made;  /* of NEW_STRUCT: the struct, with all its fields absent */
     int ignorable; /* of an absent field: it is left out, whatever its value */
     int32_t tag;
+    PyObject *json_name;
 } Field;
 
 typedef struct {
@@ -138,6 +139,10 @@ PyObject *read_struct(Input *in, const Struct *s);
 /* writing.c: 0 if the value is refused.  An exception may be set. */
 int write_node(Output *out, const Node *node, PyObject *value);
 int write_struct(Output *out, const Struct *s, PyObject *value);
+
+/* json.c: NULL if the value is rejected.  An exception may be set. */
+PyObject *struct_to_json(const State *state, const Struct *s, PyObject *object);
+PyObject *struct_from_json(const State *state, const Struct *s, PyObject *form);
 
 /* wire.h: these are used by all that write. */
 int grow(Output *out, Py_ssize_t size);

@@ -34,6 +34,7 @@ class _Field(NamedTuple):
     value: object = None
     ignorable: bool = False
     tag: int = 0
+    json_name: str = ""
 
 
 class _Struct(NamedTuple):
@@ -80,7 +81,7 @@ def _struct(node: nodes.Struct, classes: Classes) -> _Struct:
     tags = node.tags or nodes.TagSection((), frozenset())
     return _Struct(
         classes[node.name],
-        tuple(_Field(field.attribute, _node(field.node, classes)) for field in node.fields),
+        tuple(_Field(field.attribute, _node(field.node, classes), json_name=field.json_name) for field in node.fields),
         tuple(
             _Field(absent.attribute, None, *_blank(absent.default, absent.struct, classes), absent.ignorable)
             for absent in node.absent
@@ -96,7 +97,7 @@ def _tagged(tagged: nodes.TaggedField, classes: Classes) -> _Field:
     inner = field.node.struct if isinstance(field.node, nodes.NullableStruct) else field.node
     struct = inner.name if isinstance(inner, nodes.Struct) else ""
     blank = _blank(field.default, struct, classes)
-    return _Field(field.attribute, _node(field.node, classes), *blank, tag=tagged.tag)
+    return _Field(field.attribute, _node(field.node, classes), *blank, tag=tagged.tag, json_name=field.json_name)
 
 
 def _node(node: nodes.Node, classes: Classes) -> _Node:

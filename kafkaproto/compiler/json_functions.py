@@ -1,0 +1,101 @@
+"""Compiles the conversion between one version of a message and Kafka's JSON form: one function per struct.
+
+The functions may raise any error for an unusual value. ``JsonForm`` then converts it, or reports what is invalid.
+"""
+
+from __future__ import annotations
+
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Iterator, Mapping
+from math import isfinite
+from typing import Any, NoReturn
+from uuid import UUID
+
+from kafkaproto.errors import Refused
+from kafkaproto.layout import nodes
+from kafkaproto.messages.base import Struct
+from kafkaproto.uuids import uuid_from_text, uuid_to_text
+
+
+def json_converter(layout: nodes.Layout, classes: Mapping[str, type[Struct]], *, to_json: bool) -> Callable[[Any], Any]:
+    """The function that converts a message to its JSON form, or else the reverse."""
+    return _Compiler(classes, to_json).compile(layout.root)
+
+
+def _reject() -> NoReturn:
+    raise Refused
+
+
+class _Compiler:
+    def __init__(self, classes: Mapping[str, type[Struct]], to_json: bool) -> None:
+        self._classes, self._to_json = classes, to_json
+        helpers = (UUID, b64decode, b64encode, isfinite, uuid_from_text, uuid_to_text, _reject)
+        self._names: dict[str, Any] = {helper.__name__: helper for helper in helpers}
+
+    def compile(self, struct: nodes.Struct) -> Callable[[Any], Any]:
+        tagged = [entry.field for entry in struct.tags.fields] if struct.tags else []
+        body = (self._writer if self._to_json else self._reader)(struct, tagged)
+        source = "\n    ".join(["def convert(value):", *body])
+        cls = self._classes[struct.name]
+        names = {**self._names, "cls": cls, "default": cls()}
+        exec(compile(source, f"<JSON form of {struct.name}>", "exec"), names)
+        function: Callable[[Any], Any] = names["convert"]
+        return function
+
+    def _writer(self, struct: nodes.Struct, tagged: list[nodes.Field]) -> Iterator[str]:
+        yield "if type(value) is not cls or value.unknown_tagged_fields: _reject()"
+        for absent in struct.absent:
+            if not absent.ignorable:
+                yield f"if value.{absent.attribute} != default.{absent.attribute}: _reject()"
+        yield "form = {}"
+        for field in (*struct.fields, *tagged):
+            yield f"item = value.{field.attribute}"
+            condition = f"if item != default.{field.attribute}: " if field in tagged else ""
+            yield f"{condition}form[{field.json_name!r}] = {self._expression(field.node)}"
+        yield "return form"
+
+    def _reader(self, struct: nodes.Struct, tagged: list[nodes.Field]) -> Iterator[str]:
+        keys = " + ".join([str(len(struct.fields)), *(f"({field.json_name!r} in value)" for field in tagged)])
+        yield f"if type(value) is not dict or len(value) != {keys}: _reject()"
+        yield "made = cls()"
+        for field in (*struct.fields, *tagged):
+            key = repr(field.json_name)
+            condition = f"if {key} in value: " if field in tagged else ""
+            yield f"{condition}item = value[{key}]; made.{field.attribute} = {self._expression(field.node)}"
+        yield "return made"
+
+    def _expression(self, node: nodes.Node) -> str:
+        """The expression that converts the variable ``item``."""
+        if isinstance(node, nodes.NullableStruct):
+            return f"None if item is None else {self._expression(node.struct)}"
+        if isinstance(node, nodes.Struct):
+            self._names[f"convert_{node.name}"] = self.compile(node)
+            return f"convert_{node.name}(item)"
+        result, check = self._conversion(node)
+        null = "None if item is None else " if not isinstance(node, nodes.Fixed) and node.nullable else ""
+        return f"{result} if {check} else {null}_reject()"
+
+    def _conversion(self, node: nodes.Fixed | nodes.Text | nodes.Blob | nodes.Array) -> tuple[str, str]:
+        """The converted value, and the condition under which it is valid."""
+        match node:
+            case nodes.Array():
+                return f"[{self._expression(node.element)} for item in item]", "type(item) is list"
+            case nodes.Text():
+                return "item", "type(item) is str"
+            case nodes.Blob() if self._to_json:
+                return "b64encode(item).decode()", "type(item) is bytes"
+            case nodes.Blob():
+                return "b64decode(item, validate=True)", "type(item) is str"
+        match node.scalar:
+            case nodes.Scalar.UUID if self._to_json:
+                return "uuid_to_text(item)", "type(item) is UUID"
+            case nodes.Scalar.UUID:
+                return "uuid_from_text(item)", "type(item) is str"
+            case nodes.Scalar.BOOL:
+                return "item", "type(item) is bool"
+            case nodes.Scalar.FLOAT64:
+                return "item", "type(item) is float and isfinite(item)"
+        low, high = nodes.INTEGER_RANGES[node.scalar]
+        if self._to_json:  # the plus turns an IntEnum into an int
+            return "+item", f"isinstance(item, int) and {low} <= item <= {high}"
+        return "item", f"type(item) is int and {low} <= item <= {high}"
