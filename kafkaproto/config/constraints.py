@@ -38,6 +38,7 @@ from kafkaproto.config import validators
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigDef
 from kafkaproto.config.validators import Validator
 from kafkaproto.config.values import ConfigError, ConfigType, text_of
+from kafkaproto.text_files import TextFileError, parse_toml, read_text_file
 
 Resource: TypeAlias = Literal["broker", "topic"]
 
@@ -185,12 +186,10 @@ def _step(file: str, resource: Resource, function: _Step) -> _Step:
 
 
 def _from_toml(path: Path) -> Constraints:
-    import tomllib
-
     try:
-        parts = tomllib.loads(path.read_text("utf-8"))
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as error:
-        raise ConfigError(path.name, f"not TOML: {error}") from None
+        parts = parse_toml(read_text_file(path))
+    except TextFileError as error:
+        raise ConfigError(path.name, str(error)) from None
     for part, entries in parts.items():
         if part not in ("config", "constraint") or not isinstance(entries, list):
             raise ConfigError(path.name, f"{part}: there are [[config]] and [[constraint]], and nothing else")

@@ -1,4 +1,4 @@
-"""The static configs that a broker reports when it registers (C7)."""
+"""Reads properties files, and collects the static configs that a broker reports when it registers."""
 
 from __future__ import annotations
 
@@ -10,26 +10,48 @@ from pathlib import Path
 from kafkaproto import properties
 from kafkaproto.config.builtin import broker_configs
 from kafkaproto.config.definitions import ConfigDef
+from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError, text_of
+from kafkaproto.text_files import TextFileError, detect_encoding, read_small_file, read_text_file
 
 
 def read_properties(source: str | PathLike[str]) -> dict[str, str]:
-    """The entries of a ``.properties`` file, or of its text. If a name is there more than once, the last one counts.
+    """The entries of a ``.properties`` file, or of its text. The last of duplicate names wins.
 
-    A ``str`` is taken as a path if it is the path of a file, or a single word. Otherwise it is the text. Values are
-    returned as they are written: references such as ``${...}`` to ``config.providers`` are not replaced. Raises
-    ``OSError``, or ``ConfigError`` for a ``\\u`` without four hexadecimal digits.
+    A ``str`` is a path if it names a file or is a single word. A file is ISO-8859-1, as in Kafka, unless it has a BOM
+    or is UTF-16. Placeholders are left to ``ResolvedProperties``. Raises ``OSError`` or ``ConfigError``.
     """
     is_text = isinstance(source, str) and _is_text(source)
-    text = str(source) if is_text else Path(source).read_text("iso-8859-1")
     try:
-        return {entry.key: entry.value for entry in properties.entries(text)}
-    except properties.EscapeError as error:
+        return _parse(str(source).lstrip("\ufeff") if is_text else read_text_file(source, _KAFKA_ENCODING))
+    except (properties.EscapeError, TextFileError) as error:
         rule = str(error)
-    # Raised outside of the handler. Otherwise the error would have the text as its context (C8).
+    # Raised outside the handler, because the context would hold the text.
     raise ConfigError("the text" if is_text else Path(source).name, rule)
 
 
+def check_kafka_encoding(path: str | PathLike[str]) -> None:
+    """Raise ``ConfigError`` if Kafka would read a property of this file differently than `read_properties`."""
+    intended, data = read_properties(Path(path)), read_small_file(path)
+    encoding = detect_encoding(data)
+    if encoding is None:
+        return
+    try:
+        actual = _parse(data.decode(_KAFKA_ENCODING))
+    except properties.EscapeError:
+        actual = {}
+    for name, value in intended.items():
+        if actual.get(name) != value:
+            cause = "starts with a UTF-8 byte order mark (BOM)" if encoding == "UTF-8" else f"is encoded in {encoding}"
+            advice = f"save it as {_KAFKA_ENCODING} or ASCII, without a BOM"
+            raise ConfigError(str(path), f"{cause}, so Kafka would misread {name}; {advice}")
+
+
+def _parse(text: str) -> dict[str, str]:
+    return {entry.key: entry.value for entry in properties.entries(text)}
+
+
+_KAFKA_ENCODING = "ISO-8859-1"
 _SEPARATOR = re.compile(r"[\s=:]")
 
 
@@ -57,12 +79,15 @@ def collect_static_configs(
     ``ConfigError`` for a value that is not of its config's type, with which no broker starts. Constraints are not
     checked.
     """
-    given = source if isinstance(source, Mapping) else read_properties(source)
+    given = source if isinstance(source, Mapping) else ResolvedProperties(read_properties(source))
     definitions = definitions or broker_configs()
     found: dict[str, str | None] = {}
     for name in (*definitions.keys, *(name for name in given if name not in definitions.keys)):
         key = definitions.key_of(name)
         if key is None or key.internal_config:
+            continue
+        if key.is_sensitive and name in given:
+            found[name] = None  # without a lookup, which would resolve its placeholders
             continue
         text = text_of(definitions.parse(name, given[name])) if name in given else key.default_text
         if text is not None:

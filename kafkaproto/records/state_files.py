@@ -23,6 +23,7 @@ from kafkaproto.errors import KafkaProtoError
 from kafkaproto.messages import QuorumStateData
 from kafkaproto.records.errors import FileError
 from kafkaproto.records.files import write_atomically
+from kafkaproto.text_files import TextFileError, read_text_file
 from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
 META_PROPERTIES_FILE = "meta.properties"
@@ -37,9 +38,9 @@ _EPOCH_LINE = re.compile(r"(-?[0-9]{1,10}) (-?[0-9]{1,19})")
 def _lines(path: Path) -> list[str]:
     """The lines of a file. Raises ``OSError`` if it can't be read, and ``FileError`` if it isn't UTF-8."""
     try:
-        return path.read_text("utf-8").splitlines()
-    except UnicodeDecodeError as error:
-        raise FileError(f"no UTF-8: byte {error.start}", path) from None
+        return read_text_file(path).splitlines()
+    except TextFileError as error:
+        raise FileError(str(error), path) from None
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,7 +55,10 @@ class MetaProperties:
 def read_meta_properties(path: Path) -> MetaProperties:
     """Raises ``OSError``, or ``FileError`` for a key that is missing or wrong, and for any version but 1."""
     try:
-        found = {entry.key: (entry.value, entry.line) for entry in properties.entries(path.read_text("iso-8859-1"))}
+        text = read_text_file(path, "ISO-8859-1")
+        found = {entry.key: (entry.value, entry.line) for entry in properties.entries(text)}
+    except TextFileError as error:
+        raise FileError(str(error), path) from None
     except properties.EscapeError as error:
         raise FileError(str(error), path, error.line) from None
 

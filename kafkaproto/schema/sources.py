@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from io import TextIOWrapper
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, NamedTuple
 
 from kafkaproto.errors import SchemaError
 from kafkaproto.schema.limits import MAX_CHARACTERS, MAX_SOURCE_CHARACTERS, MAX_SOURCE_FIELDS
+from kafkaproto.text_files import TextFileError, decode_text
 
 if TYPE_CHECKING:
     import zipfile
@@ -79,7 +79,7 @@ def _path_texts(path: Path) -> Iterator[tuple[str, str]]:
 def _folder_texts(folder: Path) -> Iterator[tuple[str, str]]:
     """Every ``*.json`` below the folder, in the order of their paths."""
     try:
-        files = sorted(folder.rglob("*.json"))
+        files = sorted(folder.rglob("[!.]*.json"))  # macOS leaves ._NAME.json beside copied files
     except RecursionError:
         raise SchemaError("folders nested too deeply", file=str(folder)) from None
     if not files:
@@ -107,11 +107,14 @@ def _jar_texts(jar: Path) -> Iterator[tuple[str, str]]:
 
 
 def _text(file: IO[bytes], name: str) -> str:
-    """Read the file, and close it. Of a text that is too long, only as much is read as shows that."""
+    """Read and close the file, but no more of it than the longest definition takes in UTF-16."""
+    with file:
+        data = file.read(2 * MAX_CHARACTERS + 1)
+    if len(data) > 2 * MAX_CHARACTERS:
+        raise SchemaError(f"longer than {MAX_CHARACTERS} characters", file=name)
     try:
-        with TextIOWrapper(file, "utf-8") as text:
-            return text.read(MAX_CHARACTERS + 1)
-    except UnicodeDecodeError as error:
+        return decode_text(data)
+    except TextFileError as error:
         raise SchemaError(f"can't be read: {error}", file=name) from None
 
 

@@ -7,12 +7,14 @@ Words, quotes, escapes and comments are those of Java's ``StreamTokenizer``, as 
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from kafkaproto.config.values import ConfigError
+from kafkaproto.text_files import read_text_file
 
 SETTING = "sasl.jaas.config"
 
@@ -28,6 +30,8 @@ _TOKEN = re.compile(
     """,
     re.VERBOSE | re.DOTALL,
 )
+_FILE_TOKEN = re.compile(_TOKEN.pattern.replace(";=", ";={}"), _TOKEN.flags)
+"""In a JAAS file, braces end a word too."""
 _ESCAPE = re.compile(r"\\([0-3][0-7]{0,2}|[4-7][0-7]?|.)", re.DOTALL)
 _LETTERS = {"a": "\a", "b": "\b", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v"}
 
@@ -56,7 +60,58 @@ def parse_jaas(text: str) -> LoginModule:
     If an option is there more than once, the last one counts. Raises ``ConfigError``, which has no part of the text.
     """
     tokens = _tokens(text)
-    module, flag = next(tokens, _END), next(tokens, _END)
+    module = _read_module(next(tokens, _END), tokens)
+    if next(tokens, _END) != _END:
+        raise _error("must have a single login module")
+    return module
+
+
+def parse_jaas_file(text: str) -> dict[str, list[LoginModule]]:
+    """The login modules of each section, as in ``KafkaClient { … };``. Raises ``ConfigError``."""
+    sections: dict[str, list[LoginModule]] = {}
+    tokens = _tokens(text, _FILE_TOKEN)
+    for name in tokens:
+        if not name.text or next(tokens, _END).sign != "{":
+            raise _error("must consist of sections such as KafkaClient { … };")
+        modules = sections[name.text] = []
+        while (token := next(tokens, _END)).sign != "}":
+            modules.append(_read_module(token, tokens))
+        if next(tokens, _END).sign != ";":
+            raise _error("must have a semicolon after each section")
+    return sections
+
+
+def jaas_from_environment(sections: Collection[str], mechanism: str) -> str:
+    """The equivalent of ``sasl.jaas.config`` from the JAAS file that ``KAFKA_OPTS`` names; empty if it names none.
+
+    Uses the mechanism's module in the first of ``sections`` that exists. Raises ``ConfigError``.
+    """
+    definitions = re.findall(r"""(?:^|\s)-D([^\s=]+)=("[^"]*"|'[^']*'|\S*)""", os.environ.get("KAFKA_OPTS", ""))
+    system = {name: value.strip("\"'") for name, value in definitions}
+    path = re.sub(r"^=?(file:(//)?)?", "", system.get("java.security.auth.login.config", ""))
+    if not path:
+        return ""
+    try:
+        found = parse_jaas_file(read_text_file(path))
+    except OSError as error:
+        raise ConfigError("KAFKA_OPTS", f"JAAS file {path}: {error.strerror}") from None
+    except ValueError as error:
+        raise ConfigError("KAFKA_OPTS", f"JAAS file {path}: {getattr(error, 'rule', error)}") from None
+    modules = next((found[name] for name in sections if found.get(name)), None)
+    if modules is None:
+        raise ConfigError("KAFKA_OPTS", f"JAAS file {path} has no section {' or '.join(sections)}")
+    suffix = f"{mechanism.partition('-')[0].lower()}loginmodule"
+    chosen = next((module for module in modules if module.module.lower().endswith(suffix)), modules[0])
+
+    def expand(value: str) -> str:
+        return re.sub(r"\$\{([^${}]+)\}", lambda match: system.get(match[1], match[0]), value)
+
+    options = "".join(f" {_quoted(name)}={_quoted(expand(value))}" for name, value in chosen.options.items())
+    return f"{chosen.module} required{options};"
+
+
+def _read_module(module: _Token, tokens: Iterator[_Token]) -> LoginModule:
+    flag = next(tokens, _END)
     if not module.text:
         raise _error("must begin with the name of a login module")
     if flag.text is None or flag.text.lower() not in _FLAGS:
@@ -64,8 +119,6 @@ def parse_jaas(text: str) -> LoginModule:
     options: dict[str, str] = {}
     for name in tokens:
         if name.sign == ";":
-            if next(tokens, _END) != _END:
-                raise _error("must have a single login module")
             return LoginModule(module.text, options)
         equals, value = next(tokens, _END), next(tokens, _END)
         if name.text is None or equals.sign != "=" or value.text is None:
@@ -103,8 +156,8 @@ class _Token(NamedTuple):
 _END = _Token()
 
 
-def _tokens(text: str) -> Iterator[_Token]:
-    for found in _TOKEN.finditer(text):
+def _tokens(text: str, pattern: re.Pattern[str] = _TOKEN) -> Iterator[_Token]:
+    for found in pattern.finditer(text):
         if found["quote"]:
             yield _Token(_ESCAPE.sub(_unescaped, found["text"]))
         elif found["word"]:

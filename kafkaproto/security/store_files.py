@@ -11,10 +11,11 @@ import re
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.config.values import TRIMMED, ConfigError
+from kafkaproto.security import jks
+from kafkaproto.text_files import decode_text, read_small_file
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
@@ -22,8 +23,7 @@ if TYPE_CHECKING:
     from cryptography.x509 import Certificate
 
 _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----([^-]*+)-----END \1-----")
-_JAVA_STORES = {b"\xfe\xed\xfe\xed": "JKS", b"\xce\xce\xce\xce": "JCEKS"}
-"""The first bytes of the forms that only Java reads."""
+_JCEKS_MAGIC = b"\xce\xce\xce\xce"
 
 
 def get_setting(settings: Mapping[str, str], name: str) -> str:
@@ -72,6 +72,8 @@ def load_identity(settings: Mapping[str, str]) -> Identity | None:
         return None
     if store.text is not None:
         return _pem_identity(settings, store.source, store.text, store.source, store.text)
+    if store.data.startswith(jks.MAGIC):
+        return _jks_identity(store, get_setting(settings, "ssl.key.password"))
     found = _open_pkcs12(store)
     if found.key is None or found.cert is None:
         raise store.source.error("has no private key with a certificate")
@@ -89,6 +91,11 @@ def load_trusted(settings: Mapping[str, str]) -> TrustedCertificates | None:
         return None
     if store.text is not None:
         return TrustedCertificates(store.source, _pem_certificates(store.source, store.text))
+    if store.data.startswith(jks.MAGIC):
+        certificates = [entry.chain[0] for entry in _open_jks(store)]
+        if not certificates:
+            raise store.source.error("has no certificate")
+        return TrustedCertificates(store.source, certificates)
     from cryptography.hazmat.primitives.serialization import Encoding
 
     found = _open_pkcs12(store)
@@ -100,7 +107,7 @@ def load_trusted(settings: Mapping[str, str]) -> TrustedCertificates | None:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class _Store:
-    """A file with keys or certificates. ``text`` is there if it is PEM. Otherwise it is taken for PKCS12."""
+    """A file with keys or certificates. ``text`` is set for PEM, and ``None`` for JKS and PKCS12."""
 
     source: Source
     data: bytes
@@ -115,21 +122,48 @@ class _Store:
         if not source.file:
             return None
         try:
-            data = Path(source.file).read_bytes()
+            data = read_small_file(source.file)
+            text = decode_text(data, "ISO-8859-1")
         except (OSError, ValueError) as error:
             reason = error.strerror if isinstance(error, OSError) else None
             raise source.error(f"can't be read: {reason or error}") from None
-        form = _JAVA_STORES.get(data[:4])
-        if form is not None:
+        if data.startswith(_JCEKS_MAGIC):
             file = shlex.quote(source.file)
             target = shlex.quote(f"{source.file.removesuffix('.jks')}.p12")
             raise source.error(
-                f"is a key store of the old form {form}, which only Java reads; convert it: keytool -importkeystore "
-                f"-srckeystore {file} -srcstoretype {form} -destkeystore {target} -deststoretype PKCS12"
+                "is a JCEKS key store, which only Java reads; convert it: keytool -importkeystore "
+                f"-srckeystore {file} -srcstoretype JCEKS -destkeystore {target} -deststoretype PKCS12"
             )
-        text = data.decode("latin-1") if b"-----BEGIN " in data else None
         password = f"{prefix}.password"
-        return cls(source, data, text, password, get_setting(settings, password))
+        return cls(source, data, text if "-----BEGIN " in text else None, password, get_setting(settings, password))
+
+
+def _open_jks(store: _Store) -> list[jks.Entry]:
+    try:
+        return [entry for entry in jks.read_entries(store.data, store.password) if entry.chain]
+    except jks.JksError as error:
+        reason = f"can't be opened: {store.password_setting} is wrong, or the file is damaged ({error})"
+    raise store.source.error(reason)
+
+
+def _jks_identity(store: _Store, key_password: str) -> Identity:
+    from cryptography import x509
+    from cryptography.exceptions import UnsupportedAlgorithm
+    from cryptography.hazmat.primitives.serialization import load_der_private_key
+
+    for encrypted_key, chain in _open_jks(store):
+        if encrypted_key is None:
+            continue
+        try:
+            key = load_der_private_key(jks.decrypt_key(encrypted_key, key_password or store.password), None)
+            return Identity(store.source, key, [*map(x509.load_der_x509_certificate, chain)])
+        except jks.JksError:
+            missing = "ssl.key.password" if store.password else store.password_setting
+            problem = "ssl.key.password is wrong" if key_password else f"{missing} is missing"
+            raise store.source.error(f"has an encrypted private key, and {problem}") from None
+        except (UnsupportedAlgorithm, ValueError, x509.InvalidVersion):
+            raise store.source.error("has a private key or certificate that can't be read") from None
+    raise store.source.error("has no private key with a certificate")
 
 
 def _open_pkcs12(store: _Store) -> PKCS12KeyAndCertificates:
@@ -137,7 +171,7 @@ def _open_pkcs12(store: _Store) -> PKCS12KeyAndCertificates:
     from cryptography.hazmat.primitives.serialization import pkcs12
 
     if not store.data.startswith(b"\x30"):
-        raise store.source.error("is neither PEM nor PKCS12")
+        raise store.source.error("is not PEM, PKCS12 or JKS")
     try:
         return pkcs12.load_pkcs12(store.data, store.password.encode() or None)
     except UnsupportedAlgorithm:

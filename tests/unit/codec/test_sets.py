@@ -328,7 +328,7 @@ def test_a_definition_at_fault_in_a_jar_is_named(tmp_path: Path) -> None:
 
 
 def test_a_file_that_is_no_text(tmp_path: Path) -> None:
-    (tmp_path / "Bad.json").write_bytes(b"\xff\xfe{}")
+    (tmp_path / "Bad.json").write_bytes(b"\xff\xff{}")
     with pytest.raises(SchemaError, match="can't be read"):
         SchemaSet.from_path(tmp_path)
 

@@ -127,7 +127,7 @@ def test_toml(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "says"),
     [
-        ("[[", "not TOML: "),
+        ("[[", "invalid TOML: "),
         ("[[rule]]\n", "rule: there are [[config]] and [[constraint]]"),
         ("constraint = 1\n", "constraint: there are"),
         ("constraint = [1]\n", "constraint 1: must be a table"),

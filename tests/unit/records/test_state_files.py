@@ -102,7 +102,7 @@ def test_leader_epochs(tmp_path: Path) -> None:
         (read_quorum_state, b"[]", 1, "data_version"),
         (read_quorum_state, REAL_STATE.replace(":1}", ":2}").encode(), 1, "data_version is 2"),
         (read_quorum_state, REAL_STATE.replace("3000", '"x"').encode(), 1, "leaderId"),
-        (read_quorum_state, b"\xff", None, "no UTF-8"),
+        (read_quorum_state, b"\xff", None, "invalid UTF-8"),
         (read_partition_metadata, b"", 1, "'version: 0'"),
         (read_partition_metadata, b"version: 1\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ", 1, "'version: 0'"),
         (read_partition_metadata, b"version: 0\n", 2, "'topic_id: '"),

@@ -193,7 +193,7 @@ def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tm
     broken = "-----BEGIN CERTIFICATE-----\nAAA\n-----END CERTIFICATE-----"
     in_pkcs12 = Path(certificates.key("localhost")["ssl.keystore.location"]).read_bytes()
     files = {
-        "old store.jks": b"\xfe\xed\xfe\xed\0\0",
+        "old store.jks": b"\xce\xce\xce\xce\0\0",
         "text": b"hello",
         "good.p12": in_pkcs12,
         "cut.p12": in_pkcs12[:99],
@@ -215,10 +215,10 @@ def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tm
     wrong = "wrong-password-77"
     cases: list[tuple[Settings, str]] = [
         (trust("nowhere"), f"ssl.truststore.location: {tmp_path}/nowhere can't be read: No such file or directory"),
-        (trust("old store.jks"), f"{tmp_path}/old store.jks is a key store of the old form JKS, which only Java reads"),
+        (trust("old store.jks"), f"{tmp_path}/old store.jks is a JCEKS key store, which only Java reads"),
         (trust("old store.jks"), f"; convert it: keytool -importkeystore -srckeystore '{tmp_path}/old store.jks' "),
-        (trust("old store.jks"), f"-srcstoretype JKS -destkeystore '{tmp_path}/old store.p12' -deststoretype PKCS12"),
-        (trust("text"), "text is neither PEM nor PKCS12"),
+        (trust("old store.jks"), f"-srcstoretype JCEKS -destkeystore '{tmp_path}/old store.p12' -deststoretype PKCS12"),
+        (trust("text"), "text is not PEM, PKCS12 or JKS"),
         (trust("good.p12"), "good.p12 can't be opened: ssl.truststore.password is missing"),
         (trust("good.p12", wrong), "good.p12 can't be opened: ssl.truststore.password is wrong"),
         (trust("cut.p12", PASSWORD), "or the file is damaged"),
