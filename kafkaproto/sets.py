@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from kafkaproto.codec import REFUSALS, any_request_reader, frame_reader, frame_writer
 from kafkaproto.errors import DecodeError, EncodeError, UnknownMessageError
@@ -100,9 +100,14 @@ class SchemaSet(MessageCodec):
         """The header of a request frame, and the offset of the body in the frame. Raises ``DecodeError``."""
         return self._header(RequestHeader, frame, header_version)
 
+    def _header_class(self, header: type[M], version: int) -> type[M]:
+        return cast("type[M]", class_of(frames.header_schema(self.definitions, header, version)))
+
     def _header(self, header: type[M], frame: bytes, version: int) -> tuple[M, int]:
         try:
-            found, consumed = self.decode_prefix(header, version, frame, frames.LENGTH_BYTES)
+            found, consumed = self.decode_prefix(
+                self._header_class(header, version), version, frame, frames.LENGTH_BYTES
+            )
         except DecodeError as error:
             raise error.within("header") from None
         return found, frames.LENGTH_BYTES + consumed
@@ -132,7 +137,7 @@ class SchemaSet(MessageCodec):
 
     def _request_reader(self, frame: bytes) -> Callable[[bytes], Request]:
         schema, version = self._request_of(frame)
-        header = codec_of(RequestHeader.schema(), frames.request_header_version(schema, version))
+        header = codec_of(*frames.header_of(self.definitions, schema, version))
         read = self._request_readers[frame[4:8]] = frame_reader(header, codec_of(schema, version), Request)
         return read
 
@@ -175,7 +180,7 @@ class SchemaSet(MessageCodec):
     def _response_reader(self, frame: bytes, api_key: int, version: int) -> Callable[[bytes], Response]:
         frames.check_length(frame)
         schema = self.definitions.by_key(MessageKind.RESPONSE, api_key)
-        header = codec_of(ResponseHeader.schema(), frames.response_header_version(schema, version))
+        header = codec_of(*frames.header_of(self.definitions, schema, version))
         read = self._response_readers[api_key, version] = frame_reader(header, codec_of(schema, version), Response)
         return read
 
@@ -199,13 +204,14 @@ class SchemaSet(MessageCodec):
         """Explain the whole frame of a request. This raises no errors."""
         from kafkaproto.explanation.frames import explain_request
 
-        return explain_request(bytes(frame), self._request_of)
+        return explain_request(bytes(frame), self._request_of, self.definitions)
 
     def explain_response(self, frame: bytes, api_key: int, version: int) -> Explanation:
         """Explain the whole frame of a response. ``api_key`` and ``version`` are those of the request."""
         from kafkaproto.explanation.frames import explain_response
 
-        return explain_response(bytes(frame), self.definitions.by_key(MessageKind.RESPONSE, api_key), version)
+        schema = self.definitions.by_key(MessageKind.RESPONSE, api_key)
+        return explain_response(bytes(frame), schema, version, self.definitions)
 
     # -- Writing frames
 
@@ -224,21 +230,22 @@ class SchemaSet(MessageCodec):
 
     def _request_writer(self, message: Message, version: int) -> Callable[..., bytes]:
         schema = _of_kind(message, MessageKind.REQUEST)
-        header = codec_of(RequestHeader.schema(), frames.request_header_version(schema, version))
+        header = codec_of(*frames.header_of(self.definitions, schema, version))
         values = frames.request_header_values(schema, version)
         write = self._frame_writers[type(message), version] = frame_writer(header, codec_of(schema, version), values)
         return write
 
     def _request_from_parts(self, message: Message, version: int, correlation_id: int, client_id: str | None) -> bytes:
         schema = _of_kind(message, MessageKind.REQUEST)
-        header = RequestHeader(
+        header_version = frames.request_header_version(schema, version)
+        header = self._header_class(RequestHeader, header_version)(
             request_api_key=schema.api_key or 0,
             request_api_version=version,
             correlation_id=correlation_id,
             client_id=client_id,
         )
         body = self.encode(message, version)
-        return frames.with_length(self.encode(header, frames.request_header_version(schema, version)) + body)
+        return frames.with_length(self.encode(header, header_version) + body)
 
     def encode_response(self, message: Message, version: int, *, correlation_id: int) -> bytes:
         """Encode the whole frame of a response.
@@ -253,14 +260,14 @@ class SchemaSet(MessageCodec):
 
     def _response_writer(self, message: Message, version: int) -> Callable[..., bytes]:
         schema = _of_kind(message, MessageKind.RESPONSE)
-        header = codec_of(ResponseHeader.schema(), frames.response_header_version(schema, version))
+        header = codec_of(*frames.header_of(self.definitions, schema, version))
         values = frames.response_header_values()
         write = self._frame_writers[type(message), version] = frame_writer(header, codec_of(schema, version), values)
         return write
 
     def _response_from_parts(self, message: Message, version: int, correlation_id: int) -> bytes:
         header_version = frames.response_header_version(_of_kind(message, MessageKind.RESPONSE), version)
-        header = ResponseHeader(correlation_id=correlation_id)
+        header = self._header_class(ResponseHeader, header_version)(correlation_id=correlation_id)
         return frames.with_length(self.encode(header, header_version) + self.encode(message, version))
 
 

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.rows import Explanation, Kind, Row
 from kafkaproto.explanation.tracing import trace
 from kafkaproto.layout.resolve import resolve
-from kafkaproto.messages import RequestHeader, ResponseHeader
+from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol import frames
 from kafkaproto.schema.model import MessageSchema
 from kafkaproto.secrets import may_hold_secrets
@@ -30,7 +30,11 @@ def explain_message(schema: MessageSchema, version: int, data: bytes) -> Explana
     return Explanation(subject, data, tuple(rows), fault, _hidden_from(schema), schema.name)
 
 
-def explain_request(frame: bytes, request_of: Callable[[bytes], tuple[MessageSchema, int]]) -> Explanation:
+def explain_request(
+    frame: bytes,
+    request_of: Callable[[bytes], tuple[MessageSchema, int]],
+    definitions: Mapping[str, MessageSchema] | None = None,
+) -> Explanation:
     """Explain the frame of a request.
 
     ``request_of`` returns the request and version that a frame claims to have, or raises ``DecodeError``.
@@ -47,16 +51,15 @@ def explain_request(frame: bytes, request_of: Callable[[bytes], tuple[MessageSch
         header, _ = trace(resolve(RequestHeader.schema(), 1), frame, frames.LENGTH_BYTES, "header")
         before = [row for row in header if row.end <= error.offset]
         return Explanation("request frame", frame, (*length, *before), error, _BODY_AT)
-    header_version = frames.request_header_version(schema, version)
-    return _framed(
-        f"request frame of {schema.name}, version {version}",
-        frame, (RequestHeader.schema(), header_version), (schema, version),
-    )  # fmt: skip
+    subject = f"request frame of {schema.name}, version {version}"
+    return _framed(subject, frame, frames.header_of(definitions or {}, schema, version), (schema, version))
 
 
-def explain_response(frame: bytes, schema: MessageSchema, version: int) -> Explanation:
+def explain_response(
+    frame: bytes, schema: MessageSchema, version: int, definitions: Mapping[str, MessageSchema] | None = None
+) -> Explanation:
     """Explain the frame of a response. Raises ``UnsupportedVersionError`` if the response doesn't have this version."""
-    header = ResponseHeader.schema(), frames.response_header_version(schema, version)
+    header = frames.header_of(definitions or {}, schema, version)
     return _framed(f"response frame of {schema.name}, version {version}", frame, header, (schema, version))
 
 

@@ -1,7 +1,7 @@
 """The frames of requests and responses on a socket, and the versions of their headers.
 
-A frame has its length as an int32, then the header, then the body. The version of the header follows from that of the
-body:
+A frame has its length as an int32, then the header, then the body. Unless the definition declares ``headerVersions``,
+the header version follows from the body's:
 
 * A request has header version 2 if its version is flexible, and 1 otherwise.
 * A response has header version 1 if its version is flexible, and 0 otherwise.
@@ -19,7 +19,7 @@ from kafkaproto.errors import DecodeError
 from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.schema.model import MessageSchema
+from kafkaproto.schema.model import MessageKind, MessageSchema
 
 LENGTH_BYTES = 4
 """The size of a frame's length field, which is not included in that length."""
@@ -72,14 +72,35 @@ class Response:
 
 def request_header_version(request: MessageSchema, version: int) -> int:
     """The version of the request's header, also for versions that the request doesn't have."""
-    return 2 if version in request.flexible_versions else 1
+    return _header_version(request, version, 2 if version in request.flexible_versions else 1)
 
 
 def response_header_version(response: MessageSchema, version: int) -> int:
     """The version of the response's header, also for versions that the response doesn't have."""
     if response.api_key == ApiKey.API_VERSIONS:
         return 0
-    return 1 if version in response.flexible_versions else 0
+    return _header_version(response, version, 1 if version in response.flexible_versions else 0)
+
+
+def _header_version(schema: MessageSchema, version: int, default: int) -> int:
+    for versions, header_version in schema.header_versions.items():
+        if version in versions:
+            return header_version
+    return default
+
+
+def header_schema(definitions: Mapping[str, MessageSchema], header: type[Message], version: int) -> MessageSchema:
+    """A set's own definition of a header if it replaces or extends the bundled one, whose class callers expect."""
+    bundled = header.schema()
+    own = definitions.get(header.NAME, bundled)
+    return own if own.replaces or version not in bundled.valid_versions else bundled
+
+
+def header_of(definitions: Mapping[str, MessageSchema], body: MessageSchema, version: int) -> tuple[MessageSchema, int]:
+    """The definition and version of the header that precedes this version of a request or response."""
+    is_request = body.kind is MessageKind.REQUEST
+    header_version = (request_header_version if is_request else response_header_version)(body, version)
+    return header_schema(definitions, RequestHeader if is_request else ResponseHeader, header_version), header_version
 
 
 def detect_response_version(frame: bytes, api_key: int, version: int) -> int:

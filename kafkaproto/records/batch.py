@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import cache
 from itertools import chain
+from typing import ClassVar
 
 from kafkaproto.records.backend import P, Programs, read_metadata, read_records
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT, Compression, TooLargeError, decompress
@@ -33,7 +34,10 @@ HEADER = struct.Struct(">qiibIhiqqqhii")
 """Base offset, length, leader epoch, magic, checksum, attributes, last offset delta, base and maximal timestamp,
 producer id and epoch, base sequence, count."""
 
-MAGIC = 2
+MAGIC, MAGIC_AT = 2, 16
+_MIN_SIZES = {0: 26, 1: 34, MAGIC: HEADER.size}
+"""The size of the smallest batch in each message format."""
+
 LENGTH_END = 12
 """The length of a batch does not count these first bytes."""
 
@@ -72,6 +76,13 @@ class RecordBatch:
     size: int
     data: bytes = field(repr=False)
     limit: int = field(repr=False, default=DECOMPRESSED_LIMIT)
+
+    CRC_AT: ClassVar[int] = MAGIC_AT + 1
+
+    @property
+    def magic(self) -> int:
+        """The message format."""
+        return self.data[self.position + MAGIC_AT]
 
     @property
     def last_offset(self) -> int:
@@ -133,7 +144,7 @@ class RecordBatch:
         found = self.checksum
         if found != self.crc:
             reason = f"the checksum is {found}, the header says {self.crc}"
-            raise ChecksumError(reason, ("crc", self.position + 17))
+            raise ChecksumError(reason, ("crc", self.position + self.CRC_AT))
 
     def __iter__(self) -> Iterator[Record]:
         """The records one after the other. An error is raised only when its place is reached.
@@ -215,40 +226,46 @@ def _crc32c() -> Callable[[memoryview], int]:
     return crc32c
 
 
-def batch_size(start: bytes, position: int = 0) -> int:
+def batch_size(start: bytes, position: int = 0, *, legacy: bool = False) -> int:
     """The size of a batch in bytes, told by its first 17 bytes or more.
 
     Raises ``BatchCutShortError`` for fewer bytes, ``MagicError`` for another format, and ``BatchError`` for a length
-    that no batch has. Offsets in errors count from ``position``.
+    that no batch has. Offsets in errors count from ``position``. ``legacy`` also accepts formats 0 and 1.
     """
     if len(start) < _START.size:
         raise BatchCutShortError(f"{len(start)} bytes, less than the start of a batch", ("", position))
     _, length, _, magic = _START.unpack_from(start)
-    if magic != MAGIC:
+    if magic != MAGIC and not (legacy and magic in _MIN_SIZES):
         what = "older than Kafka 0.11 and written by no release since 4.0" if magic in {0, 1} else "unknown"
-        raise MagicError(f"message format {magic} is {what}", ("magic", position + 16))
+        raise MagicError(f"message format {magic} is {what}", ("magic", position + MAGIC_AT))
     size = LENGTH_END + int(length)
-    if size < HEADER.size:
+    if size < _MIN_SIZES[magic]:
         raise BatchError(f"a length of {length} bytes, less than a header's", ("length", position + 8))
     return size
 
 
 def decode_batch(
-    data: bytes, position: int = 0, *, verify: bool = True, limit: int = DECOMPRESSED_LIMIT
+    data: bytes, position: int = 0, *, verify: bool = True, limit: int = DECOMPRESSED_LIMIT, legacy: bool = False
 ) -> RecordBatch:
     """The batch that begins at ``position``. The bytes after it are ignored.
 
     ``verify`` checks the checksum now. ``limit`` is how many bytes the records may take when they are decompressed.
+    ``legacy`` also accepts message formats 0 and 1, as a ``LegacyBatch``.
     Raises ``BatchError`` or one of its kinds. Errors in single records are found only when these are read.
     """
     data = bytes(data)
-    size = batch_size(data[position : position + _START.size], position)
+    size = batch_size(data[position : position + _START.size], position, legacy=legacy)
     if size > len(data) - position:
         reason = f"a batch of {size} bytes, but only {len(data) - position} are left"
         raise BatchCutShortError(reason, ("length", position + 8))
-    # The class has its fields in the order of the header, but without length and format.
-    base_offset, _, leader_epoch, _, *rest = HEADER.unpack_from(data, position)
-    batch = RecordBatch(base_offset, leader_epoch, *rest, position, size, data, limit)  # type: ignore[call-arg]
+    if data[position + MAGIC_AT] == MAGIC:
+        # The class has its fields in the order of the header, but without length and format.
+        base_offset, _, leader_epoch, _, *rest = HEADER.unpack_from(data, position)
+        batch = RecordBatch(base_offset, leader_epoch, *rest, position, size, data, limit)  # type: ignore[call-arg]
+    else:
+        from kafkaproto.records.legacy import LegacyBatch
+
+        batch = LegacyBatch.at(data, position, limit)
     if verify:
         batch.check()
     if batch.count < 0:
@@ -257,7 +274,7 @@ def decode_batch(
 
 
 def iter_batches(
-    data: bytes, position: int = 0, *, verify: bool = True, limit: int = DECOMPRESSED_LIMIT
+    data: bytes, position: int = 0, *, verify: bool = True, limit: int = DECOMPRESSED_LIMIT, legacy: bool = False
 ) -> Iterator[RecordBatch]:
     """The batches of data that hold nothing else, such as the records of a fetch response.
 
@@ -266,7 +283,7 @@ def iter_batches(
     """
     data = bytes(data)
     while position < len(data):
-        batch = decode_batch(data, position, verify=verify, limit=limit)
+        batch = decode_batch(data, position, verify=verify, limit=limit, legacy=legacy)
         yield batch
         position += batch.size
 

@@ -76,6 +76,7 @@ class BatchFile:
     * ``path`` names the file in errors.
     * ``next_offset`` is the lowest offset that the next batch may have. Without it, offsets are not checked.
     * ``gapless`` makes a higher offset than ``next_offset`` an error too.
+    * ``legacy`` also accepts message formats 0 and 1, which no metadata log has.
     """
 
     def __init__(
@@ -87,13 +88,14 @@ class BatchFile:
         limit: int = DECOMPRESSED_LIMIT,
         next_offset: int | None = None,
         gapless: bool = False,
+        legacy: bool = False,
     ) -> None:
         self._file = Path(file).open("rb") if isinstance(file, Path | str) else file  # noqa: SIM115 - see close
         self.path = Path(str(getattr(self._file, "name", "data")))
         self.position = position
         self.size = self._file.seek(0, os.SEEK_END)
         self.next_offset = next_offset
-        self._verify, self._limit, self._gapless = verify, limit, gapless
+        self._verify, self._limit, self._gapless, self._legacy = verify, limit, gapless, legacy
 
     def __enter__(self) -> Self:
         return self
@@ -115,14 +117,14 @@ class BatchFile:
             return None
         self._file.seek(self.position)
         start = self._file.read(HEADER.size)
-        size = batch_size(start, self.position)
+        size = batch_size(start, self.position, legacy=self._legacy)
         # Checked before the batch is read, since a broken length may be any number.
         if size > left:
             reason = f"a batch of {size} bytes, but only {left} are left"
             raise BatchCutShortError(reason, ("length", self.position + 8))
-        data = start + self._file.read(size - len(start))
+        data = start + self._file.read(max(0, size - len(start)))
         try:
-            batch = decode_batch(data, verify=self._verify, limit=self._limit)
+            batch = decode_batch(data, verify=self._verify, limit=self._limit, legacy=self._legacy)
         except BatchError as error:
             raise type(error)(error.reason, (error.path, self.position + error.offset)) from None
         if self.next_offset is not None:
@@ -155,6 +157,11 @@ class BatchFile:
         The time must stay in proportion to the file's size. So there is a limit to the bytes that are read of what
         looks like a batch and is none. Beyond the limit, whatever looks like a batch counts as valid.
         """
+        if self._legacy:
+            # The search below recognizes only format 2, so try the broken message's own length first.
+            following = self.position + LENGTH_END + int.from_bytes(self._bytes(self.position + 8, 4))
+            if self._is_valid(following):
+                return following
         in_vain = 0
         for start in range(self.position, self.size, _CHUNK):
             data = self._bytes(start, _CHUNK + HEADER.size)
@@ -169,7 +176,7 @@ class BatchFile:
 
     def _is_valid(self, position: int) -> bool:
         try:
-            return BatchFile(self._file, position=position).read() is not None
+            return BatchFile(self._file, position=position, legacy=self._legacy).read() is not None
         except BatchError:
             return False
 
@@ -218,7 +225,7 @@ def _plausible_size(header: bytes) -> int:
     return LENGTH_END + int(length) if fits and length > HEADER.size - LENGTH_END else 0
 
 
-def recover_segment(path: Path, *, truncate: bool = True) -> Recovery:
+def recover_segment(path: Path, *, truncate: bool = True, legacy: bool = False) -> Recovery:
     """Find the end of the valid part of a segment, and cut the file there if a crash left more.
 
     A batch is valid if it is whole, its checksum is right, and its offsets are the segment's. Raises ``LogError`` if
@@ -227,7 +234,7 @@ def recover_segment(path: Path, *, truncate: bool = True) -> Recovery:
     base_offset = segment_base_offset(path)
     if base_offset is None:
         raise ValueError(f"{path}: not the name of a log segment")
-    with BatchFile(path, next_offset=base_offset) as file:
+    with BatchFile(path, next_offset=base_offset, legacy=legacy) as file:
         try:
             while file.read() is not None:
                 pass

@@ -139,7 +139,9 @@ class MessageSchema:
     file: str = ""
     about: str = ""
     facts: Mapping[str, object] = field(default_factory=dict)
-    """Keys of newer definitions that the codec doesn't need: ``headerVersions`` and ``deprecatedVersions``."""
+    """The raw values of ``headerVersions`` and ``deprecatedVersions``."""
+    header_versions: Mapping[Versions, int] = field(default_factory=dict)
+    """The header version for each range of message versions, if the definition declares them (KIP-1313)."""
 
     def struct(self, name: str) -> StructSpec:
         """The struct with this name, which may be the root."""

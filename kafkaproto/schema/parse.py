@@ -110,7 +110,20 @@ class _Parser:
             file=self.file,
             about=root.about,
             facts={key: raw[key] for key in _MESSAGE_FACTS if key in raw},
+            header_versions=self._header_versions(raw.get("headerVersions"), valid),
         )
+
+    def _header_versions(self, declared: object, valid: Versions) -> dict[Versions, int]:
+        if not isinstance(declared, dict):
+            return {}
+        try:
+            ranges = {Versions.parse(key): int(str(value)) for key, value in declared.items()}
+        except ValueError:
+            self.fail('invalid headerVersions: expected a map such as {"0-1": "1", "2+": "2"}')
+        used = sorted((both.lowest, both.highest + 1) for versions in ranges if (both := versions & valid))
+        if [valid.lowest, *(end for _, end in used)] != [*(start for start, _ in used), valid.highest + 1]:
+            self.fail(f"headerVersions must cover each of the versions {valid} exactly once")
+        return ranges
 
     def _kind(self, raw: Mapping[str, object]) -> MessageKind:
         kind = _KINDS.get(str(raw.get("type")))

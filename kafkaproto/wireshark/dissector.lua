@@ -2,7 +2,7 @@
 --
 -- FIELDS[i]  = {row of the struct around it, name, type, table of NAMES}
 -- STRUCTS[i] = {nodes in the order of their bytes, tagged nodes by tag}; only flexible versions have tags
--- APIS[key]  = {name, requests, answers}; both by version, as {row of the header's struct, row of the body's}
+-- APIS[key]  = {name, requests, responses, labels of removed versions}, by version; a message is {header row, body row}
 --
 -- A node begins with its form. In capital letters it is that of flexible versions, whose lengths are varints.
 --   {"n", field}   a value of fixed size        {"a", node}           an array of such nodes
@@ -41,7 +41,8 @@ local api_name = ProtoField.string("kafkaproto.api", "api")
 local length_field = ProtoField.int32("kafkaproto.length", "length")
 local request_in = ProtoField.framenum("kafkaproto.request_in", "request in", base.NONE, frametype.REQUEST)
 local broken = ProtoExpert.new("kafkaproto.broken", "Broken", expert.group.PROTOCOL, expert.severity.ERROR)
-local registered = {api_name, length_field, request_in}
+local removed = ProtoField.string("kafkaproto.removed", "API version")
+local registered = {api_name, length_field, request_in, removed}
 for _, field in pairs(fields) do registered[#registered + 1] = field end
 kafka.fields = registered
 kafka.experts = {broken}
@@ -291,6 +292,11 @@ local function dissect(bytes, pinfo, root)
   if not line then
     line = frame.api[1] .. " v" .. frame.version .. (frame.asked and " answer" or " request")
     tree:add(api_name, frame.api[1]):set_generated()
+    local label = frame.api[4][frame.version]
+    if label then
+      tree:add(removed, label):set_generated()
+      line = line .. " (" .. label .. ")"
+    end
     if frame.asked then
       tree:add(by_name.api_key, frame.key):set_generated()
       tree:add(by_name.api_version, frame.version):set_generated()

@@ -5,17 +5,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from enum import IntEnum
 from importlib.resources import files
 
 from kafkaproto.explanation.tracing import MEANINGS
 from kafkaproto.layout import nodes
 from kafkaproto.layout.resolve import resolve
-from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.protocol import frames
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.removed_versions import LABEL, api_versions, removed_schemas, schemas_for
 from kafkaproto.schema.model import MessageKind, MessageSchema
 from kafkaproto.schema.names import snake_case
 from kafkaproto.sets import SchemaSet
@@ -31,7 +31,7 @@ _NAMES: Mapping[type[IntEnum], str] = {ErrorCode: "errors", ApiKey: "apis"}
 def dissector(schemas: SchemaSet) -> str:
     """The text of ``kafkaproto.lua`` for these definitions."""
     tables = _Tables()
-    apis = [_api(tables, schemas, key) for key in sorted(_api_keys(schemas))]
+    apis = [_api(tables, schemas, key) for key in sorted(_api_keys(schemas) | _api_keys(removed_schemas()))]
     names = ", ".join(f"{name} = {_names(which)}" for which, name in _NAMES.items())
     interpreter = files(__package__).joinpath("dissector.lua").read_text("utf-8")
     return "\n".join(
@@ -66,22 +66,20 @@ def _api_keys(schemas: SchemaSet) -> set[int]:
 
 
 def _api(tables: _Tables, schemas: SchemaSet, key: int) -> str:
-    """One api: its name, and for each version the structs of header and body of its request and of its response."""
-    request, response = schemas.request(key).schema(), schemas.response(key).schema()
-    name = request.name.removesuffix("Request")
-    asked = _versions(tables, request, RequestHeader.schema(), frames.request_header_version)
-    answered = _versions(tables, response, ResponseHeader.schema(), frames.response_header_version)
-    return f'[{key}]={{"{name}",{asked},{answered}}}'
-
-
-def _versions(
-    tables: _Tables, schema: MessageSchema, header: MessageSchema, header_version: Callable[[MessageSchema, int], int]
-) -> str:
-    rows = (
-        f"[{version}]={{{tables.message(header, header_version(schema, version))},{tables.message(schema, version)}}}"
-        for version in schema.valid_versions
-    )
-    return f"{{{','.join(rows)}}}"
+    """One API: its name, the header and body structs of each request and response version, and labels by version."""
+    removed = api_versions(removed_schemas(), key)
+    name, requests, responses = "", list[str](), list[str]()
+    for version in sorted({*removed, *api_versions(schemas, key)}):
+        definitions = schemas_for(schemas, key, version).definitions
+        name = definitions.by_key(MessageKind.REQUEST, key).name.removesuffix("Request")
+        for kind, rows in ((MessageKind.REQUEST, requests), (MessageKind.RESPONSE, responses)):
+            body = definitions.by_key(kind, key)
+            if version in body.valid_versions:
+                header = tables.message(*frames.header_of(definitions, body, version))
+                rows.append(f"[{version}]={{{header},{tables.message(body, version)}}}")
+    labels = [f'[{version}]="{LABEL}"' for version in removed]
+    columns = ",".join(f"{{{','.join(rows)}}}" for rows in (requests, responses, labels))
+    return f'[{key}]={{"{name}",{columns}}}'
 
 
 class _Tables:
