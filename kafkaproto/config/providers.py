@@ -71,6 +71,8 @@ class ResolvedProperties(Mapping[str, str]):
         return self._resolved[name, placeholder]
 
     def _look_up(self, alias: str, path: str, key: str) -> str:
+        if alias not in self.raw[PROVIDERS].split(","):
+            raise ValueError(f"Kafka ignores an alias with spaces around it; remove them from {PROVIDERS}")
         prefix = f"{PROVIDERS}.{alias}"
         java_class = self.raw.get(f"{prefix}.class", "").strip()
         if not java_class:

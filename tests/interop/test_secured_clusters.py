@@ -76,6 +76,7 @@ def test_what_gets_in(
     for listener, settings in (
         ("TLS", {"security.protocol": "SSL", **trust}),
         ("TLS", {"security.protocol": "SSL", **java_stores["PKCS12"]}),
+        ("TLS", {"security.protocol": "SSL", **java_stores["JKS"]}),
         ("MUTUAL", {"security.protocol": "SSL", **trust, **certificates.key("operator")}),
         ("ELSEWHERE", {"security.protocol": "SSL", **trust, "ssl.endpoint.identification.algorithm": ""}),
         ("LOGIN", {"security.protocol": "SASL_SSL", **trust, **ALICE}),
@@ -109,7 +110,6 @@ def test_what_does_not_is_one_line_at_once(
         ("LOGIN", sasl | secured.password("SCRAM-SHA-512", "nobody", WRONG), "refuses the login by SCRAM-SHA-512: "),
         ("TLS", ssl | foreign.trust(), "unable to get local issuer certificate; the trust store (ssl.truststore"),
         ("TLS", {"security.protocol": "SSL"}, "has a certificate that is refused here: "),
-        ("TLS", ssl | java_stores["JKS"], "convert it: keytool -importkeystore -srckeystore "),
         ("EXPIRED", ssl, "has a certificate that is refused here: certificate has expired"),
         ("ELSEWHERE", ssl, "IP address mismatch, certificate is not valid for '127.0.0.1'"),
         ("MUTUAL", ssl, "refuses this client in TLS: bad certificate; it wants a certificate that it trusts"),

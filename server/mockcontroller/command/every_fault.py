@@ -15,7 +15,7 @@ from kafkaproto.tools.arguments import USAGE, OneLineParser
 from kafkaproto.tools.runner import print_error
 from mockcontroller.command.arguments import add_options
 from mockcontroller.command.process import PROGRAM
-from mockcontroller.options.table import GROUPS
+from mockcontroller.options.table import GROUPS, check
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -61,20 +61,26 @@ def main(argv: Sequence[str]) -> int:
     # What comes next is not needed for the help.
     from mockcontroller.failure_points.client_under_test import Command
     from mockcontroller.failure_points.every_fault import SETTINGS, mock_options
+    from mockcontroller.failure_points.redaction import Redactor
     from mockcontroller.failure_points.runner import BaselineFailedError, Settings, run_every_fault
 
     settings = Settings(**{name: said.pop(name) for name in SETTINGS})
     try:
         subject = Command(command)
         options = mock_options({**({"broker_listen": "127.0.0.1:0"} if subject.wants_broker else {}), **said})
-        with _progress() as progress:
+        check(options)
+        redactor = Redactor(options, command)
+    except ValueError as error:
+        parser.error(str(error))
+    try:
+        with _progress(settings.repeat, settings.pairs) as progress:
             report = _run(lambda: run_every_fault(subject, options, settings, progress))
     except BaselineFailedError as error:
-        print_error(_NAME, str(error))
+        print_error(_NAME, redactor.text(str(error)))
         return EXIT_USAGE
     except (ValueError, OSError) as error:
         parser.error(str(error))
-    _tell(report, own, command, **forms)
+    _tell(redactor.report(report), [*map(redactor.text, own)], [*map(redactor.text, command)], **forms)
     return EXIT_WRONG if report.wrong else EXIT_RIGHT
 
 
@@ -162,10 +168,15 @@ def _run(tries: Callable[[], Awaitable[Report]]) -> Report:
 
 
 @contextmanager
-def _progress() -> Iterator[Callable[[Progress], None]]:
-    """Show on a terminal how far it is."""
+def _progress(repeat: int, pairs: int) -> Iterator[Callable[[Progress], None]]:
+    """Announce the number of runs if options multiply it, and show a progress bar on a terminal."""
+
+    def announce(progress: Progress) -> None:
+        if not progress.done and (repeat > 1 or pairs):
+            print_error(_NAME, f"{progress.total:,} cases, at least {progress.total * repeat:,} runs of the command")
+
     if not sys.stderr.isatty():
-        yield lambda _: None
+        yield announce
         return
     from rich.console import Console
     from rich.progress import BarColumn, MofNCompleteColumn, TextColumn, TimeRemainingColumn
@@ -176,6 +187,7 @@ def _progress() -> Iterator[Callable[[Progress], None]]:
         task = bar.add_task("without faults", total=None)
 
         def show(progress: Progress) -> None:
+            announce(progress)
             text = f"{progress.wrong} wrong" if progress.wrong else "trying"
             bar.update(task, completed=progress.done, total=progress.total, description=text)
 

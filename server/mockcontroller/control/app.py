@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import logging
 import os
 from collections.abc import Awaitable, Callable, Mapping, MutableMapping
@@ -21,6 +20,7 @@ from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from kafkaproto.client import ClientError
+from kafkaproto.text_files import decode_text, parse_json
 from mockcontroller.control.auth import Guard
 from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
 from mockcontroller.node.cluster import ListenError, listen_for
@@ -44,7 +44,7 @@ _PAGE_MAY = (
     "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; frame-ancestors 'none'"
 )
 
-_BODY_MAX = 1024 * 1024
+_BODY_MAX = 4 * 1024 * 1024
 
 _STATUS: Mapping[type[Exception], int] = {
     OptionError: 400,
@@ -140,7 +140,7 @@ async def _refused(_: Request, error: Exception) -> Response:
         )
         return JSONResponse({"error": detail}, error.status_code, error.headers)
     status = next(status for kind, status in _STATUS.items() if isinstance(error, kind))
-    return JSONResponse({"error": str(error)}, status)
+    return JSONResponse({"error": str(error).encode(errors="replace").decode()}, status)
 
 
 async def _failed(_: Request, error: Exception) -> Response:
@@ -178,9 +178,9 @@ async def _body(request: Request) -> dict[str, Any]:
             if len(data) > _BODY_MAX:
                 raise HTTPException(413, f"the body is longer than {_BODY_MAX:,} bytes")
     try:
-        body = json.loads(data or b"{}")
+        body = parse_json(decode_text(data) or "{}")
     except ValueError as error:
-        raise OptionError(f"the body is no JSON: {error}") from None
+        raise OptionError(f"request body: {error}") from None
     if not isinstance(body, dict):
         raise OptionError("the body has to be a JSON object, as {}")
     return body

@@ -73,7 +73,7 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``static_voters`` ID,...: this node's own controller.quorum.voters
     * ``controller_quorum_fetch_timeout_ms`` N: so long the other voters go on naming a leader that was killed
     * ``data_dir`` DIR: keep the log there
-    * ``from_`` DIR: start with a copy of a real cluster's metadata
+    * ``from_`` DIR: start with a copy of a cluster's metadata
     * ``from_controller`` HOST:PORT,...: as --from
     * ``metadata_log_segment_bytes`` N: a new segment is begun before one grows beyond
     * ``metadata_log_max_record_bytes_between_snapshots`` N: a snapshot is written after so much of the log
@@ -160,7 +160,7 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``killed`` ID,...: of --nodes
     * ``static_voters`` ID,...: this node's own controller.quorum.voters
     * ``controller_quorum_fetch_timeout_ms`` N: so long the other voters go on naming a leader that was killed
-    * ``from_`` DIR: start with a copy of a real cluster's metadata
+    * ``from_`` DIR: start with a copy of a cluster's metadata
     * ``broker_session_timeout_ms`` N: a broker that is not heard of for so long is fenced
     * ``auto_leader_rebalance_enable``: give leadership back to the first replica of a partition once that is in sync
       again

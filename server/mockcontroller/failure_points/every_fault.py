@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Unpack
 import trio
 
 from mockcontroller.failure_points.client_under_test import Function
+from mockcontroller.failure_points.redaction import Redactor
 from mockcontroller.failure_points.runner import Settings, run_every_fault
 from mockcontroller.options.scenario import with_scenario
 from mockcontroller.options.table import OPTIONS, OptionError, Scope, default_of
@@ -74,7 +75,9 @@ async def aevery_fault(function: Callable[[Any], object], **options: Unpack[Ever
     """Like `every_fault`, in the trio run that calls it."""
     said: dict[str, Any] = {**options}
     settings = Settings(**{name: said.pop(name) for name in SETTINGS if said.get(name) is not None})
-    return await run_every_fault(Function(function), mock_options(said), settings)
+    of_mock = mock_options(said)
+    report = await run_every_fault(Function(function), of_mock, settings)
+    return Redactor(of_mock).report(report)
 
 
 def mock_options(said: Mapping[str, Any]) -> dict[str, Any]:

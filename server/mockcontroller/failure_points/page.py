@@ -55,7 +55,7 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
 </body>
 </html>
 """
-    Path(path).write_text(text, "utf-8")
+    Path(path).write_text(text, "utf-8", "replace")
 
 
 def _tables(report: Report) -> Iterator[str]:

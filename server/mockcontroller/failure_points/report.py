@@ -204,6 +204,8 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
                 case, "failure", type=result.outcome.value, message=describe_result(result)
             )
             failure.text = _xml_text("\n".join((*result.difference, result.output)))
+    for element in suite.iter():
+        element.attrib = {key: _xml_text(value) for key, value in element.attrib.items()}
     ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)
 
 

@@ -21,6 +21,8 @@ from kafkaproto.config.node_listeners import (
     protocols,
     split_list,
 )
+from kafkaproto.config.providers import ResolvedProperties
+from kafkaproto.config.server_properties import ServerProperties
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.api_keys import ApiKey
@@ -106,14 +108,15 @@ class BrokerSettings:
         An option wins over an entry of ``override`` (``NAME=VALUE``), and that wins over the file. The static configs
         are those that Kafka defines, and those that the file of ``config_constraints`` defines.
         """
-        properties = read(config, override)
+        raw = read(config, override)
+        properties = ResolvedProperties(raw)
         if broker_id is not None:
-            properties["node.id"] = str(broker_id)
+            raw["node.id"] = str(broker_id)
         told = list(listener)
         if told:
-            properties[ADVERTISED] = ",".join(map(_with_name, told))
+            raw[ADVERTISED] = ",".join(map(_with_name, told))
             # Read here only so that an error names the option.
-            addresses({"--listener": properties[ADVERTISED]}, "--listener")
+            addresses({"--listener": raw[ADVERTISED]}, "--listener")
         if release_of(release) not in RELEASES:
             raise OptionError(f"--release: {release!r} is not one of {', '.join(RELEASES)}")
         if not 0 <= max_version <= NEWEST_REGISTRATION:
@@ -121,18 +124,22 @@ class BrokerSettings:
         facts = release_facts(release)
         identity = _broker_id(properties)
         directories = tuple(_directories(properties, identity))
+        try:
+            listeners = tuple(_listeners(properties))
+        except ValueError as error:
+            raise OptionError(properties.redact(str(error))) from None
         return cls(
             broker_id=identity,
             controllers=_controllers(bootstrap_controller, properties),
             mocks_only=not bootstrap_controller,
-            listeners=tuple(_listeners(properties)),
+            listeners=listeners,
             features=facts.feature_ranges(),
             log_dirs=tuple(directory.directory_id for directory in directories),
             cordoned_log_dirs=tuple(_cordoned(properties, directories)),
             incarnation_id=uuid.uuid4(),
             cluster_id=cluster_id
             or next((directory.cluster_id for directory in directories if directory.cluster_id), None),
-            rack=properties.get("broker.rack"),
+            rack=properties["broker.rack"].strip() if "broker.rack" in properties else None,
             static_configs=_static_configs(properties, config_constraints)
             if max_version >= STATIC_CONFIGS_VERSION
             else (),
@@ -184,10 +191,10 @@ def _number(properties: Mapping[str, str], name: str, default: int, lowest: int 
 
 
 def _broker_id(properties: Mapping[str, str]) -> int:
-    name = next((key for key in ("node.id", "broker.id") if key in properties), None)
-    if name is None:
+    node_id = ServerProperties(properties).node_id
+    if node_id is None:
         raise OptionError("which broker it is: give --id, or node.id in --config")
-    return _number(properties, name, 0, lowest=0)
+    return node_id
 
 
 def _controllers(given: str | None, properties: Mapping[str, str]) -> tuple[Address, ...]:
@@ -242,7 +249,7 @@ def _directories(properties: Mapping[str, str], broker_id: int) -> Iterator[_Dir
     from kafkaproto.records.state_files import read_meta_properties
 
     cluster_id = None
-    for folder in split_list(properties.get("log.dirs") or properties.get("log.dir") or "") or [""]:
+    for folder in ServerProperties(properties).log_dirs or [""]:
         path = Path(folder) / _META_PROPERTIES
         if not folder or not path.exists():
             yield _Directory(folder, None, uuid.uuid4())

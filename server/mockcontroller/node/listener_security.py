@@ -6,13 +6,14 @@ This is imported only if an option is about that, since most mocks let everybody
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.security.jaas import SETTING as JAAS
-from kafkaproto.security.jaas import build_sasl_properties
+from kafkaproto.security.jaas import build_sasl_properties, jaas_from_environment
 from mockcontroller.node.plan import Security
 from mockcontroller.options.node_settings import CLIENT_AUTH, ENABLED_MECHANISMS, Settings
 from mockcontroller.options.table import OptionError
@@ -43,12 +44,16 @@ def build_security(listeners: Sequence[ListenerConfig], said: Mapping[str, Any])
 def _as_a_node(listener: ListenerConfig) -> Mapping[str, str]:
     """The settings by which Kafka's controllers get in at one another's listener of that kind."""
     mechanism = listener.settings.get("sasl.mechanism.controller.protocol", "GSSAPI")
+    jaas = listener.settings.get(f"{mechanism.lower()}.{JAAS}", "")
+    if not jaas and listener.protocol.startswith("SASL_"):
+        with suppress(ValueError):  # most mocks never connect to another controller
+            jaas = jaas_from_environment([f"{listener.name.lower()}.KafkaServer", "KafkaServer"], mechanism)
     return Settings(
         {
             **{name: value for name, value in listener.settings.items() if name.startswith("ssl.")},
             "security.protocol": listener.protocol,
             "sasl.mechanism": mechanism,
-            JAAS: listener.settings.get(f"{mechanism.lower()}.{JAAS}", ""),
+            JAAS: jaas,
         }
     )
 

@@ -14,7 +14,7 @@ from typing import Any
 
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
 from kafkaproto.uuids import random_uuid, uuid_to_text
-from mockcontroller.options.node import NodeConfig, StaleRegistration
+from mockcontroller.options.node import NODES_MAX, NodeConfig, StaleRegistration
 from mockcontroller.options.table import OPTIONS, Option, OptionError, default_of
 
 _FORM = "expected ID=RELEASE[/patched|vanilla][/SETTING=VALUE]..., for example 3000=4.2/patched"
@@ -43,6 +43,8 @@ def node_configs(
     with one line of text.
     """
     parsed = [_Node.parse(entry) for entry in (nodes.split(",") if isinstance(nodes, str) else nodes)]
+    if not 1 <= len(parsed) <= NODES_MAX:
+        raise OptionError(f"--nodes: expected 1 to {NODES_MAX} nodes, got {len(parsed):,}")
     ids = [spec.node_id for spec in parsed]
     if len(set(ids)) != len(ids):
         raise OptionError(f"--nodes: an id stands twice among {', '.join(ids)}")

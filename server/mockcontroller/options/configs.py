@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 
 PARTITIONS_MAX = 10_000
 """The most partitions that one request may create on a real controller."""
+TOTAL_PARTITIONS_MAX = 500_000
+"""The limit for all ``--topic`` options together. Copied or stored metadata has none."""
 TOPIC_NAME_MAX = 249
 _NAME = r"[a-zA-Z0-9._-]+"
 
@@ -61,7 +63,7 @@ class ConfigSettings(NamedTuple):
             validation=checks,
             constraints=None if constraints is None else _constraints(str(constraints)),
             topics=_topics([topic] if isinstance(topic, str) else topic),
-            release=release_of(options.get("release") or RELEASES[-1]),
+            release=release_of(str(options.get("release") or RELEASES[-1])),
         )
 
 
@@ -82,11 +84,14 @@ def _topics(texts: Iterable[str]) -> tuple[InitialTopic, ...]:
         fault = check_topic_name(name)
         if fault is not None:
             raise OptionError(f"--topic {text}: {fault}")
-        if colon and not (count.isascii() and count.isdigit() and 1 <= int(count) <= PARTITIONS_MAX):
+        if colon and not (re.fullmatch("[0-9]{1,10}", count) and 1 <= int(count) <= PARTITIONS_MAX):
             raise OptionError(f"--topic {text}: partitions must be a number from 1 to {PARTITIONS_MAX}")
         if name in found:
             raise OptionError(f"--topic {text}: {name} stands twice")
         found[name] = InitialTopic(name, int(count) if colon else 1)
+    total = sum(topic.partitions for topic in found.values())
+    if total > TOTAL_PARTITIONS_MAX:
+        raise OptionError(f"--topic: {total:,} partitions in total; the limit is {TOTAL_PARTITIONS_MAX:,}")
     return tuple(found.values())
 
 

@@ -17,6 +17,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cache
 from typing import Any, NamedTuple
 
+from kafkaproto.text_files import parse_json
 from mockcontroller.options.table import OptionError
 
 
@@ -325,8 +326,9 @@ def split_parameters(text: str) -> dict[str, object]:
         elif plain[:1] in ("{", '"'):
             try:
                 value, at = json.JSONDecoder().raw_decode(text, found.start(3))
-            except ValueError:
-                raise OptionError(f"fault: {name}: this is no JSON") from None
+                parse_json(text[found.start(3) : at])  # for its nesting limit
+            except (ValueError, RecursionError):
+                raise OptionError(f"fault: {name}: invalid or too deeply nested JSON") from None
         if name in words:
             raise OptionError(f"fault: {name} is said twice")
         words[name] = value

@@ -91,20 +91,35 @@ def listeners_of(said: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
         places = [] if settings is None else settings.places(kind)
         options = flag(listen), flag(advertise)
         if listen in said or (not places and default_of(listen) is not None):
-            name = _NAMES[kind] if settings is None else settings.name(kind)
-            places[:1] = [ListenerAddresses(name, _address(said, listen), None, options)]
+            names = [place.name for place in places] or [_NAMES[kind] if settings is None else settings.name(kind)]
+            index = names.index(_prefix(said, listen)) if _prefix(said, listen) in names else 0
+            del places[index : index + 1]
+            places.insert(0, ListenerAddresses(names[index], _address(said, listen), None, options))
         if advertise in said:
             if not places:
                 raise OptionError(f"{flag(advertise)}: there is no such listener without {flag(listen)} HOST:PORT")
             by = places[0].said_by[0], flag(advertise)
             places[0] = places[0]._replace(advertise=_address(said, advertise), said_by=by)
         found += [place.config(kind, several_nodes="nodes" in said) for place in places]
-    return tuple(found if settings is None else settings.secured(found))
+    listeners = tuple(found if settings is None else settings.secured(found))
+    for kind, listen, _ in _SHORT_FORMS:
+        wanted = _prefix(said, listen)
+        if wanted in ("SSL", "SASL_SSL", "SASL_PLAINTEXT"):
+            first = next(listener for listener in listeners if listener.kind == kind)
+            if wanted not in (first.name, first.protocol):
+                advice = "set its security with --tls, --sasl-user or --config"
+                raise OptionError(f"{flag(listen)}: the prefix is {wanted}://, but it uses {first.protocol}; {advice}")
+    return listeners
+
+
+def _prefix(said: Mapping[str, Any], option: str) -> str:
+    """The NAME of ``NAME://HOST:PORT``, which selects among the configured listeners."""
+    return str(said.get(option, "")).rpartition("://")[0].upper()
 
 
 def _address(said: Mapping[str, Any], option: str) -> Address:
     try:
-        return Address.parse(said.get(option, default_of(option)))
+        return Address.parse(said.get(option, default_of(option)).rpartition("://")[2])
     except ValueError as error:
         raise OptionError(f"{flag(option)}: {error}") from None
 

@@ -6,6 +6,7 @@ help names.  It opens no socket and makes no id: those are the server's and the 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
@@ -27,6 +28,9 @@ if TYPE_CHECKING:
     from mockcontroller.options.typed import NodeOptions
 
 NODE_ID_MAX = 2**31 - 1
+NODES_MAX = 100
+"""The limit for nodes, and for voters. Real quorums have three to seven."""
+REGISTRATIONS_MAX = 10_000
 
 
 FIRST_RELEASE_WITH_UPSTREAM_KEY_94 = "4.4"
@@ -61,7 +65,9 @@ class StaleRegistration(NamedTuple):
     @classmethod
     def parse_all(cls, register: str | Iterable[str | StaleRegistration]) -> list[StaleRegistration]:
         """Read what ``--register`` says: one text, or any number of them."""
-        entries = [register] if isinstance(register, str) else register
+        entries = [register] if isinstance(register, str) else list(register)
+        if len(entries) > REGISTRATIONS_MAX:
+            raise OptionError(f"--register: {len(entries):,} registrations; the limit is {REGISTRATIONS_MAX:,}")
         return [cls.parse(entry) if isinstance(entry, str) else entry for entry in entries]
 
 
@@ -202,7 +208,8 @@ def _metadata_version(facts: ReleaseFacts, asked: int | str | None) -> int:
     if asked is None:
         return latest.level
     try:
-        found: MetadataVersionFacts = facts.metadata_version(str(asked))
+        # A patch release, such as 3.9.1, has the metadata.version of its minor release.
+        found: MetadataVersionFacts = facts.metadata_version(re.sub(r"^(\d+\.\d+)\.\d+$", r"\1", str(asked).strip()))
     except ValueError as error:
         raise OptionError(f"--metadata-version {asked}: {error}") from None
     if not found.production:
@@ -251,11 +258,13 @@ def _node_id(value: int | str, option: str) -> int:
 
 
 def ids_of(values: str | Iterable[int], option: str) -> tuple[int, ...]:
-    """The ids of nodes that an option names. Raises `OptionError`."""
+    """The node ids in an option, each ``ID`` or Kafka's ``ID@HOST:PORT``. Raises `OptionError`."""
     parts: list[int | str] = list(values.split(",") if isinstance(values, str) else values)
     if parts == [""]:
         return ()
-    ids = tuple(_node_id(part, f"{option} {_text(parts)}") for part in parts)
+    if len(parts) > NODES_MAX:
+        raise OptionError(f"{option}: {len(parts):,} nodes; the limit is {NODES_MAX}")
+    ids = tuple(_node_id(re.sub(r"@[^@\s]+:\d+\s*$", "", str(part)), f"{option} {_text(parts)}") for part in parts)
     if len(set(ids)) != len(ids):
         raise OptionError(f"{option} {_text(ids)}: an id stands twice")
     return ids

@@ -6,6 +6,9 @@ A value may be a secret, so no error here has one (C8).
 
 from __future__ import annotations
 
+import logging
+import re
+import shlex
 from collections.abc import Iterable, Mapping
 from os import PathLike
 from typing import TYPE_CHECKING, Any
@@ -18,10 +21,11 @@ from kafkaproto.config.node_listeners import (
     controller_listeners,
     protocols,
 )
+from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError as WrongSetting
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.schema.config_facts import config_facts, listener_suffix
-from mockcontroller.options.listeners import ListenerAddresses, ListenerConfig
+from mockcontroller.options.listeners import ListenerAddresses, ListenerConfig, is_wildcard, loopback_of
 from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
@@ -34,6 +38,13 @@ _OTHERS_OF_SECURITY = {
     "connections.max.reauth.ms",
     "principal.builder.class",
 }
+_CLIENT_ONLY = ("sasl.mechanism", "sasl.oauthbearer.header.urlencode", "security.protocol")
+_OUTBOUND = re.compile(r"sasl\.(login|client|kerberos|oauthbearer\.(token|assertion|client))\.|\.inter\.broker\.")
+"""Settings for authenticating to other services, which the mock does not do."""
+_JAAS = "sasl.jaas.config"
+_PLAINTEXT = SecurityProtocol.PLAINTEXT.name
+
+_log = logging.getLogger("mockcontroller.options")
 
 
 class Settings(dict[str, str]):
@@ -76,7 +87,8 @@ class NodeSettings:
 
     def __init__(self, said: Mapping[str, Any]) -> None:
         """``said`` are the options of the mock. Raises ValueError with one line of text."""
-        self._settings = read(said.get("config"), said.get("override", ()))
+        self._said = said
+        self._settings = ResolvedProperties(read(said.get("config"), said.get("override", ())))
         self._has_users = "sasl_user" in said
         self._by_options = ("SASL_" if self._has_users else "") + ("SSL" if "tls" in said else "PLAINTEXT")
         self._controllers = controller_listeners(self._settings) or ["CONTROLLER"]
@@ -84,9 +96,15 @@ class NodeSettings:
 
     def places(self, kind: ListenerKind) -> list[ListenerAddresses]:
         """The listeners of a kind that ``listeners`` names."""
-        found, told = [], addresses(self._settings, ADVERTISED)
-        for name, listen in addresses(self._settings, LISTENERS).items():
-            advertise = told.get(name)
+        try:
+            bound, advertised = addresses(self._settings, LISTENERS), addresses(self._settings, ADVERTISED)
+        except WrongSetting as error:
+            raise WrongSetting(error.config, self._settings.redact(error.rule, error.config)) from None
+        found = []
+        for name, listen in bound.items():
+            advertise = advertised.get(name)
+            if is_wildcard(listen.host) if advertise is None else not advertise.host:
+                advertise = loopback_of(advertise or listen)
             if advertise is not None and advertise.port == listen.port:
                 # With several nodes, each listens on another port, and tells that.
                 advertise = advertise._replace(port=0)
@@ -100,37 +118,96 @@ class NodeSettings:
 
     def secured(self, listeners: Iterable[ListenerConfig]) -> Iterable[ListenerConfig]:
         """The same listeners, each with its protocol and its settings."""
-        found = [self._secured(listener) for listener in listeners]
-        known = {*self._controllers, *self._protocols, *(listener.name for listener in found)}
-        for name in self._settings:
-            listener = name.split(".")[2].upper() if listener_suffix(name) else ""
-            if listener and listener not in known:
-                raise WrongSetting(name, f"there is no listener {listener}, only {', '.join(sorted(known))}")
-        return found
+        self._warn_of_ignored_settings()
+        self._warn_of_authorizer()
+        listeners = list(listeners)
+        return [self._secured(listener, self._model(listener, listeners)) for listener in listeners]
 
-    def _secured(self, listener: ListenerConfig) -> ListenerConfig:
-        protocol = self._protocols.get(listener.name, "")
+    def _model(self, listener: ListenerConfig, listeners: Iterable[ListenerConfig]) -> str:
+        """The listener whose security applies. One that is added to a secured file must not be an open way in."""
+        configured = addresses(self._settings, LISTENERS)
+        declared = listener.name in (*configured, *controller_listeners(self._settings))
+        if declared or "config" not in self._said or self._protocols.get(listener.name, _PLAINTEXT) != _PLAINTEXT:
+            return listener.name
+        secured = (other.name for other in listeners if self._protocols.get(other.name, _PLAINTEXT) != _PLAINTEXT)
+        model = next(secured, listener.name)
+        if model != listener.name:
+            _log.warning("--config has no %s listener; the added one is secured like %s", listener.kind, model)
+        return model
+
+    def _secured(self, listener: ListenerConfig, model: str) -> ListenerConfig:
+        added = listener.kind == "broker" and model not in addresses(self._settings, LISTENERS)
+        protocol = self._protocols.get(model, self._by_options if added and "config" in self._said else "")
         if protocol not in SecurityProtocol.__members__:
             known = ", ".join(SecurityProtocol.__members__)
-            raise WrongSetting(PROTOCOLS, f"must have one of {known} for the listener {listener.name}")
-        general = {name: value for name, value in self._settings.items() if _is_of_security(name)}
+            raise WrongSetting(PROTOCOLS, f"must have one of {known} for the listener {model}")
+        general = {name: name for name in self._settings if _is_of_security(name) and name not in self._stray()}
         if protocol == SecurityProtocol.SASL_SSL.name:
-            # As in Kafka, who logs in needs a certificate only if that is said for this listener alone.
+            # As in Kafka, SASL clients need a certificate only if the listener's own setting requires one.
             general.pop(CLIENT_AUTH, None)
-        if self._has_users:
-            general.setdefault(ENABLED_MECHANISMS, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512")
-        return listener._replace(protocol=protocol, settings=Settings({**general, **self._own(listener.name)}))
+        settings = Settings({ENABLED_MECHANISMS: "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"} if self._has_users else {})
+        unresolved = {}
+        for name, source in {**general, **self._own(model)}.items():
+            try:
+                settings[name] = self._settings[source]
+            except WrongSetting as error:
+                unresolved[name] = error
+        for name, failure in unresolved.items():
+            if _is_used(name, protocol, settings.get(ENABLED_MECHANISMS, "")):
+                raise failure
+        return listener._replace(protocol=protocol, settings=settings)
 
     def _own(self, listener: str) -> Mapping[str, str]:
-        """The settings of that listener alone."""
+        """The full names of that listener's own settings, by their names without the prefix."""
         prefix, found = f"listener.name.{listener.lower()}.", {}
-        for name, value in self._settings.items():
+        for name in self._settings:
             suffix = listener_suffix(name)
             if name.startswith(prefix) and suffix not in config_facts("broker"):
                 raise WrongSetting(name, "Kafka has no such setting")
             if name.startswith(prefix) and _is_of_security(suffix):
-                found[name.removeprefix(prefix)] = value
+                found[name.removeprefix(prefix)] = name
         return found
+
+    def _stray(self) -> list[str]:
+        """Client settings in the node's file, which Kafka ignores."""
+        superseded = _JAAS in self._settings and any(name.endswith(f".{_JAAS}") for name in self._settings)
+        return [name for name in _CLIENT_ONLY if name in self._settings] + [_JAAS] * superseded
+
+    def _warn_of_ignored_settings(self) -> None:
+        if "config" in self._said and LISTENERS not in self._settings and PROTOCOLS not in self._settings:
+            if self._stray():
+                raise OptionError(f"--config: has {self._stray()[0]} and no listeners; expected a server.properties")
+            _log.warning("--config sets neither %s nor %s; using %s", LISTENERS, PROTOCOLS, self._by_options)
+        for name in self._stray():
+            _log.warning("ignoring %s: it is a client setting", name)
+        for name in filter(listener_suffix, self._settings):
+            listener = name.split(".")[2].upper()
+            if listener not in (*self._controllers, *self._protocols):
+                _log.warning("ignoring %s: there is no listener %s", name, listener)
+
+    def _warn_of_authorizer(self) -> None:
+        raw = {name: value.strip() for name, value in self._settings.raw.items()}
+        if not raw.get("authorizer.class.name"):
+            return
+        enabled = self._said.get("authorizer") == "standard"
+        options = [] if enabled else ["--authorizer", "standard"]
+        if raw.get("super.users") and "super_users" not in self._said:
+            options += ["--super-users", raw["super.users"]]
+        allow = raw.get("allow.everyone.if.no.acl.found", "").lower() == "true"
+        if allow and "allow_everyone_if_no_acl_found" not in self._said:
+            options += ["--allow-everyone-if-no-acl-found"]
+        if options:
+            what = "the authorizer's settings are" if enabled else "ACLs are not enforced: authorizer.class.name is"
+            _log.warning("%s not taken from --config or --override; add %s", what, shlex.join(options))
+
+
+def _is_used(name: str, protocol: str, mechanisms: str) -> bool:
+    """Whether a listener needs the value of a setting, whose name may start with a SASL mechanism."""
+    first = name.partition(".")[0]
+    if first == "ssl":
+        return protocol.endswith("SSL")
+    applies = _is_of_security(name) or first in mechanisms.lower()
+    return protocol.startswith("SASL_") and applies and not _OUTBOUND.search(name)
 
 
 def _is_of_security(name: str) -> bool:

@@ -8,11 +8,13 @@ a file may have.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from mockcontroller.options.table import OptionError
+from kafkaproto.text_files import parse_toml, read_text_file
+from mockcontroller.options.table import OPTIONS, PATH, OptionError
 
 FOLDER = Path(__file__).with_name("scenarios")
 
@@ -53,10 +55,13 @@ def read_scenario(name: str) -> dict[str, Any]:
     options = found.get("options", {})
     if unknown or not isinstance(options, dict) or "scenario" in options:
         raise OptionError(f"--scenario {name}: it has 'about', and the table [options] without another scenario")
+    for option, value in options.items():
+        # A relative path that the working directory lacks is looked up beside the scenario.
+        is_path = option in OPTIONS and OPTIONS[option].type is PATH and isinstance(value, str)
+        if is_path and not os.path.lexists(value) and os.path.lexists(path.parent / value):
+            options[option] = str(path.parent / value)
     return options
 
 
 def _read(path: Path) -> dict[str, Any]:
-    import tomllib
-
-    return tomllib.loads(path.read_text("utf-8"))
+    return parse_toml(read_text_file(path))

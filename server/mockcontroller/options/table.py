@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterable, Mapping
+from os import PathLike
 from typing import Any, Literal, NamedTuple
 
 MIB = 1024 * 1024
@@ -41,7 +42,7 @@ class Type(NamedTuple):
 
     annotation: str
     form: Literal["text", "number", "list", "repeated", "switch", "yes or no"] = "text"
-    only: type | None = None
+    only: type | tuple[type, ...] | None = None
     items: tuple[type, ...] = ()
 
     def misfit(self, value: object) -> type | None:
@@ -59,7 +60,9 @@ IDS = Type("str | Iterable[int]", "list", Iterable, (int, str))
 TEXTS = Type("str | Iterable[str]", "list", Iterable, (str,))
 REPEATED = Type("str | Iterable[str]", "repeated", Iterable, (str,))
 FAULTS = Type("str | Mapping[str, object] | Iterable[str | Mapping[str, object]]", "repeated", Iterable, (str, Mapping))
-PATH = Type("str | PathLike[str]")
+PATH = Type("str | PathLike[str]", only=(str, PathLike))
+RELEASE = Type("str", only=(str, float))
+"""In TOML, JSON and YAML, an unquoted 4.2 is a number."""
 SWITCH = Type("bool", "switch", bool)
 YES_OR_NO = Type("bool", "yes or no", bool)
 """With a second form on the command line that says no: ``--no-escalate``."""
@@ -178,7 +181,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "release", "RELEASE",
             "release of Kafka that it plays: 4.0, 4.1, 4.2, 4.3 or 4.4",
-            scope=N, default="4.4",
+            RELEASE, scope=N, default="4.4",
         ),
         Option(
             "nodes", "ID=RELEASE[/BEHAVIOUR],...",
@@ -255,9 +258,9 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "from_", "DIR",
-            "start with a copy of a real cluster's metadata, in memory or in a new --data-dir. DIR is a log folder "
-            "with __cluster_metadata-0, or a folder that holds one, of a controller or broker of 3.3 to 4.4, running "
-            "or not; nothing in it changes. Cluster id, features and a dynamic quorum's voters are the cluster's; "
+            "start with a copy of a cluster's metadata, in memory or in a new --data-dir. DIR is the log directory "
+            "of a controller or broker of 3.3 to 4.4, running or not, its parent, a tar or zip archive of it, or a "
+            "single snapshot; it is only read. Cluster id, features and a dynamic quorum's voters are the cluster's; "
             "without --node-id it is the node whose folder it is, if a voter, else the last leader; with one that no "
             "node of the cluster has, it takes the place of all voters; without --release the newest that can run what "
             "is finalized; without --static-voters a static quorum's voters are those that its last election named",
@@ -525,6 +528,10 @@ def check(said: Mapping[str, Any]) -> None:
 def check_names(said: Iterable[str], known: Iterable[str]) -> None:
     """``UnknownOptionError``, with the nearest right name, where one isn't known."""
     unknown = [name for name in said if name not in known]
+    for name in unknown:
+        meant = next((option for option in known if flag(option) == flag(name.lstrip("-").replace(".", "_"))), None)
+        if meant is not None:
+            raise UnknownOptionError(f"unknown option {name!r}; here {flag(meant)} is spelled {meant!r}")
     if unknown:
         from kafkaproto.tools.arguments import unrecognized
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from kafkaproto.config.values import ConfigError
 from kafkaproto.schema.config_facts import config_facts
 from kafkaproto.security.jaas import SETTING as JAAS
-from kafkaproto.security.jaas import parse_jaas
+from kafkaproto.security.jaas import jaas_from_environment, parse_jaas
 from mockcontroller.exchange.requests import ANONYMOUS
 from mockcontroller.options.node_settings import ENABLED_MECHANISMS
 from mockcontroller.security.oauth_tokens import HANDLER, TokenRules
@@ -126,9 +126,10 @@ class ListenerSecurity:
     def _passwords_in_jaas(self, name: str, settings: Mapping[str, str]) -> Mapping[str, str]:
         if JAAS in self._settings:
             raise ConfigError(JAAS, f"must name listener and mechanism, as {self._jaas_name(name)}")
-        if not settings.get(JAAS):
-            return {}
-        options = parse_jaas(settings[JAAS]).options
+        text = settings.get(JAAS)
+        if not text and name == PLAIN and not self._users:
+            text = jaas_from_environment([f"{self._listener.lower()}.KafkaServer", "KafkaServer"], name)
+        options = parse_jaas(text).options if text else {}
         return {key.removeprefix("user_"): value for key, value in options.items() if key.startswith("user_")}
 
     def _jaas_name(self, mechanism: str) -> str:

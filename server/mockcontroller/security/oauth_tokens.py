@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import unquote, urlsplit
 
 from kafkaproto.config.values import ConfigError
+from kafkaproto.text_files import TextFileError, parse_json, read_text_file
 from mockcontroller.security.sasl_mechanisms import Authenticated, InvalidCredentialsError
 
 HANDLER = "sasl.server.callback.handler.class"
@@ -132,16 +131,18 @@ def _keys(url: str) -> Iterator[_Key]:
         raise ConfigError(_KEYS, "must be a file: URL, since keys are not fetched from elsewhere")
     path = unquote(place.path)
     try:
-        data = Path(path).read_bytes()
+        text = read_text_file(path)
+    except TextFileError as error:
+        raise ConfigError(_KEYS, f"{path}: {error}") from None
     except OSError as error:
         raise ConfigError(_KEYS, f"{path} can't be read: {error.strerror or error}") from None
-    if data.lstrip().startswith(b"-----BEGIN "):
-        yield _pem_key(path, data)
+    if text.lstrip().startswith("-----BEGIN "):
+        yield _pem_key(path, text.encode())
         return
     import jwt
 
     try:
-        found = jwt.PyJWKSet.from_dict(json.loads(data)).keys
+        found = jwt.PyJWKSet.from_dict(parse_json(text)).keys
     except (ValueError, AttributeError, jwt.PyJWTError):
         raise ConfigError(_KEYS, f"{path} has neither a JSON web key set nor a public key in PEM") from None
     for jwk in found:

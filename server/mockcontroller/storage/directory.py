@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.messages import QuorumStateData
@@ -29,6 +30,9 @@ from kafkaproto.records.state_files import (
 )
 from mockcontroller.storage.errors import DirectoryError, os_reason
 
+if TYPE_CHECKING:
+    from mockcontroller.storage.archives import Unpacked
+
 REAL_VOTERS_FILE = "real-voters"
 """Only a mock has it. Real nodes leave it alone."""
 
@@ -43,6 +47,12 @@ class MetadataDirectory:
     partition: Path
     meta: MetaProperties | None = None
     quorum_state: QuorumStateData | None = None
+    unpacked: Unpacked | None = None
+    """Set if ``root`` is an archive or a snapshot. ``partition`` is then temporary."""
+
+    def describe(self, text: str) -> str:
+        """Replace temporary paths in a message by the one that the user gave."""
+        return text if self.unpacked is None else self.unpacked.describe(text)
 
     @property
     def meta_file(self) -> Path:
@@ -50,14 +60,25 @@ class MetadataDirectory:
 
     @classmethod
     def find(cls, path: Path) -> MetadataDirectory:
-        """Find the directory from a log folder, from the partition in it, or from a folder that holds one log folder.
+        """Open a log directory, its parent, its metadata partition, an archive of one of these, or a snapshot.
 
         Raises ``DirectoryError`` if there is none, if there is more than one, or if a file can't be read.
         """
         try:
-            return cls._read(*_locate(path))
+            return cls._unpack(path) if path.is_file() else cls._read(*_locate(path))
         except OSError as error:
             raise DirectoryError(path, f"can't be read: {os_reason(error)}") from None
+
+    @classmethod
+    def _unpack(cls, path: Path) -> MetadataDirectory:
+        from mockcontroller.storage.archives import Unpacked
+
+        unpacked = Unpacked(path)
+        try:
+            return replace(cls._read(unpacked.root, unpacked.partition), root=path, unpacked=unpacked)
+        except DirectoryError as error:
+            unpacked.remove()
+            raise DirectoryError(path / error.path.name, error.reason) from None
 
     @classmethod
     def of(cls, root: Path) -> MetadataDirectory:

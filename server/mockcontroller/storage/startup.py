@@ -139,9 +139,14 @@ class _Opening:
             logger.info("node %d takes the place of the voters %s", config.node_id, ", ".join(map(str, facts.voters)))
             facts = facts.led_by(config.node_id, random_uuid(self._random))
             config = facts.config(self._given)
-        config = self._named(config)
+        if config.cluster_id is None:
+            config = self._named(config)
+            logger.warning(
+                "%s does not reveal its cluster id, so %s was generated; set the real one with --cluster-id",
+                self._options.source or source.root, config.cluster_id,
+            )  # fmt: skip
         facts.check_voter(config)
-        _told(f"copied {source.partition}, which is left as it is", loaded)
+        _told(f"copied {source.partition}, which is left as it is", loaded, source)
         if target is None:
             return self._store(config, facts, loaded, InMemoryLog(loaded.end_offset, loaded.epoch), {})
         return self._copy_into(target, config, facts, loaded)
@@ -153,9 +158,17 @@ class _Opening:
     def _copied_directory(self) -> tuple[MetadataDirectory, LoadResult]:
         assert self._options.source is not None
         source = MetadataDirectory.find(self._options.source)
-        if self._options.data_dir is not None:
-            self._take_target(source, self._options.data_dir)
-        return source, self._load(source)
+        try:
+            if self._options.data_dir is not None:
+                self._take_target(source, self._options.data_dir)
+            return source, self._load(source)
+        except DirectoryError as error:
+            if source.unpacked is None:
+                raise
+            raise DirectoryError(Path(source.describe(str(error.path))), source.describe(error.reason)) from None
+        finally:
+            if source.unpacked is not None:
+                source.unpacked.remove()
 
     def _copied_cluster(self) -> tuple[MetadataDirectory, LoadResult]:
         # Imported only here, because the client takes time to import.
@@ -233,7 +246,7 @@ class _Opening:
         meta = self._complete(found, config)
         start = align(found, loaded)
         remove_leftovers(found)
-        _told(f"going on with {found.partition}", loaded)
+        _told(f"going on with {found.partition}", loaded, found)
         unheard = [f"--{name.replace('_', '-')}" for name in facts.unheard(self._given)]
         if unheard and facts.level is not None:
             logger.info("%s: said how a new log begins, and this one has begun", ", ".join(unheard))
@@ -379,13 +392,13 @@ def _check_directory_id(found: MetadataDirectory, loaded: LoadResult) -> None:
             )
 
 
-def _told(what: str, loaded: LoadResult) -> None:
+def _told(what: str, loaded: LoadResult, directory: MetadataDirectory) -> None:
     progress = loaded.progress
     snapshot = f"snapshot to {loaded.snapshot.end_offset}, " if loaded.snapshot else ""
     logger.info(
         "%s: %slog to offset %d, epoch %d; %s records in %.1f s (%s a second)",
-        what, snapshot, loaded.end_offset, loaded.epoch, f"{progress.records:,}", progress.seconds,
+        directory.describe(what), snapshot, loaded.end_offset, loaded.epoch, f"{progress.records:,}", progress.seconds,
         f"{progress.records_per_second:,.0f}",
     )  # fmt: skip
     if loaded.dropped is not None:
-        logger.warning("%s", loaded.dropped)
+        logger.warning("%s", directory.describe(str(loaded.dropped)))

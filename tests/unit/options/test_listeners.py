@@ -93,10 +93,6 @@ def test_options_go_before_a_file(tmp_path: Path) -> None:
         ({"override": "listeners=x"}, "listeners: 'x' is no listener, as CONTROLLER://host:9093"),
         ({"override": "listeners=X://h"}, "listeners: 'h' has no port"),
         (
-            {"override": "listeners=SSL://:1"},
-            "listeners: clients can't connect to :1; name an",
-        ),
-        (
             {"override": ["listeners=SSL://h:1", "advertised.listeners=SSL://0.0.0.0:1"]},
             "advertised.listeners: clients can't connect to 0.0.0.0:1; name",
         ),
@@ -107,10 +103,6 @@ def test_options_go_before_a_file(tmp_path: Path) -> None:
         (
             {"override": "listener.security.protocol.map=CONTROLLER:TLS"},
             "listener.security.protocol.map: must",
-        ),
-        (
-            {"override": "listener.name.contoller.ssl.client.auth=required"},
-            "listener.name.contoller.ssl.client.auth: ",
         ),
         (
             {"override": "listener.name.controller.ssl.cient.auth=required"},

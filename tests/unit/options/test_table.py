@@ -100,7 +100,7 @@ def test_an_editor_shows_the_options_of_the_functions() -> None:
 @pytest.mark.parametrize(
     "wrong",
     [
-        {"release": 4.2}, {"broker_listen": True}, {"seed": "x"}, {"seed": True}, {"escalate": "yes"}, {"register": 5},
+        {"release": 4}, {"broker_listen": True}, {"seed": "x"}, {"seed": True}, {"escalate": "yes"}, {"register": 5},
         {"register": [9990]}, {"topic": [None]}, {"fault": [4]}, {"fault": 4}, {"super_users": 4}, {"voters": [None]},
         {"sasl_user": 987654}, {"sasl_user": [987654]}, {"control_token": 987654},
     ],

@@ -209,7 +209,7 @@ def test_folders_that_are_none(tmp_path: Path) -> None:
     with pytest.raises(DirectoryError, match="nowhere: there is no such directory"):
         MetadataDirectory.find(tmp_path / "nowhere")
     (tmp_path / "file").write_text("")
-    with pytest.raises(DirectoryError, match="file: is no directory"):
+    with pytest.raises(DirectoryError, match="file: expected a log directory"):
         MetadataDirectory.find(tmp_path / "file")
     (tmp_path / "empty").mkdir()
     with pytest.raises(DirectoryError, match="is no metadata directory: there is no __cluster_metadata-0 in it"):

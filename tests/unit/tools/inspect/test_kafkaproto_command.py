@@ -212,7 +212,7 @@ def test_wrong_input_is_one_line_and_1(capsys: Capture, words: list[str], text: 
         (["encode", "UnregisterControllerResponse", "0", "{}", "--frame", "--client-id", "x"], "--client-id"),
         (["schemas"], "list | show | diff"),
         (["schemas", "show", NAME, "9"], "has the versions 0, not 9"),
-        (["schemas", "list", "more"], "unrecognized arguments: 1 word"),
+        (["schemas", "list", "more"], "unrecognized arguments: 1 argument"),
         (["decode", "0402ff", "0"], "NAME: a word of 6 characters names no message"),
         (["explain", NAME, "0402ff0402"], "VERSION (a word of 10 characters) is no number"),
         (["--overlay", "x", "dump-log", "a"], "dump-log takes one --schemas"),

@@ -1,0 +1,63 @@
+"""Keeps passwords out of every-fault reports, which people attach to tickets and CI servers publish."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any
+
+from kafkaproto.config.providers import ResolvedProperties
+from kafkaproto.secrets import HIDDEN
+from mockcontroller.options.node_settings import read
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.report import Report
+
+_NAME = r"(?:pass(?:w(?:or)?d|phrase)|(?<![a-z])pass|secret|token|keystore\.key)"
+_VALUE = r"""(?:"((?:\\.|[^"\\])+)"|'([^']+)'|([^\s"',;\]]+))"""
+_ASSIGNMENT = re.compile(
+    rf"(?:(?:{_NAME}|\buser_[^\s=]{{1,99}})\s*=\s*|(?<!\S)-[\w.-]*{_NAME}\s+){_VALUE}", re.IGNORECASE
+)
+_SECRET_NAME = re.compile(rf"[\w.-]*{_NAME}", re.IGNORECASE)
+_URL_PASSWORD = re.compile(r"://[^\s/:@]*:([^\s/@]+)@")
+_SHORT = 8
+"""A shorter password is hidden only where it stands alone, because it may be part of ordinary words."""
+
+
+class Redactor:
+    """Hides the passwords in the mock's options and settings, and those that the client's command names as such."""
+
+    def __init__(self, options: Mapping[str, Any], command: Sequence[str] = ()) -> None:
+        secrets = sorted({*_in_options(options), *_in_arguments(command)} - {""}, key=len, reverse=True)
+        patterns = (re.escape(text) if len(text) >= _SHORT else rf"(?<!\w){re.escape(text)}(?!\w)" for text in secrets)
+        self._pattern = re.compile("|".join(patterns) or "(?!)")
+
+    def text(self, text: str) -> str:
+        return self._pattern.sub(HIDDEN, text)
+
+    def report(self, report: Report) -> Report:
+        """The report without passwords in the client's output."""
+        return report._replace(results=[result._replace(output=self.text(result.output)) for result in report.results])
+
+
+def _in_options(options: Mapping[str, Any]) -> Iterator[str]:
+    users = options.get("sasl_user", ())
+    yield from (user.partition("=")[2] for user in ([users] if isinstance(users, str) else users))
+    settings = ResolvedProperties(read(options.get("config"), options.get("override", ())))
+    for name in settings:
+        if _SECRET_NAME.fullmatch(name) or name.endswith("jaas.config"):
+            with suppress(ValueError):  # unresolvable, and so unused
+                yield from _in_arguments([f"{name}={settings[name].strip()}"])
+
+
+def _in_arguments(arguments: Iterable[str]) -> Iterator[str]:
+    for previous, argument in pairwise(["", *arguments]):
+        name, _, value = argument.partition("=")
+        if previous.startswith("-") and _SECRET_NAME.fullmatch(previous):
+            yield argument
+        elif _SECRET_NAME.fullmatch(name):
+            yield value
+        yield from ("".join(groups) for groups in _ASSIGNMENT.findall(argument))
+        yield from _URL_PASSWORD.findall(argument)
