@@ -60,6 +60,7 @@ from kafkaproto.records.log import read_log
 from mockcontroller import MockController
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 from mockcontroller.metadata.image import Image
+from tests.differential.pair import DifferenceError
 from tests.interop.real_kafka import RealController, wait_until
 
 from . import user_steps
@@ -105,7 +106,16 @@ class History:
         for one in BROKERS[:3]:
             self._start(self._brokers[one])
         for name in self._random.choices(list(WEIGHTS), list(WEIGHTS.values()), k=steps):
-            getattr(self, f"_{name}")()
+            may_fail = any(not set(part.last_known_elr or ()) <= set(part.replicas) for _, part in self._partitions())
+            try:
+                getattr(self, f"_{name}")()
+            except DifferenceError:
+                # A cancelled reassignment can leave a last known leader that is no replica. Once ISR and ELR are
+                # empty, real Kafka fails to look up its directory and resigns. The mock skips that candidate.
+                if not (may_fail and "PartitionChangeBuilder.canElectLastKnownLeader" in self._both.node.log()):
+                    raise
+                self._both.tally.left_out["rest of a history: the last known leader is no replica"] += 1
+                return
 
     def compare_placement(self):
         """Take broker 2 through every state. Returns the highest replication factor that each state allows."""
