@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable
 from functools import cache
+from typing import Any
 
-from kafkaproto.messages.base import Message, Struct
+from kafkaproto.messages.base import Message
 from kafkaproto.schema.model import ArrayType, FieldSpec, MessageSchema
 
 ERROR_CODE = "ErrorCode"
@@ -13,19 +14,36 @@ ERROR_CODE = "ErrorCode"
 
 def errors_of(response: Message) -> list[int]:
     """Every error code other than 0 in a response, each once, in the order of the fields."""
-    return list(dict.fromkeys(code for code in _codes(response, response.schema(), response.NAME) if code))
+    codes: dict[int, None] = {}
+    _compile_collector(response.schema(), response.NAME)((response,), codes)
+    return list(codes)
 
 
-def _codes(value: Struct, schema: MessageSchema, struct: str) -> Iterator[int]:
-    for field in fields_with_errors(schema, struct):
-        found = getattr(value, field.attribute)
-        if field.name == ERROR_CODE:
-            yield found
-        elif found is not None:
-            child = schema.struct_of(field)
-            assert child is not None
-            for element in found if isinstance(field.type, ArrayType) else [found]:
-                yield from _codes(element, schema, child.name)
+@cache
+def _compile_collector(schema: MessageSchema, struct: str) -> Callable[[Iterable[Any], dict[int, None]], None]:
+    """A function that adds the codes in structs of one type to an ordered set. Every logged response passes it."""
+    steps = [
+        (field.attribute, isinstance(field.type, ArrayType), child and _compile_collector(schema, child.name))
+        for field in fields_with_errors(schema, struct)
+        for child in [schema.struct_of(field)]
+    ]
+
+    def collect_own(items: Iterable[Any], codes: dict[int, None]) -> None:
+        for item in items:
+            if item.error_code:
+                codes[item.error_code] = None
+
+    def collect(items: Iterable[Any], codes: dict[int, None]) -> None:
+        for item in items:
+            for attribute, is_array, collect_children in steps:
+                if not (value := getattr(item, attribute)):
+                    continue
+                if collect_children is None:
+                    codes[value] = None
+                else:
+                    collect_children(value if is_array else (value,), codes)
+
+    return collect_own if steps == [("error_code", False, None)] else collect
 
 
 @cache

@@ -14,10 +14,10 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.bench import clusters, codec, peers, serving, starting, targets
+from tests.bench import clusters, codec, peers, scale, serving, starting, targets
 from tests.bench.rows import Row
 
-_PARTS = ("codec", "start", "server", "clusters")
+_PARTS = ("codec", "start", "server", "clusters", "scale")
 
 
 def main() -> int:
@@ -55,6 +55,8 @@ def _measured(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[Row]:
         yield from serving.rows()
     if "clusters" in parts:
         yield from clusters.rows()
+    if "scale" in parts:
+        yield from scale.rows()
 
 
 if __name__ == "__main__":

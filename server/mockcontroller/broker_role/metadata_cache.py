@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import uuid
+from functools import lru_cache
 from typing import NamedTuple
 
 from kafkaproto.constants import AclOperation, AclResourceType
@@ -28,10 +29,13 @@ _ON_TOPIC = (
     AclOperation.DESCRIBE, AclOperation.DESCRIBE_CONFIGS, AclOperation.ALTER_CONFIGS,
 )  # fmt: skip
 """The operations that an ACL on CLUSTER or on a topic can name."""
+_ALL_ON_CLUSTER, _ALL_ON_TOPIC = (sum(1 << operation for operation in group) for group in (_ON_CLUSTER, _ON_TOPIC))
 
 
 def authorized_operations(node: NodeState, context: RequestContext, resource: AclPattern = CLUSTER) -> int:
     """What the client may do: one bit for each operation, by its id. There is none if it may not even describe."""
+    if node.authorizer is None:
+        return _ALL_ON_CLUSTER if resource == CLUSTER else _ALL_ON_TOPIC
     if not node.permits(context, AclOperation.DESCRIBE, resource, quietly=True):
         return 0
     operations = _ON_CLUSTER if resource == CLUSTER else _ON_TOPIC
@@ -40,7 +44,9 @@ def authorized_operations(node: NodeState, context: RequestContext, resource: Ac
 
 def may_describe(node: NodeState, context: RequestContext, topic: str, *, quietly: bool = False) -> bool:
     """Whether the client may know that there is such a topic."""
-    return node.permits(context, AclOperation.DESCRIBE, AclPattern(AclResourceType.TOPIC, topic), quietly=quietly)
+    return node.authorizer is None or node.permits(
+        context, AclOperation.DESCRIBE, AclPattern(AclResourceType.TOPIC, topic), quietly=quietly
+    )
 
 
 class Leader(NamedTuple):
@@ -50,6 +56,22 @@ class Leader(NamedTuple):
     error_code: int
 
 
+class LiveBrokers(dict[int, frozenset[uuid.UUID]]):
+    """The online log directories of each broker that a client can reach."""
+
+    def offline(self, partition: PartitionRecord) -> list[int]:
+        """The replicas that cannot be reached."""
+        return [
+            replica
+            for replica in partition.replicas
+            if replica not in self or not has_online_directory(partition, replica, self[replica])
+        ]
+
+
+# Equal values are one object, which is what ``Topic.derive`` compares.
+_intern_live_brokers = lru_cache(maxsize=64)(LiveBrokers)
+
+
 class MetadataCache:
     """``brokers`` are those that are registered and have an address here, and ``alive`` those of them that serve."""
 
@@ -57,11 +79,10 @@ class MetadataCache:
         self._node = node
         registered, ours = node.committed.brokers, node.raft.brokers.get(node.node_id, ())
         listener = next((listener for listener in ours if listener.name == context.client.listener), None)
-        found = {registration: _endpoint(broker, listener) for registration, broker in registered.items()}
-        self.brokers: Mapping[int, Endpoint] = {
-            endpoint: there for endpoint, there in found.items() if there is not None
-        }
+        endpoints = {broker_id: _endpoint(broker, listener) for broker_id, broker in registered.items()}
+        self.brokers = {broker_id: endpoint for broker_id, endpoint in endpoints.items() if endpoint is not None}
         self.alive = {broker_id: there for broker_id, there in self.brokers.items() if not registered[broker_id].fenced}
+        self.live = _intern_live_brokers(tuple((key, frozenset(registered[key].log_dirs)) for key in self.alive))
 
     @property
     def controller_id(self) -> int:
@@ -76,12 +97,7 @@ class MetadataCache:
 
     def offline(self, partition: PartitionRecord) -> list[int]:
         """The replicas that can't be reached."""
-        return [replica for replica in partition.replicas if not self._is_online(partition, replica)]
-
-    def _is_online(self, partition: PartitionRecord, broker_id: int) -> bool:
-        return broker_id in self.alive and has_online_directory(
-            partition, broker_id, frozenset(self._node.committed.brokers[broker_id].log_dirs)
-        )
+        return self.live.offline(partition)
 
 
 def _endpoint(broker: BrokerRegistration, ours: Endpoint | None) -> Endpoint | None:

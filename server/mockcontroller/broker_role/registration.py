@@ -20,13 +20,13 @@ from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.broker_records import UNFENCED, data_batch, fencing_record
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 from mockcontroller.decisions.partitions.events import (
+    BATCH_SIZE,
     TopicPartitionState,
     choose_directory,
     handle_broker_fenced,
     handle_broker_unfenced,
     iter_partitions,
 )
-from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint, FeatureRange
@@ -52,17 +52,13 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
 
 def _serves(broker: BrokerRegistration) -> bool:
     """Whether clients can go to it. Brokers of a copied cluster run elsewhere."""
-    return not broker.fenced and not _is_copied(broker)
-
-
-def _is_copied(broker: BrokerRegistration) -> bool:
-    return all(endpoint.host == LEFT_OUT_HOST for endpoint in broker.endpoints)
+    return not broker.fenced and not broker.is_copied
 
 
 def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Iterator[Message]:
     """What is missing until that node is an unfenced broker with these endpoints."""
     before = node.pending.brokers.get(broker_id)
-    if before is None or _is_copied(before) or (node.is_own(before) and before.endpoints != endpoints):
+    if before is None or before.is_copied or (node.is_own(before) and before.endpoints != endpoints):
         if before is not None:
             yield from handle_broker_fenced(node, broker_id)
         yield _registration(node, broker_id, endpoints).record(node.pending.features.metadata_version or 0)
@@ -70,9 +66,8 @@ def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -
         yield fencing_record(before, UNFENCED)
         yield from handle_broker_unfenced(node, broker_id)
         # Topics that the log began with have no replicas, as there was no broker yet.
-        for found in iter_partitions(node):
-            if not found.partition.replicas:
-                yield _moved(node, found, [broker_id], [broker_id])
+        for found in iter_partitions(node, lambda partition: not partition.replicas):
+            yield _moved(node, found, [broker_id], [broker_id])
 
 
 def _registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> BrokerRegistration:
@@ -93,9 +88,11 @@ def _unregistered(node: NodeState, broker_id: int) -> UnregisterBrokerRecord:
 
 def _handed_over(node: NodeState, own: set[int], real: Sequence[int]) -> Iterator[Message]:
     """Real brokers get what only nodes of the mock have."""
-    for number, found in enumerate(
-        state for state in iter_partitions(node) if not own.isdisjoint(state.partition.replicas)
-    ):
+    owned = iter_partitions(node, lambda partition: not own.isdisjoint(partition.replicas))
+    for number, found in enumerate(owned):
+        if number == 5 * BATCH_SIZE:
+            # The next batch continues, after other clients had their turn.
+            return
         replicas = [replica for replica in found.partition.replicas if replica not in own] or [real[number % len(real)]]
         yield _moved(node, found, replicas, real)
     for broker_id in sorted(own):

@@ -112,7 +112,9 @@ class Process:
             return Cluster(plan)
         from mockcontroller.control.service import ControlService
 
-        return ControlService(self._said["control"], self._said["control_token"], plan)
+        return ControlService(
+            self._said["control"], self._said["control_token"], plan, self._said["max_request_history"]
+        )
 
 
 async def _stop_on_signal(signals: AsyncIterator[int], stop: Callable[[], None], everything: trio.CancelScope) -> None:
@@ -143,7 +145,17 @@ def _print_ready(served: Service) -> None:
     # What was loaded lives as long as the process. So the garbage collector needn't look through it.
     gc.freeze()
     gc.enable()
+    gc.callbacks.append(_freeze_if_large)
     stdio.print_line(json.dumps({"event": "ready", **served.ready_facts}))
+
+
+def _freeze_if_large(phase: str, info: dict[str, int]) -> None:
+    """Exempt many survivors of a full collection from later ones, which would pause all clients ever longer.
+
+    Reference counting still frees them. The control port unfreezes them when it discards a cluster.
+    """
+    if phase == "stop" and info["generation"] == 2 and len(gc.get_objects(2)) > 50_000:
+        gc.freeze()
 
 
 def _leave(*_: object) -> NoReturn:

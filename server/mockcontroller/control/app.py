@@ -22,6 +22,7 @@ from starlette.staticfiles import StaticFiles
 from kafkaproto.client import ClientError
 from kafkaproto.text_files import decode_text, parse_json
 from mockcontroller.control.auth import Guard
+from mockcontroller.control.json_stream import JsonStreamResponse
 from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
 from mockcontroller.node.cluster import ListenError, listen_for
 from mockcontroller.options.faults import PARAMETERS
@@ -110,7 +111,7 @@ class _Page(StaticFiles):
 def _app(clusters: Clusters, guard: Guard) -> Starlette:
     async def answer(operation: Operation, request: Request) -> Response:
         result = await operation.run(clusters, **await _arguments(operation.run, request))
-        return Response(status_code=204) if result is None else JSONResponse(result, operation.status)
+        return Response(status_code=204) if result is None else JsonStreamResponse(result, operation.status)
 
     async def describe(_: Request) -> Response:
         return FileResponse(DESCRIPTION, media_type="application/json")

@@ -27,7 +27,8 @@ class _Running(NamedTuple):
 class Clusters(Mapping[int, AsyncMockCluster]):
     """By the ids that the process gives them: 1, 2 and so on. They run in that nursery."""
 
-    def __init__(self, nursery: trio.Nursery) -> None:
+    def __init__(self, nursery: trio.Nursery, max_request_history: int = 0) -> None:
+        self._max_request_history = max_request_history
         self._nursery = nursery
         self._ids = count(1)
         self._running: dict[int, _Running] = {}
@@ -78,6 +79,7 @@ class Clusters(Mapping[int, AsyncMockCluster]):
             with unwrap_exception_group():
                 async with trio.open_nursery() as nursery:
                     cluster = await start_in(nursery)
+                    cluster.limit_request_history(self._max_request_history)
                     self._running[number] = _Running(cluster, nursery.cancel_scope, ended)
                     task_status.started(number)
         except Exception:

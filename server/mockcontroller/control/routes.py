@@ -10,7 +10,9 @@ add a request, write its function. Its docstring, the types of its arguments and
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
+import gc
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from itertools import chain
 from typing import Any, NamedTuple, TypedDict, TypeVar, cast
 
 from mockcontroller.control.clusters import Clusters
@@ -27,10 +29,11 @@ from mockcontroller.embedded.json_views import (
     fault_shape,
     record_shapes,
     request_shape,
-    state_shape,
+    stream_state,
     upgrade_shape,
 )
 from mockcontroller.embedded.start import plan_of_any
+from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.faults.typed import FaultOptions
 from mockcontroller.options.faults import PARAMETERS, api_keys
 from mockcontroller.options.table import OptionError
@@ -91,7 +94,9 @@ async def make_cluster(clusters: Clusters, body: AnyOptions) -> ClusterShape:
 @_serves("GET", "/clusters/{number}")
 async def get_cluster(clusters: Clusters, number: int) -> ClusterShape:
     """One cluster. Its node_id is that of the node that leads now, or -1."""
-    return cluster_shape(number, _mock(clusters, number).cluster)
+    mock = _mock(clusters, number)
+    shape = cluster_shape(number, mock.cluster)
+    return {**shape, "evicted_requests": mock.received.evicted} if mock.received.evicted else shape
 
 
 @_serves("DELETE", "/clusters/{number}", 204)
@@ -99,6 +104,8 @@ async def end_cluster(clusters: Clusters, number: int) -> None:
     """End a cluster."""
     _mock(clusters, number)
     await clusters.end(number)
+    # The process may have exempted the cluster's objects from garbage collection.
+    gc.unfreeze()
 
 
 class ForkBody(TypedDict, total=False):
@@ -120,6 +127,7 @@ async def reset_cluster(clusters: Clusters, number: int) -> ClusterShape:
     """Begin anew with the state that the cluster had at its start, at the same addresses."""
     mock = _mock(clusters, number)
     await mock.reset()
+    gc.unfreeze()
     return cluster_shape(number, mock.cluster)
 
 
@@ -206,11 +214,16 @@ async def remove_fault(clusters: Clusters, number: int, fault_id: int) -> None:
 # -- What came, and what became of it
 
 
-async def _found(mock: AsyncMockCluster, find: Callable[[], list[T]], wait: float, what: str) -> list[T]:
+async def _found(mock: AsyncMockCluster, find: Callable[[], Iterator[T]], wait: float, what: str) -> list[T]:
+    def find_any() -> Iterator[T] | None:
+        items = find()
+        return next((chain([first], items) for first in items), None)
+
     try:
-        return await mock.wait_for(find, timeout=wait) if wait else find()
+        items = await mock.wait_for(find_any, timeout=wait) if wait else find()
+        return await collect_paced(items or ())
     except TimeoutError:
-        raise TimeoutError(f"no {what} came in {wait:g} s") from None
+        raise TimeoutError(f"no {what} arrived within {wait:g} s") from None
 
 
 @_serves("GET", "/clusters/{number}/requests")
@@ -224,9 +237,10 @@ async def list_requests(
     mock = _mock(clusters, number)
     key = None if api is None else _api_key(api)
 
-    def find() -> list[RequestShape]:
-        came = enumerate(mock.received[offset:], offset)
-        return [request_shape(index, request) for index, request in came if key in (None, request.api_key)]
+    def find() -> Iterator[RequestShape]:
+        first = max(offset, mock.received.evicted)
+        came = enumerate(mock.received[first - mock.received.evicted :], first)
+        return (request_shape(index, request) for index, request in came if key in (None, request.api_key))
 
     return await _found(mock, find, wait, api or "request")
 
@@ -242,9 +256,12 @@ def _api_key(api: str) -> int:
 async def explain_request(clusters: Clusters, number: int, offset: int) -> Mapping[str, Any]:
     """The bytes of a request, field by field, as kafkaproto explain has them in its JSON."""
     mock = _mock(clusters, number)
-    if offset >= len(mock.received):
+    index = offset - mock.received.evicted
+    if index < 0:
+        raise NotFoundError(f"request {offset} was evicted (--max-request-history); the oldest is {offset - index}")
+    if index >= len(mock.received):
         raise NotFoundError(f"cluster {number} has no request {offset}")
-    return explain_received(mock.received[offset], mock.cluster.state.schema_set)
+    return explain_received(mock.received[index], mock.cluster.state.schema_set)
 
 
 @_serves("DELETE", "/clusters/{number}/requests", 204)
@@ -267,16 +284,13 @@ async def list_records(
     """
     mock = _mock(clusters, number)
 
-    def find() -> list[RecordShape]:
-        return [record for record in record_shapes(mock.cluster, offset) if type in (None, record["type"])]
-
-    return await _found(mock, find, wait, type or "record")
+    return await _found(mock, lambda: record_shapes(mock.cluster, offset, type), wait, type or "record")
 
 
 @_serves("GET", "/clusters/{number}/state")
-async def get_state(clusters: Clusters, number: int) -> StateShape:
-    """Who leads, which nodes and voters there are, and all that the committed metadata says."""
-    return state_shape(_mock(clusters, number).cluster)
+async def get_state(clusters: Clusters, number: int, types: str | None = None) -> StateShape:
+    """The leader, nodes, voters and committed metadata. types limits the metadata to comma-separated record types."""
+    return await stream_state(_mock(clusters, number).cluster, None if types is None else types.split(","))
 
 
 @_serves("GET", "/clusters/{number}/upgrade")

@@ -23,20 +23,23 @@ class ControlService:
     ``plan`` is that of the first cluster, if there is one from the start.
     """
 
-    def __init__(self, address: Address, token: str | None = None, plan: Plan | None = None) -> None:
+    def __init__(
+        self, address: Address, token: str | None = None, plan: Plan | None = None, max_request_history: int = 0
+    ) -> None:
         """Raises `OptionError` for an address that other machines reach, if there is no token."""
         if not token and not is_loopback(address.host):
             raise OptionError(f"--control {address}: other machines could reach it; give a --control-token")
         self._address = address
         self._token = token
         self._first = plan
+        self._max_request_history = max_request_history
         self._url = ""
         self._clusters: Clusters | None = None
         self._serving = trio.CancelScope()
 
     async def start_in(self, nursery: trio.Nursery) -> None:
         """Start in a nursery, and run there until `stop`. Raises ``ListenError`` if an address can't be listened on."""
-        self._clusters = Clusters(nursery)
+        self._clusters = Clusters(nursery, self._max_request_history)
         if self._first is not None:
             await self._clusters.start(self._first)
         self._url = await nursery.start(self._serve, self._clusters)

@@ -20,8 +20,7 @@ class BrokerFencing:
 
     def __init__(self, state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> None:
         self._state = state
-        self._pipeline = pipeline
-        self.watch = Timer(task, self._seconds_left, self._fence_expired)
+        self.watch = Timer(task, self._seconds_left, lambda: self._fence_expired, lambda: state.is_active)
 
     def _seconds_left(self) -> float:
         """How long it takes until the next session may be over."""
@@ -32,19 +31,12 @@ class BrokerFencing:
         # When another node heard of brokers is not known here: what counts is the time from the change of leaders on.
         return left if node.is_active else node.sessions.timeout_s
 
-    def _fence_expired(self) -> None:
-        # Imported only here, because most mocks have no broker.
-        from mockcontroller.decisions.broker_records import FENCED, data_batch, fencing_record
-        from mockcontroller.decisions.partitions.events import handle_broker_fenced
+    async def _fence_expired(self) -> None:
+        # Imported lazily, because most mocks have no broker.
+        from mockcontroller.decisions.partitions.bulk_changes import fence_brokers
 
         node = self._state
-        if not node.is_active:
-            return
-        for broker in node.sessions.end_expired(node.pending.brokers, node.epoch):
+        for broker in node.sessions.list_expired(node.pending.brokers, node.epoch):
             if not broker.fenced:
-                logger.warning(
-                    "broker %d is fenced: it was not heard of for %g s", broker.broker_id, node.sessions.timeout_s
-                )
-            records = [*handle_broker_fenced(node, broker.broker_id), fencing_record(broker, FENCED)]
-            self._pipeline.append([data_batch(node, *records)])
-            self._pipeline.commit()
+                logger.warning("broker %d is fenced: no heartbeat for %g s", broker.broker_id, node.sessions.timeout_s)
+            await fence_brokers(node, [broker])

@@ -16,11 +16,18 @@ from typing import TYPE_CHECKING, Any
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.controller.forwarding import is_not_leader_response, send_to_leader
 from mockcontroller.controller.promise import Promise
-from mockcontroller.decisions.results import ControllerResult, DeferredResult, ForwardedRequest
+from mockcontroller.decisions.results import (
+    ControllerResult,
+    DeferredResult,
+    ForwardedRequest,
+    HandlerResult,
+    ReadResult,
+)
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import Reply, RequestContext
-from mockcontroller.handlers.registry import HANDLERS, ReadHandler, WriteHandler, handler_of
+from mockcontroller.handlers.registry import HANDLERS, WriteHandler, handler_of
 from mockcontroller.handlers.unserved import unserved
+from mockcontroller.state.raft import NotLeaderError
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -74,24 +81,28 @@ class RequestDispatcher:
                 return self._error(
                     context, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "the principal may not do this to the cluster"
                 )
-            if isinstance(handler, WriteHandler):
-                if not state.is_active:
-                    return self._not_controller(context)
-                return self._write(handler.function(state, context), context, promise)
-            if isinstance(handler, ReadHandler):
-                answer = handler.function(state, context)
-                version = context.request.api_version if answer.version is None else answer.version
-                if answer.beside is not None:
-                    self._task.start_soon(partial(self._ask_beside, answer.beside))
-                return Reply(answer.body, version)
-            found = handler.function(state, context)
-            if isinstance(found, DeferredResult):
-                return self._wait(found, context, promise)
-            if isinstance(found, ForwardedRequest):
-                return self._forward(found, context, promise or Promise())
-            return self._write(found, context, promise)
+            needs_leader = isinstance(handler, WriteHandler)
+            if needs_leader and not state.is_active:
+                return self._not_controller(context)
+            result = handler.function(state, context)
+            if isinstance(result, ControllerResult):
+                return self._write(result, context, promise)
+            return self._complete(result, context, promise, needs_leader)
         except Exception as error:
             return self._crashed(context, error)
+
+    def _complete(
+        self, result: HandlerResult, context: RequestContext, promise: Promise[Reply] | None, needs_leader: bool
+    ) -> Reply | Promise[Reply]:
+        if isinstance(result, ReadResult):
+            if result.beside is not None:
+                self._task.start_soon(partial(self._ask_beside, result.beside))
+            return Reply(result.body, context.request.api_version if result.version is None else result.version)
+        if isinstance(result, DeferredResult):
+            return self._wait(result, context, promise, needs_leader)
+        if isinstance(result, ForwardedRequest):
+            return self._forward(result, context, promise or Promise())
+        return self._write(result, context, promise)
 
     def _crashed(self, context: RequestContext, error: Exception) -> Reply:
         logger.error("api key %d from %s failed", context.request.api_key, context.client.peer, exc_info=error)
@@ -143,7 +154,9 @@ class RequestDispatcher:
         self._task.start_soon(wait)
         return promise
 
-    def _wait(self, later: DeferredResult, context: RequestContext, promise: Promise[Reply] | None) -> Promise[Reply]:
+    def _wait(
+        self, later: DeferredResult, context: RequestContext, promise: Promise[Reply] | None, needs_leader: bool
+    ) -> Promise[Reply]:
         epoch = self._state.epoch
         if later.changes_voters:
             self._state.voter_change_epoch = epoch
@@ -160,8 +173,14 @@ class RequestDispatcher:
         def decide() -> None:
             if later.changes_voters and self._state.voter_change_epoch == epoch:
                 self._state.voter_change_epoch = -1
+            answer: Reply | Promise[Reply]
             try:
-                answer = self._write(later.then(self._state, found.result), context, kept)
+                if needs_leader and not self._state.is_active:
+                    answer = self._not_controller(context)
+                else:
+                    answer = self._complete(later.then(self._state, found.result), context, kept, needs_leader)
+            except NotLeaderError:
+                answer = self._not_controller(context)
             except Exception as error:
                 answer = self._crashed(context, error)
             if isinstance(answer, Reply):

@@ -10,16 +10,19 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
 import trio
 
 from mockcontroller.controller.promise import Promise
+from mockcontroller.state.raft import NotLeaderError
 
 ENDED = "the controller has ended"
 
 V = TypeVar("V")
+Work = Callable[[], Awaitable[None]]
 
 
 class EventQueue:
@@ -127,22 +130,42 @@ class Timer:
     wake up.
     """
 
-    def __init__(self, task: EventQueue, seconds_left: Callable[[], float], act: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        task: EventQueue,
+        seconds_left: Callable[[], float],
+        act: Callable[[], Work | None],
+        is_steady: Callable[[], bool] = lambda: False,
+    ) -> None:
+        """``act`` may return longer work, which is awaited outside the queue. While ``is_steady``, a commit wakes the
+        timer only if it brings the deadline forward.
+        """
         self._task = task
         self._seconds_left = seconds_left
         self._act = act
+        self._is_steady = is_steady
+        self._deadline = float("inf")
         self._changed = trio.Event()
         task.on_commit(self.look)
 
     async def run(self) -> None:
-        """Watch until cancelled."""
+        """Run until cancelled."""
         while True:
             self._changed = trio.Event()
-            with trio.move_on_after(self._seconds_left()):
+            self._deadline = trio.current_time() + self._seconds_left()
+            with trio.move_on_at(self._deadline):
                 await self._changed.wait()
             if self._seconds_left() == 0:
-                await self._task.do(self._act)
+                await self._fire()
+
+    async def _fire(self) -> None:
+        work: list[Work | None] = []
+        await self._task.do(lambda: work.append(self._act()))
+        if work[0] is not None:
+            with suppress(NotLeaderError):
+                await work[0]()
 
     def look(self) -> None:
-        """Ask again how long it takes."""
-        self._changed.set()
+        """Recompute the deadline."""
+        if not self._is_steady() or self._seconds_left() + trio.current_time() + 0.001 < self._deadline:
+            self._changed.set()

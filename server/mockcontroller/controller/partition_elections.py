@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 import trio
@@ -18,14 +18,11 @@ from mockcontroller.controller.event_queue import EventQueue, Timer
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:
-    from kafkaproto.messages import PartitionChangeRecord
-
-BATCH_SIZE = 1000
-"""The most elections that one batch has."""
+    from mockcontroller.decisions.partitions.events import PartitionEvent
 
 
 class PeriodicElection:
-    """Held every ``interval_s``, by a ``watch`` that has to run. ``elect`` has the records."""
+    """Applies the event of ``elect`` every ``interval_s``, while its ``watch`` runs."""
 
     def __init__(
         self,
@@ -33,14 +30,13 @@ class PeriodicElection:
         task: EventQueue,
         pipeline: CommitPipeline,
         interval_s: float,
-        elect: Callable[[NodeState], Sequence[PartitionChangeRecord]],
+        elect: Callable[[NodeState], PartitionEvent],
     ) -> None:
         self._state = state
-        self._pipeline = pipeline
         self._interval_s = interval_s
         self._elect = elect
         self._next: tuple[int, float] = (-1, 0.0)
-        self.watch = Timer(task, self._seconds_left, self._hold)
+        self.watch = Timer(task, self._seconds_left, lambda: self._hold, lambda: state.is_active)
 
     def _seconds_left(self) -> float:
         node, now = self._state, trio.current_time()
@@ -50,18 +46,14 @@ class PeriodicElection:
             self._next = node.epoch, now + self._interval_s
         return max(self._next[1] - now, 0.0)
 
-    def _hold(self) -> None:
-        from mockcontroller.decisions.broker_records import data_batch
+    async def _hold(self) -> None:
+        from mockcontroller.decisions.partitions.bulk_changes import apply_in_batches
 
         node = self._state
-        if not node.is_active:
-            return
         self._next = node.epoch, trio.current_time() + self._interval_s
-        records = self._elect(node)
-        for start in range(0, len(records), BATCH_SIZE):
-            self._pipeline.append([data_batch(node, *records[start : start + BATCH_SIZE])])
-        if records:
-            self._pipeline.commit()
+        # A copied cluster stays as it was copied until a broker joins it.
+        if node.raft.background_changes and not node.sessions.list_absent(node.pending.brokers, node.epoch):
+            await apply_in_batches(node, lambda: self._elect(node))
 
 
 def create_periodic_elections(state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> list[PeriodicElection]:
@@ -75,13 +67,13 @@ def create_periodic_elections(state: NodeState, task: EventQueue, pipeline: Comm
     return found
 
 
-def _unclean(node: NodeState) -> Sequence[PartitionChangeRecord]:
-    from mockcontroller.decisions.partitions.events import elect_unclean
+def _unclean(node: NodeState) -> PartitionEvent:
+    from mockcontroller.decisions.partitions.events import PartitionEvent
 
-    return elect_unclean(node)
+    return PartitionEvent.unclean_election(node)
 
 
-def _preferred(node: NodeState) -> Sequence[PartitionChangeRecord]:
-    from mockcontroller.decisions.partitions.events import elect_preferred
+def _preferred(node: NodeState) -> PartitionEvent:
+    from mockcontroller.decisions.partitions.events import PartitionEvent
 
-    return elect_preferred(node)
+    return PartitionEvent.preferred_election(node)

@@ -84,5 +84,8 @@ class DeferredResult(NamedTuple):
     """
 
     step: Callable[[], Awaitable[Any]]
-    then: Callable[[NodeState, Any], ControllerResult]
+    then: Callable[[NodeState, Any], HandlerResult]
     changes_voters: bool = False
+
+
+HandlerResult = ReadResult | ControllerResult | ForwardedRequest | DeferredResult

@@ -46,6 +46,11 @@ class Nodes(ForClients, _Handle, Generic[N]):
         self._all_received = ReceivedRequests()
         super().__init__(Cluster(plan, on_request=self._note), in_its_run)
 
+    def limit_request_history(self, limit: int) -> None:
+        """Keep only the newest requests in `received`. With 0, the default, all are kept."""
+        for received in (self._all_received, *self._received.values()):
+            received.limit = limit
+
     async def start_in(self, nursery: trio.Nursery) -> None:
         """See `Cluster.start_in`."""
         await self._cluster.start_in(nursery)

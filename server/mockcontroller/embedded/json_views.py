@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from itertools import repeat
 from typing import TYPE_CHECKING, Any, TypedDict
 
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.sets import SchemaSet
+from mockcontroller.exchange.pacing import collect_paced
+from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.record_versions import record_version
 from mockcontroller.options.table import OptionError
 
@@ -18,7 +22,11 @@ if TYPE_CHECKING:
     from mockcontroller.node.cluster import Cluster
 
 
-class ClusterShape(TypedDict):
+class _Eviction(TypedDict, total=False):
+    evicted_requests: int
+
+
+class ClusterShape(_Eviction):
     """A cluster that runs. Whatever else the ready line of a mock says is here too."""
 
     id: int
@@ -111,12 +119,12 @@ def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str
     return schema_set.explain_request(frame).to_json()
 
 
-def record_shapes(cluster: Cluster, offset: int) -> Iterator[RecordShape]:
-    """The committed records from that offset on, as far as the log still has them."""
+def record_shapes(cluster: Cluster, offset: int, record_type: str | None = None) -> Iterator[RecordShape]:
+    """The committed records of that type from that offset on, as far as the log still has them."""
     log = cluster.raft.log
-    for batch in log.between(max(offset, log.start_offset), cluster.raft.high_watermark):
+    for batch in log.between(log.batch_start(offset), cluster.raft.high_watermark):
         for found, record in enumerate(batch.records, batch.base_offset):
-            if found >= offset:
+            if found >= offset and record_type in (None, record.message.NAME):
                 data = _record_data(record.message, record.version)
                 yield {"offset": found, "type": record.message.NAME, "version": record.version, "data": data}
 
@@ -129,11 +137,35 @@ def _record_data(message: Message, version: int) -> Mapping[str, Any]:
 
 def state_shape(cluster: Cluster) -> StateShape:
     """The state of the cluster now."""
-    image, running = cluster.state.committed, cluster.nodes
-    level = image.features.metadata_version or 0
-    metadata: dict[str, list[Mapping[str, Any]]] = {}
-    for message in image.records():
-        metadata.setdefault(message.NAME, []).append(_record_data(message, record_version(message, level)))
+    image = cluster.state.committed
+    metadata = _convert_by_type(image, image.records())
+    return _state_with(cluster, {name: list(records) for name, records in metadata.items()})
+
+
+async def stream_state(cluster: Cluster, types: Collection[str] | None = None) -> StateShape:
+    """Like `state_shape`, with iterators in place of the lists of records, which convert them as they are read."""
+    state, image = _state_with(cluster, {}), cluster.state.committed.clone()
+    messages = await collect_paced(image.records() if types is None else image.records_of_types(types))
+    return {**state, "metadata": _convert_by_type(image, messages)}
+
+
+def _convert_by_type(image: Image, messages: Iterable[Message]) -> dict[str, Any]:
+    by_type = defaultdict(list)
+    for message in messages:
+        by_type[message.NAME].append(message)
+    level, to_json = image.features.metadata_version or 0, SchemaSet.bundled("static-configs").to_json
+
+    def convert(name: str, records: list[Message]) -> Iterator[Mapping[str, Any]]:
+        if name == "PartitionRecord":
+            # The bulk of a cluster: all have one version, and no secrets.
+            return map(to_json, records, repeat(record_version(records[0], level)))
+        return (_record_data(record, record_version(record, level)) for record in records)
+
+    return {name: convert(name, records) for name, records in by_type.items()}
+
+
+def _state_with(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]]]) -> StateShape:
+    running = cluster.nodes
     return {
         "active_id": cluster.active_id,
         "epoch": cluster.raft.epoch,

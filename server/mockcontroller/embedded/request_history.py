@@ -24,6 +24,10 @@ class ReceivedRequests(list[ReceivedRequest]):
 
     with_polling = False
 
+    limit = 0
+    """The most requests that are kept, or 0 for all."""
+    evicted = 0
+    """How many were dropped because of the limit, which is also the offset of the oldest one."""
     records_since = 0
     """The offset of the first record that came since the requests were forgotten."""
 
@@ -37,6 +41,9 @@ class ReceivedRequests(list[ReceivedRequest]):
             with suppress(KafkaProtoError):
                 inner = node.schema_set.decode_request(with_length(request.body.request_data))  # type: ignore[attr-defined]
                 self.append(ReceivedRequest.of(inner, client, node.node_id))
+        if 0 < self.limit < len(self):
+            self.evicted += len(self) - self.limit
+            del self[: -self.limit]
 
     def first(self, api_key: int) -> ReceivedRequest | None:
         """The first request of that api, if there is one."""
@@ -45,6 +52,7 @@ class ReceivedRequests(list[ReceivedRequest]):
     def forget(self, end_offset: int) -> None:
         """Begin anew, where the log has its end there."""
         self.clear()
+        self.evicted = 0
         self.records_since = end_offset
 
 

@@ -6,12 +6,14 @@ import json
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
+from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import trio
 
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.sets import SchemaSet
+from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.record_versions import record_version
 
 if TYPE_CHECKING:
@@ -71,15 +73,24 @@ def _is_settled(cluster: Cluster) -> bool:
     )
 
 
-def capture_state(cluster: Cluster) -> State:
-    """What is committed, without epochs, offsets, times, and what the mock has drawn."""
-    image = cluster.state.committed
+def capture_state(cluster: Cluster, base: Image | None = None) -> State:
+    """The committed state, without epochs, offsets, times and random ids.
+
+    With ``base`` it is the difference from that image, in which removed records have negative counts.
+    """
+    image, own = cluster.state.committed, {node.node_id for node in cluster.plan.nodes}
+    base = base or Image()
+    state = _count_records(image, base, own)
+    state.subtract(_count_records(base, image, own))
+    return Counter({record: count for record, count in state.items() if count})
+
+
+def _count_records(image: Image, other: Image, own: Collection[int]) -> State:
     level = image.features.metadata_version or 0
     codec = SchemaSet.bundled("static-configs")
-    records = [(record.NAME, codec.to_json(record, 0)) for record in image.quorum.records(level)]
-    records += [(record.NAME, codec.to_json(record, record_version(record, level))) for record in image.records()]
+    messages = chain(image.quorum.records(level), image.unshared_records(other))
+    records = [(record.NAME, codec.to_json(record, record_version(record, level))) for record in messages]
     topics = {str(data["topicId"]): str(data["name"]) for name, data in records if name == "TopicRecord"}
-    own = {node.node_id for node in cluster.plan.nodes}
     return Counter(Record(name, tuple(_fields(data, topics, own))) for name, data in records)
 
 
@@ -132,7 +143,10 @@ class Comparison:
         return [f"too much: {record}" for record in surplus] + [f"missing: {record}" for record in missing]
 
     def _view(self, state: State, killed: bool) -> State:
-        return Counter(self._reduced(record, killed) for record in state.elements())
+        view = State()
+        for record, count in state.items():
+            view[self._reduced(record, killed)] += count
+        return view
 
     def _reduced(self, record: Record, killed: bool) -> Record:
         kept: list[tuple[str, str]] = []

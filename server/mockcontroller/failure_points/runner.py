@@ -107,6 +107,8 @@ async def _plan(options: Mapping[str, Any]) -> Plan:
         cluster = AsyncMockCluster(await plan_of_any(options))
         await cluster.start_in(nursery)
         await wait_until_idle(cluster.cluster)
+        # Whatever changes from here on is the client's doing.
+        cluster.cluster.raft.background_changes = False
         plan = cluster.cluster.fork()
         nursery.cancel_scope.cancel()
     return plan
@@ -217,11 +219,12 @@ class _Trial:
     async def _run(self, cluster: AnyCluster) -> _Run:
         """Let the client run, and everything come to rest."""
         cluster.received.clear()
-        before = capture_state(cluster.cluster)
+        base = cluster.cluster.raft.image
+        before = capture_state(cluster.cluster, base)
         ended = await self._subject.run(cluster, self._settings.timeout)
         requests = list(cluster.received)
         await wait_until_idle(cluster.cluster)
-        return _Run(ended, requests, before, capture_state(cluster.cluster))
+        return _Run(ended, requests, before, capture_state(cluster.cluster, base))
 
     @asynccontextmanager
     async def _cluster(self) -> AsyncIterator[AnyCluster]:

@@ -33,13 +33,15 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL, DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.broker_records import FENCED, UNFENCED, current_broker, data_batch, fencing_record
+from mockcontroller.decisions.partitions.bulk_changes import decide_after
 from mockcontroller.decisions.partitions.events import (
+    PartitionEvent,
     handle_broker_fenced,
     handle_broker_unfenced,
     handle_directories_offline,
     is_leader,
 )
-from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.brokers import BrokerRegistration
@@ -60,15 +62,35 @@ class BrokerControlState(Enum):
 
 
 @writes(ApiKey.BROKER_HEARTBEAT, operation=AclOperation.CLUSTER_ACTION)
-def broker_heartbeat(node: NodeState, context: RequestContext) -> ControllerResult:
+def broker_heartbeat(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
     """Note that the broker lives, and let it into or out of the cluster."""
     request = context.request.body
     assert isinstance(request, BrokerHeartbeatRequest)
+    was_leader = request.want_shut_down and is_leader(node, request.broker_id)
+    return decide_after(node, lambda: _find_event(node, request), lambda: _decide(node, request, was_leader))
+
+
+def _find_event(node: NodeState, request: BrokerHeartbeatRequest) -> PartitionEvent | None:
+    """The effect that the heartbeat has on partitions, if any."""
+    broker = current_broker(node, request.broker_id, request.broker_epoch)
+    if broker is None:
+        return None
+    # The broker sends no other heartbeat while it waits for this one.
+    node.sessions.extend(broker)
+    if request.want_shut_down or request.want_fence:
+        return PartitionEvent.leaving(broker.broker_id) if broker.active else None
+    if broker.fenced and request.current_metadata_offset >= node.pending.brokers.record_offset(broker.broker_id):
+        return PartitionEvent.returning(broker.broker_id)
+    lost = set(request.offline_log_dirs).intersection(broker.log_dirs)
+    return PartitionEvent.directories_offline(broker.broker_id, lost) if lost else None
+
+
+def _decide(node: NodeState, request: BrokerHeartbeatRequest, was_leader: bool) -> ControllerResult:
     broker = current_broker(node, request.broker_id, request.broker_epoch)
     if broker is None:
         return ControllerResult.refuses(BrokerHeartbeatResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
     caught_up = request.current_metadata_offset >= node.pending.brokers.record_offset(broker.broker_id)
-    standing = _standing(node, broker, request, caught_up)
+    standing = _standing(node, broker, request, caught_up, was_leader)
     records = [*_moves(node, broker, standing), *_directories(node, broker, request)]
     # As in Kafka, how far a broker has read is forgotten when its registration changes, until its next heartbeat.
     session = node.sessions.touch(broker, node.epoch, -1 if records else request.current_metadata_offset)
@@ -87,7 +109,7 @@ def broker_heartbeat(node: NodeState, context: RequestContext) -> ControllerResu
 
 
 def _standing(
-    node: NodeState, broker: BrokerRegistration, request: BrokerHeartbeatRequest, caught_up: bool
+    node: NodeState, broker: BrokerRegistration, request: BrokerHeartbeatRequest, caught_up: bool, was_leader: bool
 ) -> BrokerControlState:
     session = node.sessions.of(broker, node.epoch)
     if session is not None and session.leaves_at is not None:
@@ -98,7 +120,7 @@ def _standing(
             else BrokerControlState.GONE
         )
     if request.want_shut_down:
-        stays = not broker.fenced and not request.want_fence and is_leader(node, broker.broker_id)
+        stays = not broker.fenced and not request.want_fence and was_leader
         return BrokerControlState.LEAVING if stays else BrokerControlState.GONE
     return BrokerControlState.OUT if request.want_fence or (broker.fenced and not caught_up) else BrokerControlState.IN
 

@@ -30,7 +30,7 @@ logs. Its partitions then change in the same batch, before its registration (kaf
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import cast
 
 from kafkaproto.constants import AclOperation
@@ -41,8 +41,9 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.partitions.events import handle_broker_fenced, handle_unclean_shutdown
-from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.decisions.partitions.bulk_changes import decide_after, fence_brokers
+from mockcontroller.decisions.partitions.events import PartitionEvent
+from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.controller_registration import endpoints_of, unrecordable_listener
 from mockcontroller.handlers.registry import writes
@@ -57,27 +58,41 @@ CORDONED_LOG_DIRS_VERSION = 5
 
 
 @writes(ApiKey.BROKER_REGISTRATION, operation=AclOperation.CLUSTER_ACTION)
-def broker_registration(node: NodeState, context: RequestContext) -> ControllerResult:
+def broker_registration(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
     """Write what the request says as a RegisterBrokerRecord."""
     request = context.request.body
     # With --static-configs it is the overlay's class, which has the same fields and more.
     request = cast("BrokerRegistrationRequest", request)
+
+    def register(*_: object) -> ControllerResult | DeferredResult:
+        return decide_after(node, lambda: _find_event(node, request), lambda: _register(node, context, request))
+
+    absent = node.sessions.list_absent(node.pending.brokers, node.epoch)
+    absent = [broker for broker in absent if broker.broker_id != request.broker_id]
+    if absent and not any(_faults(node, request)):
+        # The absent brokers of a copied cluster leave first, so that this one is the last in sync and can lead.
+        return DeferredResult(lambda: fence_brokers(node, absent), register)
+    return register()
+
+
+def _register(node: NodeState, context: RequestContext, request: BrokerRegistrationRequest) -> ControllerResult:
     code = next(_faults(node, request), None)
     if code is not None:
         return ControllerResult.refuses(_response(node, error_code=int(code)))
     registration = _registration(node, request, context.request.api_version)
     level = node.pending.features.metadata_version or 0
-    records = [*_clean_up(node, request), registration.record(level)]
+    event = _find_event(node, request)
+    records = [*(event.build_records(node) if event else ()), registration.record(level)]
     return ControllerResult.writes(_response(node, broker_epoch=registration.epoch), data_batch(node, *records))
 
 
-def _clean_up(node: NodeState, request: BrokerRegistrationRequest) -> Iterable[Message]:
-    """What changes for the partitions of the incarnation before."""
+def _find_event(node: NodeState, request: BrokerRegistrationRequest) -> PartitionEvent | None:
+    """The effect on the partitions of the previous incarnation, if any."""
     before = node.pending.brokers.get(request.broker_id)
-    if before is not None and before.incarnation_id == request.incarnation_id:
-        return ()
+    if (before is not None and before.incarnation_id == request.incarnation_id) or any(_faults(node, request)):
+        return None
     clean = before is not None and request.previous_broker_epoch == before.epoch
-    return (handle_broker_fenced if clean else handle_unclean_shutdown)(node, request.broker_id)
+    return PartitionEvent.leaving(request.broker_id, crashed=not clean)
 
 
 def _response(node: NodeState, **fields: int) -> Message:

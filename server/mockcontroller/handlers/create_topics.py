@@ -27,8 +27,8 @@ from __future__ import annotations
 import uuid
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import cache, partial
-from typing import TYPE_CHECKING, NamedTuple
+from functools import lru_cache, partial
+from typing import NamedTuple
 
 from kafkaproto.constants import METADATA_TOPIC, AclOperation, AclResourceType, ConfigResourceType
 from kafkaproto.messages import ConfigRecord, CreateTopicsRequest, CreateTopicsResponse, TopicRecord
@@ -44,15 +44,16 @@ from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.handlers.describe_configs import Configured, describe_own_configs
+from mockcontroller.handlers.describe_configs import (
+    Configured,
+    TopicDefaults,
+    find_topic_defaults,
+)
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.options.configs import PARTITIONS_MAX, check_topic_name
 from mockcontroller.state.node import NodeState
-
-if TYPE_CHECKING:
-    from mockcontroller.decisions.configs.sources import NodeConfigs
 
 DEFAULT = -1
 Described = list[CreatableTopicConfigs]
@@ -80,16 +81,13 @@ def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     whole = _whole_refusal(node, request.timeout_ms, asked)
     if whole is not None:
         return ControllerResult.refuses(_refused_as_one(request, whole))
-    known = {_loosely(name): name for name in node.pending.topics.names()}
     placer = ReplicaPlacer(node)
-    # Most topics of a request are given the same configs.
-    itself = cache(partial(describe_own_configs, node, node.pending.configs))
-    described = cache(partial(_described, node, itself))
+    described = partial(_described, find_topic_defaults(node, node.pending.configs))
     results = [_refused(name, *refusal) for name, refusal in refusals.items() if refusal is not None]
     records: list[Message] = []
     for creatable in asked:
         try:
-            new = _new_topic(node, creatable, known, placer)
+            new = _new_topic(node, creatable, placer)
         except ApiError as error:
             results.append(_refused(creatable.name, *error.refusal))
             continue
@@ -138,13 +136,13 @@ def _refusal_at_once(
     return None
 
 
-def _new_topic(node: NodeState, creatable: CreatableTopic, known: Mapping[str, str], placer: ReplicaPlacer) -> NewTopic:
+def _new_topic(node: NodeState, creatable: CreatableTopic, placer: ReplicaPlacer) -> NewTopic:
     fault = check_topic_name(creatable.name)
     if fault is not None:
         raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, fault)
     if node.pending.topics.id_of(creatable.name) is not None:
         raise ApiError(ErrorCode.TOPIC_ALREADY_EXISTS, f"there is a topic {creatable.name}")
-    other = known.get(_loosely(creatable.name))
+    other = node.pending.topics.find_collision(creatable.name)
     if other is not None:
         text = f"{creatable.name} and {other}, which is there, have one name in metrics"
         raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, text)
@@ -156,10 +154,6 @@ def _new_topic(node: NodeState, creatable: CreatableTopic, known: Mapping[str, s
     check_values(node, Resource(ConfigResourceType.TOPIC, creatable.name), configs, configs)
     replicas = _assigned(placer, creatable) if creatable.assignments else _placed(node, placer, creatable)
     return NewTopic(random_uuid(node.random), replicas, configs)
-
-
-def _loosely(name: str) -> str:
-    return name.replace(".", "_")
 
 
 def _assigned(placer: ReplicaPlacer, creatable: CreatableTopic) -> list[list[int]]:
@@ -216,9 +210,8 @@ def _created(
     return result
 
 
-def _described(node: NodeState, itself: Callable[[], NodeConfigs], given: Configured) -> Described:
-    # With the first topic only: definitions take time to read.
-    from mockcontroller.decisions.configs.rules import rules_of
+@lru_cache(maxsize=256)
+def _described(defaults: TopicDefaults, given: Configured) -> Described:
 
     return [
         CreatableTopicConfigs(
@@ -228,5 +221,5 @@ def _described(node: NodeState, itself: Callable[[], NodeConfigs], given: Config
             config_source=int(entry.source),
             is_sensitive=entry.sensitive,
         )
-        for entry in itself().new_topic_entries(rules_of(node.config.configs).topic, dict(given))
+        for entry in defaults.node.new_topic_entries(defaults.definitions, dict(given))
     ]

@@ -20,10 +20,11 @@ the user defined.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from functools import cache, partial
-from typing import TYPE_CHECKING
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from functools import lru_cache, partial
 
+from kafkaproto.config.definitions import ConfigDef
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import AclOperation, ConfigResourceType, SecurityProtocol
 from kafkaproto.messages import DescribeConfigsRequest, DescribeConfigsResponse
@@ -37,8 +38,11 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.configs.changes import KNOWN_TYPES, check_name, check_permission
 from mockcontroller.decisions.configs.loggers import describe_loggers
-from mockcontroller.decisions.results import ReadResult
+from mockcontroller.decisions.configs.rules import rules_of
+from mockcontroller.decisions.configs.sources import Entry, NodeConfigs, metrics_entries
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.api_error import ApiError
+from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
@@ -46,25 +50,57 @@ from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.table import CONTROLLER_SETTINGS, default_of
 from mockcontroller.state.node import NodeState
 
-if TYPE_CHECKING:
-    from mockcontroller.decisions.configs.sources import Entry, NodeConfigs
-
 Configured = tuple[tuple[str, str], ...]
 """Names and values that were set for a resource."""
 
 
+_MAX_RESOURCES_AT_ONCE = 32
+
+
+@dataclass(frozen=True, eq=False)
+class TopicDefaults:
+    """Everything that the configs of a topic depend on, besides its own values."""
+
+    definitions: ConfigDef
+    node: NodeConfigs
+
+
+def find_topic_defaults(node: NodeState, configs: Configs) -> TopicDefaults:
+    """Equal inputs give the same object, so pure functions of it can be memoized and need no invalidation."""
+    own = configs.get(Resource(ConfigResourceType.BROKER, str(node.node_id)), {})
+    layers = own, configs.get(ALL_BROKERS, {}), _controller_settings(node)
+    rules = rules_of(node.config.configs)
+    return _build_topic_defaults(rules.topic, rules.broker, *(tuple(layer.items()) for layer in layers))
+
+
+@lru_cache(maxsize=16)
+def _build_topic_defaults(topic: ConfigDef, broker: ConfigDef, *layers: Configured) -> TopicDefaults:
+    return TopicDefaults(topic, NodeConfigs(broker, *map(dict, layers)))
+
+
 @reads(ApiKey.DESCRIBE_CONFIGS)
 @reads(ApiKey.DESCRIBE_CONFIGS, listener="broker")
-def describe_configs(node: NodeState, context: RequestContext) -> ReadResult:
+def describe_configs(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """The configs of each resource."""
     request = context.request.body
     assert isinstance(request, DescribeConfigsRequest)
+    results = _describe_resources(node, context, request)
+
+    def finish(_: NodeState, described: list[DescribeConfigsResult]) -> ReadResult:
+        return ReadResult(DescribeConfigsResponse(results=described))
+
+    if len(request.resources) <= _MAX_RESOURCES_AT_ONCE:
+        return finish(node, list(results))
+    return DeferredResult(lambda: collect_paced(results), finish)
+
+
+def _describe_resources(
+    node: NodeState, context: RequestContext, request: DescribeConfigsRequest
+) -> Iterator[DescribeConfigsResult]:
     resources = [Resource(resource.resource_type, resource.resource_name) for resource in request.resources]
     odd = next((resource for resource in resources if resource.type not in KNOWN_TYPES), None)
-    response = DescribeConfigsResponse()
     # A request may name thousands of resources, and most are alike.
-    itself = cache(partial(describe_own_configs, node, node.committed.configs))
-    described = cache(partial(_described, node, request, itself))
+    described: dict[tuple[Resource, Configured], list[DescribeConfigsResourceResult]] = {}
     for asked, resource in zip(request.resources, resources, strict=True):
         result = DescribeConfigsResult(
             error_message="", resource_type=resource.type, resource_name=resource.name, configs=[]
@@ -72,12 +108,14 @@ def describe_configs(node: NodeState, context: RequestContext) -> ReadResult:
         names = frozenset(asked.configuration_keys or ())
         try:
             _check_asked(node, context, resource, odd)
-            found = described(*_identity(node, resource))
+            identity = _identity(node, resource)
+            if identity not in described:
+                described[identity] = _described(node, request, *identity)
+            found = described[identity]
             result.configs = [entry for entry in found if entry.name in names] if names else found
         except ApiError as error:
             result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
-        response.results.append(result)
-    return ReadResult(response)
+        yield result
 
 
 def _check_asked(node: NodeState, context: RequestContext, resource: Resource, odd: Resource | None) -> None:
@@ -88,7 +126,7 @@ def _check_asked(node: NodeState, context: RequestContext, resource: Resource, o
         raise ApiError(*refusal)
 
 
-def _result(request: DescribeConfigsRequest, entry: Entry) -> DescribeConfigsResourceResult:
+def _result(entry: Entry, synonyms: bool, documentation: bool) -> DescribeConfigsResourceResult:
     hidden = entry.sensitive
     return DescribeConfigsResourceResult(
         name=entry.name,
@@ -100,10 +138,10 @@ def _result(request: DescribeConfigsRequest, entry: Entry) -> DescribeConfigsRes
             DescribeConfigsSynonym(
                 name=candidate.name, value=None if hidden else candidate.value, source=int(candidate.source)
             )
-            for candidate in (entry.candidates if request.include_synonyms else ())
+            for candidate in (entry.candidates if synonyms else ())
         ],
         config_type=entry.type,
-        documentation=(entry.key.documentation or None) if entry.key and request.include_documentation else None,
+        documentation=(entry.key.documentation or None) if entry.key and documentation else None,
     )
 
 
@@ -125,29 +163,35 @@ def _identity(node: NodeState, resource: Resource) -> tuple[Resource, Configured
 def _described(
     node: NodeState,
     request: DescribeConfigsRequest,
-    itself: Callable[[], NodeConfigs],
     resource: Resource,
     configured: Configured,
 ) -> list[DescribeConfigsResourceResult]:
     if resource.type == ConfigResourceType.BROKER_LOGGER:
         return list(describe_loggers(node, resource))
-    return [_result(request, entry) for entry in _entries(node, itself, resource, dict(configured))]
-
-
-def _entries(
-    node: NodeState, itself: Callable[[], NodeConfigs], resource: Resource, own: Mapping[str, str]
-) -> Iterator[Entry]:
-    image = node.committed
+    details = request.include_synonyms, request.include_documentation
     if resource.type == ConfigResourceType.TOPIC:
-        # Imported only when a topic is asked for, because the definitions take time to read.
-        from mockcontroller.decisions.configs.rules import rules_of
+        return _describe_topic(find_topic_defaults(node, node.committed.configs), configured, *details)
+    return [_result(entry, *details) for entry in _entries(node, resource, dict(configured))]
 
-        return itself().topic_entries(rules_of(node.config.configs).topic, own)
+
+@lru_cache(maxsize=256)
+def _describe_topic(defaults: TopicDefaults, own: Configured, *details: bool) -> list[DescribeConfigsResourceResult]:
+    definitions = defaults.definitions
+    if not own:
+        return [_result(entry, *details) for entry in defaults.node.topic_entries(definitions, {})]
+    # Only the configs that the topic overrides differ from those of a plain topic.
+    results = {result.name: result for result in _describe_topic(defaults, (), *details)}
+    overridden = ConfigDef({name: definitions.keys[name] for name, _ in own if name in definitions.keys})
+    results |= {entry.name: _result(entry, *details) for entry in defaults.node.topic_entries(overridden, dict(own))}
+    return [results[name] for name in sorted(results)]
+
+
+def _entries(node: NodeState, resource: Resource, own: Mapping[str, str]) -> Iterator[Entry]:
+    image = node.committed
+    itself = partial(describe_own_configs, node, image.configs)
     if resource.type == ConfigResourceType.GROUP:
         return itself().group_entries(own)
     if resource.type == ConfigResourceType.CLIENT_METRICS:
-        from mockcontroller.decisions.configs.sources import metrics_entries
-
         return metrics_entries(own)
     if not resource.name:
         return itself().default_entries()
@@ -169,20 +213,21 @@ def describe_own_configs(node: NodeState, configs: Configs) -> NodeConfigs:
 
 
 def _node_configs(node: NodeState, configs: Configs, node_id: int, static: Mapping[str, str]) -> NodeConfigs:
-    from mockcontroller.decisions.configs.rules import rules_of
-    from mockcontroller.decisions.configs.sources import NodeConfigs
-
     own = configs.get(Resource(ConfigResourceType.BROKER, str(node_id)), {})
     return NodeConfigs(rules_of(node.config.configs).broker, own, configs.get(ALL_BROKERS, {}), static)
+
+
+def _controller_settings(node: NodeState) -> dict[str, str]:
+    values = node.config.values
+    changed = (name for name in CONTROLLER_SETTINGS if values[name] != default_of(name))
+    return {name.replace("_", "."): str(values[name]).lower() for name in changed}
 
 
 def _own_static_configs(node: NodeState) -> Mapping[str, str]:
     """What a real node would be started with to be like this one. Where its data are is left out."""
     name = node.config.listener_name
-    values = node.config.values
-    said = [name for name in CONTROLLER_SETTINGS if values[name] != default_of(name)]
     found = {
-        **{name.replace("_", "."): str(values[name]).lower() for name in said},
+        **_controller_settings(node),
         "node.id": str(node.node_id),
         "broker.id": str(node.node_id),
         "process.roles": "controller",

@@ -16,7 +16,7 @@ next one, with which the client asks again.
 from __future__ import annotations
 
 from kafkaproto.constants import AclResourceType
-from kafkaproto.messages import DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, PartitionRecord
+from kafkaproto.messages import DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse
 from kafkaproto.messages.describe_topic_partitions_response import (
     Cursor,
     DescribeTopicPartitionsResponsePartition,
@@ -26,14 +26,17 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.metadata_cache import (
     INTERNAL_TOPICS,
+    LiveBrokers,
     MetadataCache,
     authorized_operations,
     may_describe,
 )
+from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.acls import AclPattern
+from mockcontroller.metadata.topics import Topic
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.state.node import NodeState
 
@@ -56,23 +59,23 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> ReadR
     if "" in asked and not first[0]:
         return _refuse(request, ErrorCode.UNKNOWN_SERVER_ERROR)
     view, topics = MetadataCache(node, context), node.committed.topics
-    names = asked or {name for name in topics.names() if may_describe(node, context, name, quietly=True)}
+    visible = (name for name in topics.names_from(first[0]) if may_describe(node, context, name, quietly=True))
     room = max(1, min(request.response_partition_limit, MOST_PARTITIONS))
-    for name in sorted(name for name in names if name >= first[0]):
+    for name in sorted(name for name in asked if name >= first[0]) if asked else visible:
         start = first[1] if name == first[0] else 0
         if not room:
             response.next_cursor = Cursor(topic_name=name, partition_index=start)
             break
         topic = _topic(node, context, name)
         response.topics.append(topic)
-        if topic.error_code:
+        existing = topics.find(name)
+        if topic.error_code or existing is None:
             continue
-        partitions = [
-            partition for index, partition in sorted(topics.partitions(topic.topic_id).items()) if index >= start
-        ]
-        topic.partitions = [_partition(view, partition) for partition in partitions[:room]]
+        described = existing.derive(_describe_partitions, view.live)
+        partitions = [partition for partition in described if partition.partition_index >= start]
+        topic.partitions = partitions[:room]
         if len(partitions) > room:
-            response.next_cursor = Cursor(topic_name=name, partition_index=partitions[room].partition_id)
+            response.next_cursor = Cursor(topic_name=name, partition_index=partitions[room].partition_index)
             break
         room -= len(partitions)
     return ReadResult(response)
@@ -100,15 +103,17 @@ def _topic(node: NodeState, context: RequestContext, name: str) -> DescribeTopic
     return topic
 
 
-def _partition(view: MetadataCache, partition: PartitionRecord) -> DescribeTopicPartitionsResponsePartition:
-    leader = view.leader(partition)
-    return DescribeTopicPartitionsResponsePartition(
-        partition_index=partition.partition_id,
-        leader_id=leader.broker_id,
-        leader_epoch=partition.leader_epoch,
-        replica_nodes=list(partition.replicas),
-        isr_nodes=list(partition.isr),
-        eligible_leader_replicas=list(partition.eligible_leader_replicas or ()),
-        last_known_elr=list(partition.last_known_elr or ()),
-        offline_replicas=view.offline(partition),
-    )
+def _describe_partitions(topic: Topic, live: LiveBrokers) -> list[DescribeTopicPartitionsResponsePartition]:
+    return [
+        DescribeTopicPartitionsResponsePartition(
+            partition_index=index,
+            leader_id=partition.leader if partition.leader in live else NO_LEADER,
+            leader_epoch=partition.leader_epoch,
+            replica_nodes=partition.replicas,
+            isr_nodes=partition.isr,
+            eligible_leader_replicas=partition.eligible_leader_replicas or [],
+            last_known_elr=partition.last_known_elr or [],
+            offline_replicas=live.offline(partition),
+        )
+        for index, partition in sorted(topic.partitions.items())
+    ]

@@ -31,7 +31,7 @@ def list_partition_reassignments(node: NodeState, context: RequestContext) -> Re
     topics = node.committed.topics
     asked: Iterable[tuple[str, Iterable[int]]]
     if request.topics is None:
-        asked = ((name, topics.partitions(topic_id)) for topic_id, name in topics.items())
+        asked = ((topic.name, topic.partitions) for topic in topics.reassigning())
     else:
         asked = ((topic.name, topic.partition_indexes) for topic in request.topics)
     ongoing = [_ongoing(node, name, indexes) for name, indexes in asked]

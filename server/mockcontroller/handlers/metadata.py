@@ -18,10 +18,11 @@ the request, or of their creation. Kafka's order is that of a hash map.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from copy import copy
 
 from kafkaproto.constants import METADATA_TOPIC, AclOperation, AclResourceType
-from kafkaproto.messages import CreateTopicsRequest, MetadataRequest, MetadataResponse, PartitionRecord
+from kafkaproto.messages import CreateTopicsRequest, MetadataRequest, MetadataResponse
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
@@ -35,25 +36,31 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.forwarding import build_forwarded_request
 from mockcontroller.broker_role.metadata_cache import (
     INTERNAL_TOPICS,
+    LiveBrokers,
     MetadataCache,
     authorized_operations,
     may_describe,
 )
-from mockcontroller.decisions.results import ReadResult
+from mockcontroller.decisions.partitions.change_builder import NO_LEADER
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.errors import error_response
+from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.acls import AclPattern
+from mockcontroller.metadata.topics import Topic
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.state.node import NodeState
 
 IDS_FIRST_VERSION, IDS_COUNT_FROM_VERSION = 10, 12
 _CREATION_VERSION, _CREATION_TIMEOUT_MS = 7, 30_000
 _DEFAULT = -1
+_MAX_TOPICS_AT_ONCE = 8
+"""A response with more topics is built in slices."""
 
 
 @reads(ApiKey.METADATA, listener="broker")
-def metadata(node: NodeState, context: RequestContext) -> ReadResult:
+def metadata(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Where brokers and partitions are."""
     request, version = context.request.body, context.request.api_version
     assert isinstance(request, MetadataRequest)
@@ -65,7 +72,8 @@ def metadata(node: NodeState, context: RequestContext) -> ReadResult:
         return ReadResult(error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, text))
     view = MetadataCache(node, context)
     found = _Topics(node, context, view, request)
-    topics = list(found.all_of_them() if asked is None or (version == 0 and not asked) else found.named(asked))
+    wants_all = asked is None or (version == 0 and not asked)
+    topics = found.all_of_them() if wants_all else found.named(asked or [])
     response = MetadataResponse(
         brokers=[
             MetadataResponseBroker(
@@ -75,11 +83,17 @@ def metadata(node: NodeState, context: RequestContext) -> ReadResult:
         ],
         cluster_id=node.cluster_id,
         controller_id=view.controller_id,
-        topics=topics,
     )
     if request.include_cluster_authorized_operations:
         response.cluster_authorized_operations = authorized_operations(node, context)
-    return ReadResult(response, beside=_creation(context, found.missing) if found.missing else None)
+
+    def finish(_: NodeState, described: Iterable[MetadataResponseTopic | None]) -> ReadResult:
+        response.topics = list(filter(None, described))
+        return ReadResult(response, beside=_creation(context, found.missing) if found.missing else None)
+
+    if len(node.committed.topics if wants_all else asked or ()) <= _MAX_TOPICS_AT_ONCE:
+        return finish(node, topics)
+    return DeferredResult(lambda: collect_paced(topics), finish)
 
 
 def _creation(context: RequestContext, names: list[str]) -> RequestContext:
@@ -97,11 +111,18 @@ class _Topics:
         self._context = context
         self._view = view
         self._request = request
+        self._describe = _describe_topic if context.request.api_version else _describe_topic_v0
 
-    def all_of_them(self) -> Iterator[MetadataResponseTopic]:
-        for topic_id, name in self._node.committed.topics.items():
-            if may_describe(self._node, self._context, name, quietly=True):
-                yield self._described(MetadataResponseTopic(name=name, topic_id=topic_id))
+    def all_of_them(self) -> Iterator[MetadataResponseTopic | None]:
+        """``None`` stands for a topic that the client may not see."""
+        node, topics = self._node, list(self._node.committed.topics.all())
+        if node.authorizer is None and not self._request.include_topic_authorized_operations:
+            describe, live = self._describe, self._view.live
+            return (topic.derive(describe, live) for topic in topics)
+        return (
+            self._described(topic) if may_describe(node, self._context, topic.name, quietly=True) else None
+            for topic in topics
+        )
 
     def named(self, asked: list[MetadataRequestTopic]) -> Iterator[MetadataResponseTopic]:
         topics = self._node.committed.topics
@@ -112,20 +133,17 @@ class _Topics:
             if topic_id not in topics:
                 yield MetadataResponseTopic(name=None, topic_id=topic_id, error_code=int(ErrorCode.UNKNOWN_TOPIC_ID))
             elif may_describe(self._node, self._context, topics[topic_id]):
-                yield self._described(MetadataResponseTopic(name=topics[topic_id], topic_id=topic_id))
+                yield self._named(topics[topic_id])
             else:
                 code = int(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
                 yield MetadataResponseTopic(name=None, topic_id=topic_id, error_code=code)
 
     def _named(self, name: str) -> MetadataResponseTopic:
-        topic = MetadataResponseTopic(name=name)
-        topic_id = self._node.committed.topics.id_of(name)
         if not may_describe(self._node, self._context, name):
-            topic.error_code = int(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-            return topic
-        if topic_id is not None:
-            topic.topic_id = topic_id
-            return self._described(topic)
+            return MetadataResponseTopic(name=name, error_code=int(ErrorCode.TOPIC_AUTHORIZATION_FAILED))
+        if existing := self._node.committed.topics.find(name):
+            return self._described(existing)
+        topic = MetadataResponseTopic(name=name)
         if check_topic_name(name) is not None:
             topic.error_code = int(ErrorCode.INVALID_TOPIC_EXCEPTION)
         elif not self._request.allow_auto_topic_creation or name in {METADATA_TOPIC, *INTERNAL_TOPICS}:
@@ -143,33 +161,41 @@ class _Topics:
             context, AclOperation.CREATE, AclPattern(AclResourceType.TOPIC, name)
         )
 
-    def _described(self, topic: MetadataResponseTopic) -> MetadataResponseTopic:
-        topic.is_internal = topic.name in INTERNAL_TOPICS
-        partitions = self._node.committed.topics.partitions(topic.topic_id)
-        topic.partitions = [self._partition(partition) for _, partition in sorted(partitions.items())]
-        return self._with_operations(topic)
+    def _described(self, topic: Topic) -> MetadataResponseTopic:
+        return self._with_operations(topic.derive(self._describe, self._view.live))
 
     def _with_operations(self, topic: MetadataResponseTopic) -> MetadataResponseTopic:
         if self._request.include_topic_authorized_operations:
+            topic = copy(topic)
             pattern = AclPattern(AclResourceType.TOPIC, topic.name or "")
             topic.topic_authorized_operations = authorized_operations(self._node, self._context, pattern)
         return topic
 
-    def _partition(self, partition: PartitionRecord) -> MetadataResponsePartition:
-        leader = self._view.leader(partition)
-        found = MetadataResponsePartition(
-            partition_index=partition.partition_id,
-            error_code=leader.error_code,
-            leader_id=leader.broker_id,
+
+def _describe_topic(topic: Topic, live: LiveBrokers) -> MetadataResponseTopic:
+    unavailable = int(ErrorCode.LEADER_NOT_AVAILABLE)
+    partitions = [
+        MetadataResponsePartition(
+            partition_index=index,
+            error_code=0 if partition.leader in live else unavailable,
+            leader_id=partition.leader if partition.leader in live else NO_LEADER,
             leader_epoch=partition.leader_epoch,
-            replica_nodes=list(partition.replicas),
-            isr_nodes=list(partition.isr),
-            offline_replicas=self._view.offline(partition),
+            replica_nodes=partition.replicas,
+            isr_nodes=partition.isr,
+            offline_replicas=live.offline(partition),
         )
-        if self._context.request.api_version == 0:
-            alive = self._view.alive
-            found.replica_nodes = [replica for replica in partition.replicas if replica in alive]
-            found.isr_nodes = [replica for replica in partition.isr if replica in alive]
-            if not leader.error_code and len(found.replica_nodes) < len(partition.replicas):
-                found.error_code = int(ErrorCode.REPLICA_NOT_AVAILABLE)
-        return found
+        for index, partition in sorted(topic.partitions.items())
+    ]
+    return MetadataResponseTopic(
+        name=topic.name, topic_id=topic.topic_id, is_internal=topic.name in INTERNAL_TOPICS, partitions=partitions
+    )
+
+
+def _describe_topic_v0(topic: Topic, live: LiveBrokers) -> MetadataResponseTopic:
+    described = _describe_topic(topic, live)
+    for partition in described.partitions:
+        if not partition.error_code and any(replica not in live for replica in partition.replica_nodes):
+            partition.error_code = int(ErrorCode.REPLICA_NOT_AVAILABLE)
+        partition.replica_nodes = [replica for replica in partition.replica_nodes if replica in live]
+        partition.isr_nodes = [replica for replica in partition.isr_nodes if replica in live]
+    return described

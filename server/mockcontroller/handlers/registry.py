@@ -119,11 +119,11 @@ class Handler(NamedTuple, Generic[F]):
         return register
 
 
-class ReadHandler(Handler[Callable[[NodeState, RequestContext], ReadResult]]):
+class ReadHandler(Handler[Callable[[NodeState, RequestContext], ReadResult | DeferredResult]]):
     """Runs on every node."""
 
 
-class WriteHandler(Handler[Callable[[NodeState, RequestContext], ControllerResult]]):
+class WriteHandler(Handler[Callable[[NodeState, RequestContext], ControllerResult | DeferredResult]]):
     """Runs on the active controller alone."""
 
 

@@ -17,18 +17,27 @@ from kafkaproto.messages import UnregisterBrokerRecord, UnregisterBrokerRequest,
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.partitions.events import handle_broker_fenced
-from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.decisions.partitions.bulk_changes import decide_after
+from mockcontroller.decisions.partitions.events import PartitionEvent, handle_broker_fenced
+from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
 
 
 @writes(ApiKey.UNREGISTER_BROKER, operation=AclOperation.ALTER)
-def unregister_broker(node: NodeState, context: RequestContext) -> ControllerResult:
+def unregister_broker(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
     """Delete the registration."""
     request = context.request.body
     assert isinstance(request, UnregisterBrokerRequest)
+
+    def find_event() -> PartitionEvent | None:
+        return PartitionEvent.leaving(request.broker_id) if request.broker_id in node.pending.brokers else None
+
+    return decide_after(node, find_event, lambda: _unregister(node, request))
+
+
+def _unregister(node: NodeState, request: UnregisterBrokerRequest) -> ControllerResult:
     broker = node.pending.brokers.get(request.broker_id)
     if broker is None:
         text = f"broker {request.broker_id} is not registered"

@@ -129,8 +129,8 @@ class Server:
                     with self._accepting:
                         async with trio.open_nursery() as acceptors:
                             for config, sockets in listeners:
-                                for listener in sockets:
-                                    acceptors.start_soon(self._accept, listener, config, connections, beside)
+                                for acceptor in sockets:
+                                    acceptors.start_soon(self._accept, acceptor, config, connections, beside)
                             task_status.started()
                 finally:
                     with trio.CancelScope(shield=True):

@@ -131,20 +131,25 @@ def format_record(record: Struct) -> str:
     """The record on one line. Features are ``name: min-max``, and uuids as Kafka writes them. Bytes are only
     counted.
     """
-    fields = ", ".join(f"{name}={_value(record, name)}" for name in record.FIELDS)
-    return f"{type(record).__name__}({fields})"
+    return f"{type(record).__name__}({_format_fields(record)})"
 
 
-def _value(struct: Struct, name: str) -> str:
-    # Imported here, because only a logged request needs it: a start stays quick without.
+def _format_fields(struct: Struct) -> str:
+    # Imported lazily, to keep start-up fast.
     from kafkaproto.config.secrets import HIDDEN, is_hidden
 
-    if is_hidden(struct, name):
-        return HIDDEN
-    return _text(getattr(struct, name))
+    fields = []
+    for name in struct.FIELDS:
+        value = getattr(struct, name)
+        # Most fields are numbers, which are never secret.
+        text = value if type(value) is int else HIDDEN if is_hidden(struct, name) else _text(value)
+        fields.append(f"{name}={text}")
+    return ", ".join(fields)
 
 
 def _text(value: object) -> str:
+    if type(value) is list and (not value or type(value[0]) is int):
+        return str(value)
     match value:
         case None:
             return "null"
@@ -160,7 +165,7 @@ def _text(value: object) -> str:
             if value.FIELDS == ("name", "min_supported_version", "max_supported_version"):
                 name, low, high = (getattr(value, field) for field in value.FIELDS)
                 return f"{escape(name)}: {low}-{high}"
-            return "{" + ", ".join(f"{name}={_value(value, name)}" for name in value.FIELDS) + "}"
+            return "{" + _format_fields(value) + "}"
         case list() | tuple():
             return "[" + ", ".join(map(_text, value)) + "]"
         case _:

@@ -11,11 +11,12 @@ import uuid
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from operator import attrgetter
-from typing import TYPE_CHECKING, ClassVar, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, ClassVar, NamedTuple, Self, TypeVar
 
 from kafkaproto import messages
 from kafkaproto.constants import AclResourceType, PatternType
 from mockcontroller.metadata.section import ImageSection
+from mockcontroller.metadata.shared_dict import SharedDict
 
 if TYPE_CHECKING:
     from kafkaproto.messages import AccessControlEntryRecord, RemoveAccessControlEntryRecord
@@ -93,7 +94,7 @@ class Acl(NamedTuple):
         )
 
 
-AclsByCaller = dict[Caller, Counter[Acl]]
+AclsByCaller = dict[Caller, dict[Acl, int]]
 """The ACLs of one pattern, and under how many ids there is each."""
 
 
@@ -102,7 +103,9 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
 
     def __init__(self, by_id: Mapping[uuid.UUID, Acl] | None = None) -> None:
         self._by_id: dict[uuid.UUID, Acl] = {}
-        self._by_pattern: dict[AclPattern, AclsByCaller] = {}
+        self._by_pattern = SharedDict[AclPattern, AclsByCaller](
+            lambda callers: {caller: counts.copy() for caller, counts in callers.items()}
+        )
         self._prefix_lengths: Counter[int] = Counter()
         self._ranges: Counter[str] = Counter()
         self._ranges_now: frozenset[str] | None = None
@@ -163,7 +166,8 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
 
     def _put(self, acl_id: uuid.UUID, acl: Acl) -> None:
         self._by_id[acl_id] = acl
-        self._by_pattern.setdefault(acl.pattern, {}).setdefault(acl.caller, Counter())[acl] += 1
+        counts = self._by_pattern.writable(acl.pattern, {}).setdefault(acl.caller, {})
+        counts[acl] = counts.get(acl, 0) + 1
         if acl.pattern.type == PatternType.PREFIXED:
             self._prefix_lengths[len(acl.pattern.name)] += 1
         if is_range(acl.host):
@@ -179,15 +183,22 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         if is_range(acl.host):
             _count_down(self._ranges, acl.host)
             self._ranges_now = None
-        callers = self._by_pattern[acl.pattern]
+        callers = self._by_pattern.writable(acl.pattern)
         _count_down(callers[acl.caller], acl)
         if not callers[acl.caller]:
             del callers[acl.caller]
         if not callers:
-            del self._by_pattern[acl.pattern]
+            self._by_pattern.discard(acl.pattern)
 
     def clone(self) -> Acls:
-        return Acls(self._by_id)
+        copy = Acls()
+        copy._by_id, copy._by_pattern = self._by_id.copy(), self._by_pattern.clone()
+        copy._prefix_lengths, copy._ranges = self._prefix_lengths.copy(), self._ranges.copy()
+        return copy
+
+    def unshared_records(self, other: Self, metadata_version: int) -> Iterator[AccessControlEntryRecord]:
+        if self._by_id != other._by_id:
+            yield from (acl.record(key) for key, acl in self._by_id.items() if other._by_id.get(key) != acl)
 
     def records(self, metadata_version: int) -> Iterator[AccessControlEntryRecord]:
         return (self._by_id[acl_id].record(acl_id) for acl_id in self)
@@ -195,7 +206,7 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
     REPLAYS: ClassVar = {"AccessControlEntryRecord": add, "RemoveAccessControlEntryRecord": remove}
 
 
-def _count_down(counter: Counter[T], item: T) -> None:
+def _count_down(counter: dict[T, int], item: T) -> None:
     counter[item] -= 1
     if not counter[item]:
         del counter[item]

@@ -13,6 +13,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL, DIRECTORY_ASSIGNMENT_LEVEL
+from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.registrations import Endpoint, FeatureRange
 from mockcontroller.metadata.section import ImageSection
 
@@ -62,6 +63,11 @@ class BrokerRegistration(NamedTuple):
     def active(self) -> bool:
         """Whether it may lead partitions: it is neither fenced nor about to shut down."""
         return not self.fenced and not self.in_controlled_shutdown
+
+    @property
+    def is_copied(self) -> bool:
+        """Whether it was copied from another cluster, and so has no address."""
+        return all(endpoint.host == LEFT_OUT_HOST for endpoint in self.endpoints)
 
     @classmethod
     def of(cls, record: RegisterBrokerRecord) -> BrokerRegistration:

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import ClassVar, NamedTuple
+from collections.abc import Iterable, Iterator, Mapping
+from typing import ClassVar, NamedTuple, Self
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord
 from mockcontroller.metadata.section import ImageSection
+from mockcontroller.metadata.shared_dict import SharedDict
 
 
 class Resource(NamedTuple):
@@ -24,7 +25,8 @@ class Configs(ImageSection, Mapping[Resource, Mapping[str, str]]):
     """Values by resource and config name. A resource without any value is not there."""
 
     def __init__(self, values: Mapping[Resource, Mapping[str, str]] | None = None) -> None:
-        self._values = {resource: dict(configs) for resource, configs in (values or {}).items()}
+        self._values = SharedDict[Resource, dict[str, str]](dict.copy)
+        self._values.update((resource, dict(configs)) for resource, configs in (values or {}).items())
 
     def __getitem__(self, resource: Resource) -> Mapping[str, str]:
         return self._values[resource]
@@ -39,21 +41,29 @@ class Configs(ImageSection, Mapping[Resource, Mapping[str, str]]):
         """Replay the record. A null takes the value away."""
         resource = Resource(record.resource_type, record.resource_name)
         if record.value is not None:
-            self._values.setdefault(resource, {})[record.name] = record.value
+            self._values.writable(resource, {})[record.name] = record.value
         elif resource in self._values:
-            self._values[resource].pop(record.name, None)
+            self._values.writable(resource).pop(record.name, None)
             if not self._values[resource]:
-                del self._values[resource]
+                self.drop(resource)
 
     def drop(self, resource: Resource) -> None:
         """Forget the configs of a resource that is gone."""
-        self._values.pop(resource, None)
+        self._values.discard(resource)
 
     def clone(self) -> Configs:
-        return Configs(self._values)
+        copy = Configs()
+        copy._values = self._values.clone()
+        return copy
 
     def records(self, metadata_version: int) -> Iterator[ConfigRecord]:
-        for resource in self:
+        return self._records_of(self)
+
+    def unshared_records(self, other: Self, metadata_version: int) -> Iterator[ConfigRecord]:
+        return self._records_of(self._values.unshared_keys(other._values))
+
+    def _records_of(self, resources: Iterable[Resource]) -> Iterator[ConfigRecord]:
+        for resource in resources:
             for name, value in sorted(self._values[resource].items()):
                 yield ConfigRecord(resource_type=resource.type, resource_name=resource.name, name=name, value=value)
 

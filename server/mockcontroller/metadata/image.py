@@ -6,7 +6,7 @@ replay is an error, because an image that skipped it would be wrong, and nobody 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, get_type_hints
 
 from kafkaproto.constants import ConfigResourceType
@@ -110,6 +110,19 @@ class Image:
         level = self.features.metadata_version or 0
         for name in _OF_DATA_RECORDS:
             yield from getattr(self, name).records(level)
+
+    def records_of_types(self, types: Collection[str]) -> Iterator[Message]:
+        """The `records` of these types. Sections that have none of them are not visited."""
+        level = self.features.metadata_version or 0
+        for name in _OF_DATA_RECORDS:
+            if name in ("features", "brokers") or not _PARTS[name].REPLAYS.keys().isdisjoint(types):
+                yield from (record for record in getattr(self, name).records(level) if record.NAME in types)
+
+    def unshared_records(self, other: Image) -> Iterator[Message]:
+        """The `records` that may differ in ``other``. Clones of one image pay only for what changed since."""
+        level = self.features.metadata_version or 0
+        for name in _OF_DATA_RECORDS:
+            yield from getattr(self, name).unshared_records(getattr(other, name), level)
 
     @property
     def in_transaction(self) -> bool:

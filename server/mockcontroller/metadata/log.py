@@ -131,6 +131,11 @@ class InMemoryLog:
             self._begins.append(EpochOffset(batch.epoch, batch.base_offset))
         self._batches.append(batch)
 
+    def batch_start(self, offset: int) -> int:
+        """An offset for `between` that includes the batch holding ``offset``."""
+        index = bisect_right(self._batches, offset, key=attrgetter("base_offset"))
+        return self._batches[index - 1].base_offset if index else self.start_offset
+
     def between(self, start_offset: int, end_offset: int) -> Sequence[Batch]:
         """The batches that lie wholly between ``start_offset`` (inclusive) and ``end_offset`` (exclusive)."""
         found: list[Batch] = []

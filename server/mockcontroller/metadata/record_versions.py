@@ -42,7 +42,10 @@ def record_version(record: Message, metadata_version: int) -> int:
         return _change_version(record)
     if getattr(record, "static_configs", None):
         return STATIC_CONFIGS_VERSION
-    return next((version for level, version in _STEPS.get(record.NAME, ()) if metadata_version >= level), 0)
+    for level, version in _STEPS.get(record.NAME, ()):
+        if metadata_version >= level:
+            return version
+    return 0
 
 
 def _change_version(record: Message) -> int:

@@ -28,6 +28,10 @@ class ImageSection(ABC):
     def records(self, metadata_version: int) -> Iterator[Message]:
         """The records that a snapshot has for this part at that metadata.version."""
 
+    def unshared_records(self, other: Self, metadata_version: int) -> Iterator[Message]:
+        """`records`, without some or all of those that ``other`` has too. Both sides leave out the same ones."""
+        return iter(()) if self == other else self.records(metadata_version)
+
 
 class PlainSection(ImageSection):
     """A part whose attributes are all it has. Their values never change; they are only replaced."""

@@ -7,14 +7,16 @@ They come from TopicRecord (2), PartitionRecord (3), PartitionChangeRecord (5), 
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, ClassVar
+from bisect import bisect_left, insort
+from collections.abc import Callable, Collection, Iterator, Mapping
+from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 from kafkaproto import messages
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL, ELIGIBLE_LEADER_REPLICAS_LEVEL
 from mockcontroller.metadata.keyed_records import drop_unknown_tags
 from mockcontroller.metadata.section import ImageSection
+from mockcontroller.metadata.shared_dict import SharedDict
 
 if TYPE_CHECKING:
     from kafkaproto.messages import (
@@ -29,90 +31,189 @@ NO_LEADER_CHANGE = -2
 NO_RECOVERY_STATE_CHANGE = -1
 
 
+T = TypeVar("T")
+
+_NO_REPLICAS: list[int] = []
+
+
+class Topic:
+    """One topic. A partition's record may be replaced, but is never modified."""
+
+    __slots__ = ("derived", "name", "partitions", "topic_id")
+
+    def __init__(self, name: str, topic_id: uuid.UUID, partitions: dict[int, PartitionRecord]) -> None:
+        self.name, self.topic_id, self.partitions = name, topic_id, partitions
+        self.derived: dict[object, tuple[object, Any]] | None = None
+
+    def copy(self) -> Topic:
+        return Topic(self.name, self.topic_id, self.partitions.copy())
+
+    def derive(self, function: Callable[[Topic, Any], T], argument: object) -> T:
+        """``function(self, argument)``, reused until the topic changes or the argument is another object.
+
+        The function must depend on nothing else, and callers must not modify its result.
+        """
+        if self.derived is None:
+            self.derived = {}
+        entry: tuple[object, T] | None = self.derived.get(function)
+        if entry is None or entry[0] is not argument:
+            entry = self.derived[function] = argument, function(self, argument)
+        return entry[1]
+
+    def records(self, metadata_version: int) -> Iterator[Message]:
+        """The topic's record, followed by those of its partitions."""
+        yield messages.TopicRecord(name=self.name, topic_id=self.topic_id)
+        for index in sorted(self.partitions):
+            yield _at(self.partitions[index], metadata_version)
+
+
 class Topics(ImageSection, Mapping[uuid.UUID, str]):
-    """Names by topic id, in the order of creation. The record of a partition may be replaced, but never changes."""
+    """Names by topic id, in creation order."""
 
     def __init__(self) -> None:
-        self._names: dict[uuid.UUID, str] = {}
+        # Keyed by the topic id as an int, which hashes and compares much faster than a UUID.
+        self._topics = SharedDict[int, Topic](Topic.copy)
         self._ids: dict[str, uuid.UUID] = {}
-        # By the numbers of the topic ids, since Python hashes and compares numbers much faster than UUIDs.
-        self._partitions: dict[int, dict[int, PartitionRecord]] = {}
+        self._by_metric_name: dict[str, tuple[str, ...]] = {}
+        self._reassigning: dict[int, None] = {}
+        self._sorted_names: list[str] | None = None
+        self._directories: dict[int, uuid.UUID] = {}
 
     def __getitem__(self, topic_id: uuid.UUID) -> str:
-        return self._names[topic_id]
+        return self._topics[topic_id.int].name
 
     def __iter__(self) -> Iterator[uuid.UUID]:
-        return iter(self._names)
+        return (topic.topic_id for topic in self._topics.values())
 
     def __len__(self) -> int:
-        return len(self._names)
+        return len(self._topics)
+
+    def all(self) -> Collection[Topic]:
+        """All topics, in creation order."""
+        return self._topics.values()
+
+    def find(self, name: str) -> Topic | None:
+        """The topic with that name, if any."""
+        topic_id = self._ids.get(name)
+        return None if topic_id is None else self._topics[topic_id.int]
 
     def id_of(self, name: str) -> uuid.UUID | None:
-        """The topic of that name. ``None`` if there is none."""
+        """The id of the topic with that name, if any."""
         return self._ids.get(name)
+
+    def find_collision(self, name: str) -> str | None:
+        """An existing name that equals this one in metrics, where dots become underscores."""
+        return next(iter(self._by_metric_name.get(name.replace(".", "_"), ())), None)
 
     def names(self) -> Iterator[str]:
         """All names, in no particular order."""
         return iter(self._ids)
 
+    def names_from(self, first: str) -> Iterator[str]:
+        """The names that do not sort before ``first``, in order."""
+        if self._sorted_names is None:
+            self._sorted_names = sorted(self._ids)
+        names = self._sorted_names
+        return map(names.__getitem__, range(bisect_left(names, first), len(names)))
+
+    def reassigning(self) -> list[Topic]:
+        """The topics with an ongoing reassignment."""
+        candidates = (self._topics[key] for key in self._reassigning)
+        topics = [
+            topic
+            for topic in candidates
+            if any(partition.adding_replicas or partition.removing_replicas for partition in topic.partitions.values())
+        ]
+        self._reassigning = dict.fromkeys(topic.topic_id.int for topic in topics)
+        return topics
+
     def partitions(self, topic_id: uuid.UUID) -> Mapping[int, PartitionRecord]:
-        """The state of each partition by its index, as a record that must not be changed."""
-        return self._partitions.get(topic_id.int, {})
+        """The state of each partition by index. The records must not be modified."""
+        topic = self._topics.get(topic_id.int)
+        return {} if topic is None else topic.partitions
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Topics):
             return NotImplemented
-        return self._names == other._names and self._partitions == other._partitions
+        return dict(self) == dict(other) and all(self.partitions(key) == other.partitions(key) for key in self)
 
     __hash__ = None  # type: ignore[assignment]
 
     def add_topic(self, record: TopicRecord) -> None:
         """Replay the record."""
-        self._names[record.topic_id] = record.name
-        self._ids[record.name] = record.topic_id
-        self._partitions.setdefault(record.topic_id.int, {})
+        name = record.name
+        self._topics.writable(record.topic_id.int, Topic(name, record.topic_id, {})).name = name
+        if name not in self._ids:
+            metric_name = name.replace(".", "_")
+            self._by_metric_name[metric_name] = (*self._by_metric_name.get(metric_name, ()), name)
+            if self._sorted_names is not None:
+                insort(self._sorted_names, name)
+        self._ids[name] = record.topic_id
 
     def remove_topic(self, record: RemoveTopicRecord) -> str | None:
-        """Replay the record. Returns the name that the topic had."""
-        self._partitions.pop(record.topic_id.int, None)
-        name = self._names.pop(record.topic_id, None)
-        if name is not None and self._ids.get(name) == record.topic_id:
-            del self._ids[name]
-        return name
+        """Replay the record, and return the topic's name."""
+        topic = self._topics.discard(record.topic_id.int)
+        if topic is None:
+            return None
+        self._reassigning.pop(record.topic_id.int, None)
+        if self._ids.get(topic.name) == record.topic_id:
+            del self._ids[topic.name]
+            metric_name = topic.name.replace(".", "_")
+            if others := tuple(name for name in self._by_metric_name.pop(metric_name) if name != topic.name):
+                self._by_metric_name[metric_name] = others
+            if self._sorted_names is not None:
+                del self._sorted_names[bisect_left(self._sorted_names, topic.name)]
+        return topic.name
 
     def set_partition(self, record: PartitionRecord) -> None:
         """Replay the record."""
-        self._partitions.setdefault(record.topic_id.int, {})[record.partition_id] = drop_unknown_tags(record)
+        key = record.topic_id.int
+        topic = self._topics.get(key) or self._topics.writable(key, Topic("", record.topic_id, {}))
+        # Sharing equal values halves the memory of a partition.
+        record.topic_id = topic.topic_id
+        record.adding_replicas = record.adding_replicas or _NO_REPLICAS
+        record.removing_replicas = record.removing_replicas or _NO_REPLICAS
+        directories, intern = record.directories, self._directories.setdefault
+        for index, directory in enumerate(directories):
+            directories[index] = intern(directory.int, directory)
+        self._store(drop_unknown_tags(record) if record.unknown_tagged_fields else record)
 
     def change_partition(self, record: PartitionChangeRecord) -> None:
-        """Replay the record, if its partition is there."""
-        partitions = self._partitions.get(record.topic_id.int)
-        old = None if partitions is None else partitions.get(record.partition_id)
-        if partitions is not None and old is not None:
-            partitions[record.partition_id] = apply_change(old, record)
+        """Replay the record, if its partition exists."""
+        topic = self._topics.get(record.topic_id.int)
+        if topic is not None and record.partition_id in topic.partitions:
+            self._store(apply_change(topic.partitions[record.partition_id], record))
 
     def clear_eligible_leader_replicas(self, record: ClearElrRecord) -> None:
         """Replay the record, for one topic, or for all if the name is empty."""
-        for topic_id, name in self._names.items():
-            if record.topic_name in ("", name):
-                of_topic = self._partitions[topic_id.int]
-                of_topic.update(
-                    (index, _without_elr(partition)) for index, partition in of_topic.items() if _has_elr(partition)
-                )
+        for topic in filter(None, [self.find(record.topic_name)]) if record.topic_name else self.all():
+            for partition in filter(_has_elr, topic.partitions.values()):
+                self._store(_without_elr(partition))
+
+    def _store(self, partition: PartitionRecord) -> None:
+        """Every partition change passes through here, which invalidates all results derived from its topic."""
+        key = partition.topic_id.int
+        topic = self._topics.writable(key)
+        topic.partitions[partition.partition_id] = partition
+        topic.derived = None
+        if partition.adding_replicas or partition.removing_replicas:
+            self._reassigning[key] = None
 
     def clone(self) -> Topics:
         copy = Topics()
-        copy._names = dict(self._names)
-        copy._ids = dict(self._ids)
-        copy._partitions = {number: dict(partitions) for number, partitions in self._partitions.items()}
+        copy._topics = self._topics.clone()
+        copy._ids = self._ids.copy()
+        copy._by_metric_name = self._by_metric_name.copy()
+        copy._reassigning = self._reassigning.copy()
         return copy
 
     def records(self, metadata_version: int) -> Iterator[Message]:
-        """Each topic, followed by its partitions."""
-        for topic_id, name in self._names.items():
-            yield messages.TopicRecord(name=name, topic_id=topic_id)
-            for _, partition in sorted(self._partitions[topic_id.int].items()):
-                yield _at(partition, metadata_version)
+        for topic in self.all():
+            yield from topic.records(metadata_version)
+
+    def unshared_records(self, other: Self, metadata_version: int) -> Iterator[Message]:
+        for key in self._topics.unshared_keys(other._topics):
+            yield from self._topics[key].records(metadata_version)
 
     REPLAYS: ClassVar = {
         "TopicRecord": add_topic,
@@ -166,6 +267,12 @@ def _without_elr(old: PartitionRecord) -> PartitionRecord:
 
 def _at(partition: PartitionRecord, metadata_version: int) -> PartitionRecord:
     """The record without fields that its version at this metadata.version lacks."""
+    if metadata_version >= ELIGIBLE_LEADER_REPLICAS_LEVEL or (
+        partition.eligible_leader_replicas is None
+        and partition.last_known_elr is None
+        and (metadata_version >= DIRECTORY_ASSIGNMENT_LEVEL or not partition.directories)
+    ):
+        return partition
     fields = {name: getattr(partition, name) for name in messages.PartitionRecord.FIELDS}
     if metadata_version < ELIGIBLE_LEADER_REPLICAS_LEVEL:
         fields["eligible_leader_replicas"] = fields["last_known_elr"] = None

@@ -442,6 +442,11 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             scope=Scope.PROCESS, otherwise="none",
         ),
         Option(
+            "max_request_history", "N",
+            "requests that the control port keeps per cluster, 0 for all; offsets stay absolute after eviction",
+            NUMBER, scope=Scope.PROCESS, default=10_000, lowest=0,
+        ),
+        Option(
             "end_with_stdin", "",
             "end when stdin is closed, so that no mock is left over when the program is gone that started it",
             SWITCH, scope=Scope.PROCESS, default=False,

@@ -7,7 +7,7 @@ gives every unfenced broker a fresh one.  A broker whose session is over is fenc
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 
 import trio
 
@@ -30,11 +30,18 @@ class Session:
 
 class BrokerSessions:
     """``epoch`` is the leader's. ``never_over`` says which brokers have no session, because they are nodes of the mock.
+    ``is_absent`` selects brokers that are not expected to send heartbeats. They get a session only by sending one.
 
     Sessions are measured by the clock of the event loop, since a wall clock that is set ahead would end them all.
     """
 
-    def __init__(self, timeout_s: float, never_over: Callable[[BrokerRegistration], bool] = lambda _: False) -> None:
+    def __init__(
+        self,
+        timeout_s: float,
+        never_over: Callable[[BrokerRegistration], bool] = lambda _: False,
+        is_absent: Callable[[BrokerRegistration], bool] = lambda _: False,
+    ) -> None:
+        self._is_absent = is_absent
         self.timeout_s = timeout_s
         self._never_over = never_over
         self._epoch = -1
@@ -47,6 +54,11 @@ class BrokerSessions:
         session.heard, session.offset = trio.current_time(), offset
         return session
 
+    def extend(self, broker: BrokerRegistration) -> None:
+        """Restart the timeout of the broker's session, if it has one."""
+        if session := self._sessions.get((broker.broker_id, broker.epoch)):
+            session.heard = trio.current_time()
+
     def alive(self, broker: BrokerRegistration, epoch: int) -> bool:
         """Whether it was heard of in this epoch, and not too long ago; an unfenced one counts as heard of at first."""
         session = self.of(broker, epoch)
@@ -56,7 +68,7 @@ class BrokerSessions:
         """The broker's session. One that this leader found unfenced has its time from the first look on."""
         self._begin(epoch)
         key = (broker.broker_id, broker.epoch)
-        if not broker.fenced and key not in self._sessions:
+        if not broker.fenced and key not in self._sessions and not self._is_absent(broker):
             self._sessions[key] = Session(trio.current_time())
         return self._sessions.get(key)
 
@@ -67,11 +79,22 @@ class BrokerSessions:
         )
         return min((session.offset for session in staying), default=float("inf"))
 
+    def list_absent(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
+        """The unfenced brokers that have no session."""
+        return [broker for broker in brokers.values() if not broker.fenced and self.of(broker, epoch) is None]
+
+    def list_expired(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
+        """The brokers whose sessions have expired, fenced or not."""
+        return [broker for broker, session in self._all(brokers, epoch) if self._seconds_left(session) <= 0]
+
+    def end(self, brokers: Iterable[BrokerRegistration]) -> None:
+        """Forget the sessions of these brokers."""
+        for broker in brokers:
+            self._sessions.pop((broker.broker_id, broker.epoch), None)
+
     def end_expired(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
-        """End the sessions that are over. Returns their brokers, fenced or not."""
-        expired = [broker for broker, session in self._all(brokers, epoch) if self._seconds_left(session) <= 0]
-        for broker in expired:
-            del self._sessions[broker.broker_id, broker.epoch]
+        """End the expired sessions, and return their brokers."""
+        self.end(expired := self.list_expired(brokers, epoch))
         return expired
 
     def seconds_left(self, brokers: Brokers, epoch: int) -> float | None:

@@ -138,6 +138,8 @@ class Raft:
         self.dead: set[int] = set()
         """Nodes that neither lead nor acknowledge: those that were killed, and absent ones that are to count so.  Any
         other node that is a voter acknowledges everything at once, be it one that runs here or not."""
+        self.background_changes = True
+        """Whether periodic elections run, and brokers that never sent a heartbeat are fenced."""
         self._snapshots = snapshots
         self._replication: Replication | None = None
         self.real: set[int] = set()
@@ -174,6 +176,7 @@ class Raft:
             voted_for=self._voted_for,
         )
         made.dead |= self.dead
+        made.background_changes = self.background_changes
         return made
 
     @property

@@ -3,6 +3,7 @@
 const MARK = "__decommissioned_controller";
 const WAIT_S = 10;
 const MOST_SHOWN = 500;
+const SHOWN_RECORDS = ["RegisterControllerRecord", "RegisterBrokerRecord", "FeatureLevelRecord"];
 
 const byId = (id) => document.getElementById(id);
 const token = new URLSearchParams(location.hash.slice(1)).get("token");
@@ -62,7 +63,7 @@ function whatIs(record, state) {
 async function refresh() {
   const path = `/clusters/${current}`;
   const [state, faults, upgrade] = await Promise.all(
-    [`${path}/state`, `${path}/faults`, `${path}/upgrade`].map((one) => ask("GET", one)),
+    [`${path}/state?types=${SHOWN_RECORDS}`, `${path}/faults`, `${path}/upgrade`].map((one) => ask("GET", one)),
   );
   const records = (type) => state.metadata[type] ?? [];
   fill("nodes", state.nodes.map((one) => row(

@@ -106,7 +106,7 @@ def build_change_record(
     found = {name: value for name, value in new.items() if value != (getattr(old, name) or type(value)())}
     if named:
         found["leader"] = leader
-    if around.metadata_version >= DIRECTORY_ASSIGNMENT_LEVEL:
+    if around.metadata_version >= DIRECTORY_ASSIGNMENT_LEVEL and (wish.directories or replicas != old.replicas):
         before = old.directories or [ZERO_UUID] * len(old.replicas)
         known = {**dict(zip(old.replicas, before, strict=True)), **wish.directories}
         directories = [known[replica] if replica in known else around.directory_of(replica) for replica in replicas]

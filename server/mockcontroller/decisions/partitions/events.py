@@ -7,8 +7,9 @@ and decided on the image as it is before that batch.
 from __future__ import annotations
 
 import uuid
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from functools import cache, partial
+from itertools import islice
 from typing import NamedTuple
 
 from kafkaproto.config.values import whole_number
@@ -30,6 +31,12 @@ UNASSIGNED_DIRECTORY, LOST_DIRECTORY = uuid.UUID(int=1), uuid.UUID(int=2)
 UNCLEAN_LEADER_ELECTION = "unclean.leader.election.enable"
 
 
+BATCH_SIZE = 1000
+"""An event that concerns more partitions is written in several batches."""
+
+Predicate = Callable[[PartitionRecord], bool]
+
+
 class TopicPartitionState(NamedTuple):
     """A partition, and the topic that it belongs to."""
 
@@ -37,14 +44,11 @@ class TopicPartitionState(NamedTuple):
     partition: PartitionRecord
 
 
-def iter_partitions(node: NodeState) -> Iterator[TopicPartitionState]:
-    """Every partition of the pending image."""
-    topics = node.pending.topics
-    return (
-        TopicPartitionState(topic_id, partition)
-        for topic_id in topics
-        for partition in topics.partitions(topic_id).values()
-    )
+def iter_partitions(node: NodeState, where: Predicate | None = None) -> Iterator[TopicPartitionState]:
+    """The partitions of the pending image that match the predicate."""
+    for topic in node.pending.topics.all():
+        for partition in filter(where, topic.partitions.values()):
+            yield TopicPartitionState(topic.topic_id, partition)
 
 
 def find_partition(node: NodeState, topic: str, index: int) -> TopicPartitionState:
@@ -62,13 +66,13 @@ class PartitionChanges:
     Once it is written, the broker ``gone`` is in no ISR and can't lead any more, and the broker ``back`` can lead.
     """
 
-    def __init__(self, node: NodeState, *, gone: int | None = None, back: int | None = None) -> None:
+    def __init__(self, node: NodeState, *, gone: int | Collection[int] | None = None, back: int | None = None) -> None:
         self._node = node
-        self._gone = gone
+        self._gone = (gone,) if isinstance(gone, int) else gone or ()
         active = [broker for broker in node.pending.brokers.values() if broker.active or broker.broker_id == back]
         # A broker that registered before directories counted has told none.
         self._directories = {
-            broker.broker_id: frozenset(broker.log_dirs) for broker in active if broker.broker_id != gone
+            broker.broker_id: frozenset(broker.log_dirs) for broker in active if broker.broker_id not in self._gone
         }
         self._elr = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
         self._min_isr = cache(partial(_min_isr, node))
@@ -92,9 +96,14 @@ class PartitionChanges:
         """The records for these partitions. ``crashed`` says that the broker which is gone may have lost something."""
         records = []
         for found in concerned:
+            old = found.partition
+            isr = [replica for replica in old.isr if replica not in self._gone]
+            if not isr and not self._elr and old.leader in old.isr:
+                # Of several brokers that leave together, the leader is the last one in sync.
+                isr = [old.leader]
             wish = PartitionChange(
-                isr=[replica for replica in found.partition.isr if replica != self._gone],
-                crashed=self._gone if crashed else None,
+                isr=isr,
+                crashed=min(self._gone) if crashed else None,
                 election=election or self.election_of(found.topic_id),
             )
             record = self.change(found, wish)
@@ -115,57 +124,112 @@ def has_online_directory(partition: PartitionRecord, broker_id: int, online: Col
     return directory in (ZERO_UUID, UNASSIGNED_DIRECTORY) or (not online and directory != LOST_DIRECTORY)
 
 
+class PartitionEvent(NamedTuple):
+    """An event that changes the partitions that it ``concerns``.
+
+    ``remains`` matches the partitions that must still change after ``bulk_changes`` has applied a large event.
+    """
+
+    concerns: Predicate
+    remains: Predicate | None = None
+    gone: Collection[int] = ()
+    back: int | None = None
+    crashed: bool = False
+    election: Election | None = None
+
+    @classmethod
+    def leaving(cls, *broker_ids: int, crashed: bool = False) -> PartitionEvent:
+        """Brokers leave every ISR. One that ``crashed`` may have lost data, so it also leaves every ELR."""
+        gone = frozenset(broker_ids)
+
+        def concerns(partition: PartitionRecord) -> bool:
+            return not gone.isdisjoint(partition.isr) or (
+                crashed and not gone.isdisjoint(partition.eligible_leader_replicas or ())
+            )
+
+        def remains(partition: PartitionRecord) -> bool:
+            return (partition.leader != NO_LEADER or len(partition.isr) != 1) and concerns(partition)
+
+        return cls(concerns, remains, gone, crashed=crashed)
+
+    @classmethod
+    def returning(cls, broker_id: int) -> PartitionEvent:
+        """A broker is unfenced, and leads the leaderless partitions that it may lead."""
+
+        def remains(partition: PartitionRecord) -> bool:
+            return partition.leader == NO_LEADER and broker_id in (
+                partition.isr or partition.eligible_leader_replicas or partition.last_known_elr or ()
+            )
+
+        return cls(lambda partition: partition.leader == NO_LEADER, remains, back=broker_id)
+
+    @classmethod
+    def directories_offline(cls, broker_id: int, lost: Collection[uuid.UUID]) -> PartitionEvent:
+        """A broker leaves the ISR of the partitions in its failed log directories."""
+
+        def concerns(partition: PartitionRecord) -> bool:
+            return broker_id in partition.replicas and any(directory in lost for directory in partition.directories)
+
+        return cls(concerns, lambda partition: broker_id in partition.isr and concerns(partition), (broker_id,))
+
+    @classmethod
+    def preferred_election(cls, node: NodeState) -> PartitionEvent:
+        """Preferred replicas lead where they can."""
+        return cls(lambda partition: partition.replicas[:1] != [partition.leader], election=Election.PREFERRED)
+
+    @classmethod
+    def unclean_election(cls, node: NodeState) -> PartitionEvent:
+        """Any live replica leads a leaderless partition, if its topic allows that."""
+        election_of = cache(partial(_election_of, node))
+        return cls(
+            lambda partition: partition.leader == NO_LEADER and election_of(partition.topic_id) is Election.UNCLEAN
+        )
+
+    def is_large(self, node: NodeState) -> bool:
+        """Whether it concerns more partitions than one batch holds."""
+        return any(islice(iter_partitions(node, self.concerns), BATCH_SIZE, None))
+
+    def build_records(
+        self, node: NodeState, concerned: Iterable[TopicPartitionState] | None = None
+    ) -> list[PartitionChangeRecord]:
+        """The changes of these partitions, or by default of all."""
+        if concerned is None:
+            concerned = list(islice(iter_partitions(node, self.concerns), BATCH_SIZE + 1))
+            if len(concerned) > BATCH_SIZE:
+                concerned = iter_partitions(node, self.remains or self.concerns)
+        changes = PartitionChanges(node, gone=self.gone, back=self.back)
+        return changes.of(concerned, crashed=self.crashed, election=self.election)
+
+
 def is_leader(node: NodeState, broker_id: int) -> bool:
     """Whether the broker leads a partition."""
-    return any(state.partition.leader == broker_id for state in iter_partitions(node))
+    return any(iter_partitions(node, lambda partition: partition.leader == broker_id))
 
 
 def handle_broker_fenced(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
-    """Other brokers lead, and the broker is in no ISR any more."""
-    return PartitionChanges(node, gone=broker_id).of(
-        state for state in iter_partitions(node) if broker_id in state.partition.isr
-    )
+    return PartitionEvent.leaving(broker_id).build_records(node)
 
 
 def handle_broker_unfenced(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
-    """Partitions without a leader get one, if the broker may lead them."""
-    return PartitionChanges(node, back=broker_id).of(_leaderless(node))
+    return PartitionEvent.returning(broker_id).build_records(node)
 
 
 def handle_unclean_shutdown(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
-    """The broker may have lost the end of its logs, so it is no eligible leader replica any more."""
-    concerned = (
-        state
-        for state in iter_partitions(node)
-        if broker_id in state.partition.isr or broker_id in (state.partition.eligible_leader_replicas or ())
-    )
-    return PartitionChanges(node, gone=broker_id).of(concerned, crashed=True)
+    return PartitionEvent.leaving(broker_id, crashed=True).build_records(node)
 
 
 def handle_directories_offline(
     node: NodeState, broker_id: int, lost: Collection[uuid.UUID]
 ) -> list[PartitionChangeRecord]:
-    """The broker can't read these directories any more, so others lead what is in them."""
-    concerned = (
-        state for state in iter_partitions(node) if any(directory in lost for directory in state.partition.directories)
-    )
-    return PartitionChanges(node, gone=broker_id).of(concerned)
+    return PartitionEvent.directories_offline(broker_id, lost).build_records(node)
 
 
 def elect_preferred(node: NodeState) -> list[PartitionChangeRecord]:
-    """First replicas lead where they can."""
-    concerned = (state for state in iter_partitions(node) if state.partition.replicas[:1] != [state.partition.leader])
-    return PartitionChanges(node).of(concerned, election=Election.PREFERRED)
+    return PartitionEvent.preferred_election(node).build_records(node)
 
 
 def elect_unclean(node: NodeState) -> list[PartitionChangeRecord]:
-    """Some replica that lives leads where nobody does, if the topic allows that."""
-    changes = PartitionChanges(node)
-    return changes.of(state for state in _leaderless(node) if changes.election_of(state.topic_id) is Election.UNCLEAN)
-
-
-def _leaderless(node: NodeState) -> Iterator[TopicPartitionState]:
-    return (state for state in iter_partitions(node) if state.partition.leader == NO_LEADER)
+    return PartitionEvent.unclean_election(node).build_records(node)
 
 
 def choose_directory(node: NodeState, broker_id: int) -> uuid.UUID:

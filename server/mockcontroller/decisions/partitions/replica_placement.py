@@ -50,10 +50,12 @@ class ReplicaPlacer:
             # A broker that has shut down keeps its controlled-shutdown flag, and counts like any fenced broker.
             if (broker.fenced or broker.active) and broker_id not in self._cordoned:
                 takers.setdefault(broker.rack or "", []).append(broker_id)
+        # Clients cannot reach a copied broker, so any other one is preferred as the leader.
+        leaders = {broker_id for broker_id in self._active if not brokers[broker_id].is_copied} or self._active
         self._racks = [
             _Rack(
-                [broker_id for broker_id in ids if broker_id in self._active],
-                [broker_id for broker_id in ids if broker_id not in self._active],
+                [broker_id for broker_id in ids if broker_id in leaders],
+                [broker_id for broker_id in ids if broker_id not in leaders],
             )
             for _, ids in sorted(takers.items())
         ]

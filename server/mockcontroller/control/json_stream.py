@@ -1,0 +1,63 @@
+"""Writes JSON responses in pieces, so that a large one neither stalls other clients nor exists in memory whole."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from itertools import islice
+
+import trio
+from starlette.responses import Response
+from starlette.types import Receive, Scope, Send
+
+_ITEMS_PER_PIECE = 200
+_CHUNK_BYTES = 256 * 1024
+
+_encode = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
+
+
+class JsonStreamResponse(Response):
+    """An iterator in ``content`` becomes an array. A response of one chunk has a Content-Length."""
+
+    media_type = "application/json"
+
+    def __init__(self, content: object, status_code: int) -> None:
+        self._pieces = _iter_pieces(content)
+        super().__init__(self._next_chunk(), status_code)
+        if len(self.body) >= _CHUNK_BYTES:
+            del self.headers["content-length"]
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        await send({"type": "http.response.start", "status": self.status_code, "headers": self.raw_headers})
+        chunk = self.body
+        while len(chunk) >= _CHUNK_BYTES:
+            await send({"type": "http.response.body", "body": chunk, "more_body": True})
+            await trio.lowlevel.checkpoint()
+            chunk = self._next_chunk()
+        await send({"type": "http.response.body", "body": chunk})
+
+    def _next_chunk(self) -> bytes:
+        chunk = bytearray()
+        for piece in self._pieces:
+            chunk += piece.encode()
+            if len(chunk) >= _CHUNK_BYTES:
+                break
+        return bytes(chunk)
+
+
+def _iter_pieces(value: object) -> Iterator[str]:
+    if isinstance(value, dict):
+        yield "{"
+        for index, (key, member) in enumerate(value.items()):
+            yield f"{',' if index else ''}{_encode(str(key))}:"
+            yield from _iter_pieces(member)
+        yield "}"
+    elif isinstance(value, list | Iterator):
+        yield "["
+        items, separator = iter(value), ""
+        while piece := list(islice(items, _ITEMS_PER_PIECE)):
+            yield separator + _encode(piece)[1:-1]
+            separator = ","
+        yield "]"
+    else:
+        yield _encode(value)

@@ -1,0 +1,199 @@
+"""The mock at production size, and its everyday admin requests beside kfake's. Times are the server's CPU time."""
+
+import itertools
+import json
+import resource
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.request
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+
+from kafkaproto import messages
+from kafkaproto.messages.create_partitions_request import CreatePartitionsTopic
+from kafkaproto.messages.create_topics_request import CreatableTopic
+from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
+from kafkaproto.protocol.error_fields import errors_of
+from tests.bench import programs
+from tests.bench.rows import Row
+from tests.large_cluster import build_registration, write_cluster
+from tests.unit.storage.client import Client
+
+MOCK = [sys.executable, "-m", "mockcontroller"]
+LISTENING = [*MOCK, "--listen", "127.0.0.1:0", "--broker-listen", "127.0.0.1:0"]
+ALL_TOPICS = messages.MetadataRequest(topics=None), 12
+NAMES = (f"new-{number}" for number in itertools.count())
+
+
+class Server:
+    def __init__(self, process):
+        self.pid, self.ready = process.pid, json.loads(process.stdout.readline())
+        self.start_ms = self.cpu_ms()
+
+    def cpu_ms(self):
+        # Linux's clock id for the CPU time of another process.
+        return time.clock_gettime(~self.pid << 3 | 2) * 1000
+
+    def connect(self, listener="bootstrap_server"):
+        client = Client(int(self.ready.get(listener, self.ready["bootstrap_controller"]).rpartition(":")[2]))
+        client._socket.settimeout(300)
+        return client
+
+    def call(self, path, body=None):
+        url = f"{self.ready['control']}/clusters/1/{path}"
+        with urllib.request.urlopen(
+            urllib.request.Request(url, body, {"Content-Type": "application/json"})
+        ) as response:
+            while response.read(1 << 20):
+                pass
+
+    def measure(self, job):
+        before = self.cpu_ms()
+        job()
+        return self.cpu_ms() - before
+
+    def measure_wait(self, job):
+        """The most CPU time that the server spends during one request of another client."""
+        waits, done = [], threading.Event()
+
+        def probe():
+            with self.connect("bootstrap_controller") as client:
+                while not waits or not done.wait(0.001):
+                    waits.append(self.measure(lambda: client.frame(messages.ApiVersionsRequest(), 0)))
+
+        thread = threading.Thread(target=probe)
+        thread.start()
+        try:
+            job()
+        finally:
+            done.set()
+            thread.join()
+        return max(waits)
+
+
+@contextmanager
+def serve(*command):
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
+        try:
+            yield Server(process)
+        finally:
+            process.kill()
+
+
+def create_topics(*names):
+    topics = [CreatableTopic(name=name, num_partitions=3, replication_factor=1) for name in names or [next(NAMES)]]
+    return messages.CreateTopicsRequest(topics=topics), 7
+
+
+def describe_topics(*names):
+    resources = [
+        DescribeConfigsResource(resource_type=2, resource_name=name, configuration_keys=None) for name in names
+    ]
+    return messages.DescribeConfigsRequest(resources=resources), 4
+
+
+def compare(case, servers, against, *build_requests):
+    """The best of 7 alternating rounds of 20 requests."""
+
+    def send(client):
+        for build_request in build_requests * 20:
+            client.frame(*build_request())
+
+    with servers[0].connect() as first, servers[1].connect() as second:
+        clients = first, second
+        for client, build_request in itertools.product(clients, build_requests):
+            assert not errors_of(client.ask(*build_request()))
+        rounds = [[servers[side].measure(partial(send, clients[side])) / 20 for side in (0, 1)] for _ in range(7)]
+    return Row(case, "ms", *map(min, zip(*rounds, strict=True)), against, case, "scale")
+
+
+def compare_with_kfake(kfake):
+    names = [f"topic-{number}" for number in range(1000)]
+    unchanged = iter(names)
+
+    def change_topic():
+        topic = CreatePartitionsTopic(name=next(unchanged), count=4, assignments=None)
+        return messages.CreatePartitionsRequest(topics=[topic], timeout_ms=1000), 3
+
+    with serve(*LISTENING) as mock, serve(kfake) as peer:
+        servers = mock, peer
+        for server in servers:
+            with server.connect() as client:
+                client.ask(*create_topics(*names))
+        yield compare("Metadata, 1,000 topics", servers, "kfake", lambda: ALL_TOPICS)
+        yield compare("a topic change and Metadata", servers, "kfake", change_topic, lambda: ALL_TOPICS)
+        yield compare("DescribeConfigs", servers, "kfake", lambda: describe_topics(next(unchanged)))
+        yield compare("CreateTopics", servers, "kfake", create_topics)
+
+
+def compare_sizes(small, large):
+    command = [*LISTENING, "--control", "127.0.0.1:0", "--from"]
+    with serve(*command, large) as mock, serve(*command, small) as smaller, serve(*LISTENING, "--from", large) as plain:
+        for case, build_request in {
+            "CreateTopics": create_topics,
+            "DescribeTopicPartitions": lambda: (messages.DescribeTopicPartitionsRequest(), 0),
+            "ListPartitionReassignments": lambda: (messages.ListPartitionReassignmentsRequest(), 0),
+        }.items():
+            yield compare(case, (mock, smaller), "20,000 partitions", build_request)
+        yield Row(
+            "GET /state", "ms", mock.measure(lambda: mock.call("state")), plain.start_ms, "loading", "state", "scale"
+        )
+
+        with mock.connect() as client, mock.connect("bootstrap_controller") as broker:
+
+            def join():
+                epoch = broker.ask(build_registration(1), 4).broker_epoch
+                beat = messages.BrokerHeartbeatRequest(broker_id=1, broker_epoch=epoch, current_metadata_offset=1 << 40)
+                assert not broker.ask(beat, 1).is_fenced
+
+            for name, job in {
+                "Metadata of all topics": lambda: client.frame(*ALL_TOPICS),
+                "GET /state": lambda: mock.call("state"),
+                "GET /upgrade": lambda: mock.call("upgrade"),
+                "a fork": lambda: mock.call("fork", b"{}"),
+                "one broker leaving": lambda: client.frame(messages.UnregisterBrokerRequest(broker_id=30), 0),
+                "a broker joining, which fences the others": join,
+                "GET /records": lambda: mock.call("records?type=RegisterBrokerRecord"),
+            }.items():
+                yield Row(
+                    f"longest wait during {name}",
+                    "ms",
+                    mock.measure_wait(job),
+                    plain.start_ms,
+                    "loading",
+                    "wait",
+                    "scale",
+                )
+
+
+def measure_every_fault(directory):
+    """CPU time of the command and its clients, in ms."""
+    client = [
+        Path(sys.executable).with_name("kafka-cluster"),
+        "unregister-controller",
+        "--id",
+        "9990",
+        "-C",
+        "{bootstrap_controller}",
+    ]
+    before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+    command = [*MOCK, "every-fault", "--from", directory, "--", *client]
+    subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
+    return (sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before) * 1000
+
+
+def rows():
+    with tempfile.TemporaryDirectory() as root:
+        if kfake := programs.kfake(Path(root)):
+            yield from compare_with_kfake(kfake)
+        tiny, small, large, huge = (write_cluster(Path(root, str(size)), size) for size in (10, 20_000, 200_000, 10**6))
+        yield from compare_sizes(small, large)
+        times = map(measure_every_fault, (small, tiny))
+        yield Row("every-fault at 20,000 partitions", "ms", *times, "10 partitions", "every-fault", "scale")
+        with serve(*LISTENING, "--from", huge) as mock:
+            peak_kb = int(Path(f"/proc/{mock.pid}/status").read_text().partition("VmHWM:")[2].split()[0])
+        yield Row("peak memory for 1,000,000 partitions", "MB", peak_kb * 1024 / 1e6, 1000, "1 GB", "memory", "scale")
