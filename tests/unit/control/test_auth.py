@@ -47,7 +47,7 @@ def test_who_has_the_token_is_served() -> None:
         ("POST", "/clusters", b"{", 400, "invalid JSON"),
         ("POST", "/clusters", b"[]", 400, "a JSON object"),
         ("POST", "/clusters", b"\xff", 400, "invalid UTF-8"),
-        ("POST", "/clusters", b" " * 2_000_000, 413, "longer than"),
+        ("POST", "/clusters", b" " * (2**22 + 1), 413, "longer than"),
         ("GET", "/cluster", None, 404, "/openapi.json"),
         ("PUT", "/clusters", None, 405, "no such request"),
         ("GET", "/clusters/one", None, 400, "number=one: a number"),
