@@ -7,6 +7,8 @@ from typing import Protocol
 from kafkaproto.client.configs import ConfigsAdmin
 from kafkaproto.client.features import FeaturesAdmin
 from kafkaproto.client.quorum import QuorumAdmin
+from kafkaproto.client.quotas import QuotasAdmin
+from kafkaproto.client.scram_credentials import ScramAdmin
 from kafkaproto.client.views import ClusterDescription, Node, NodeApiVersions
 
 
@@ -22,11 +24,11 @@ class Admin(Protocol):
     async def unregister_controller(self, controller_id: int) -> None: ...
 
 
-class AdminClient(QuorumAdmin, FeaturesAdmin, ConfigsAdmin):
+class AdminClient(QuorumAdmin, FeaturesAdmin, ConfigsAdmin, QuotasAdmin, ScramAdmin):
     """An admin client for trio. It is an async context manager, which closes all connections at its end.
 
     * ``bootstrap_controllers`` or ``bootstrap_servers`` has ``host:port`` entries, which are tried in turn. Exactly one
-      of the two must be given. Raises ``ConfigError`` for an entry that is no address.
+      of the two must be given. Raises ``ConfigError`` for an invalid address.
     * ``connect`` opens a stream to an address. The default is TCP.
-    * ``on_retry`` is called with each failure after which there is another try.
+    * ``on_retry`` is called with each failure that is retried.
     """

@@ -16,6 +16,7 @@ from kafkaproto.client.configs import ConfigChange, ConfigEntry, Resource
 from kafkaproto.client.errors import AdminError
 from kafkaproto.client.features import FeatureUpdate
 from kafkaproto.client.quorum import QuorumInfo, RaftEndpoint
+from kafkaproto.client.quotas import ClientQuota
 from kafkaproto.client.thread_bridge import Blocking
 from kafkaproto.client.views import ClusterDescription, Decommission, Node, NodeApiVersions
 from kafkaproto.constants import ConfigResourceType
@@ -78,6 +79,28 @@ class AdminClient(Blocking):
         codes in ``final`` are not retried.
         """
         return self._do(self._admin.request, message, answer, final=final)
+
+    def describe_scram_credentials(self, user: str | None = None) -> Mapping[str, Mapping[str, int]]:
+        """The iteration counts by user and mechanism, for one user or all. Needs bootstrap servers."""
+        return self._do(self._admin.describe_scram_credentials, user)
+
+    def set_scram_credential(self, user: str, mechanism: str, password: str, *, iterations: int = 4096) -> None:
+        """Create or replace a credential. ``mechanism`` is SCRAM-SHA-256 or SCRAM-SHA-512."""
+        return self._do(self._admin.set_scram_credential, user, mechanism, password, iterations=iterations)
+
+    def delete_scram_credential(self, user: str, mechanism: str) -> None:
+        """Delete a credential. The error can be RESOURCE_NOT_FOUND."""
+        return self._do(self._admin.delete_scram_credential, user, mechanism)
+
+    def describe_client_quotas(
+        self, entity: Mapping[str, str | None], *, any_name: Collection[str] = ()
+    ) -> Sequence[ClientQuota]:
+        """The quotas of ``entity``, combined with every name of the types in ``any_name``. Needs bootstrap servers."""
+        return self._do(self._admin.describe_client_quotas, entity, any_name=any_name)
+
+    def alter_client_quotas(self, entity: Mapping[str, str | None], values: Mapping[str, float | None]) -> None:
+        """Set quotas of an entity such as ``{"user": "alice"}``. The value ``None`` removes a quota."""
+        return self._do(self._admin.alter_client_quotas, entity, values)
 
     def describe_configs(self, resource: Resource) -> Sequence[ConfigEntry]:
         """All configs of the resource, ordered by name.

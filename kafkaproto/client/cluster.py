@@ -279,20 +279,18 @@ class ClusterAdmin:
                 raise
 
     async def _eventually(self, verify: Verifier) -> bool:
-        """Whether the state shows a change within a few seconds."""
+        """Wait until the state shows a change that the controller has. Raises ``ClientError`` after a few seconds."""
         for delay in _PUBLISH_DELAYS_S:
             await trio.sleep(delay)
             if await verify():
                 return True
-        return False
+        raise ClientError("the target is still listed")
 
     async def _is_unlisted(self, node_id: int, *, include_fenced_brokers: bool = False) -> bool:
         async def verify() -> bool:
             return (await self.describe_cluster(include_fenced_brokers=include_fenced_brokers)).node(node_id) is None
 
-        if not await self._eventually(verify):
-            raise ClientError(f"node {node_id} is still listed")
-        return True
+        return await self._eventually(verify)
 
     async def _observe_log(self, broker_id: int, deadline: float) -> Verifier:
         """Controllers don't list brokers, so note the end of the log and later look for the record after it."""

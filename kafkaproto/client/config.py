@@ -42,26 +42,26 @@ _ONLY_CLIENTS = ("client.id", "sasl.mechanism", "sasl.oauthbearer.header.urlenco
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClientConfig:
-    """The settings. Times are in milliseconds. Raises ``ConfigError`` for values that Kafka refuses too."""
+    """The settings. Times are in milliseconds. Raises ``ConfigError`` for values that Kafka rejects too."""
 
     client_id: str = "kafkaproto-admin"
     request_timeout_ms: int = 30_000
-    """For one request, from sending it to its answer."""
+    """For one request, from sending it to its response."""
     default_api_timeout_ms: int = 60_000
     """For a whole call, with all its connections, requests and retries."""
     retry_backoff_ms: int = 100
-    """The wait before the second try. It doubles before each further one."""
+    """The wait before the first retry. It doubles before each further one."""
     retry_backoff_max_ms: int = 1_000
     connection_setup_timeout_ms: int = 10_000
     """For one attempt to connect."""
     retries: int = _INT32_MAX
-    """How many tries may follow the first one. The time for the whole call ends them too."""
+    """The maximum number of retries within ``default_api_timeout_ms``."""
     max_frame_bytes: int = 104_857_600
-    """The longest answer that is accepted, without the four bytes that tell its length."""
+    """The maximum response size, without the length prefix."""
     tls: ssl.SSLContext | None = None
     """Connections use TLS with this context. Without one they are plaintext."""
     login: SaslCredentials | None = None
-    """Each connection begins with this login, such as a ``PasswordLogin``."""
+    """Each connection authenticates with these credentials, such as a ``PasswordLogin``."""
     unknown_settings: tuple[str, ...] = ()
     """Names in the properties that Kafka's admin client does not have. They have no effect."""
 
@@ -78,24 +78,28 @@ class ClientConfig:
 
     @classmethod
     def from_properties(cls, properties: Mapping[str, str], file: str = "") -> ClientConfig:
-        """The settings in a mapping with Kafka's names. Key stores and trust stores are read here.
+        """The settings in a mapping with Kafka's names. Resolves config providers, and reads key and trust stores.
 
         Raises ``ConfigError``, which names ``file``, for a value that can't be used.
         """
-        settings: dict[str, int] = {}
-        for name, attribute in _NUMBERS.items():
-            if name in properties:
-                settings[attribute] = _number(name, properties[name], file)
-        if "default_api_timeout_ms" not in settings and "request_timeout_ms" in settings:
-            # As in Kafka, a longer time for a request makes the default time for the whole call longer too.
-            settings["default_api_timeout_ms"] = max(cls().default_api_timeout_ms, settings["request_timeout_ms"])
-        client_id = properties.get("client.id", "").strip() or cls().client_id
+        from kafkaproto.config.providers import ResolvedProperties
+        from kafkaproto.config.values import ConfigError as InvalidValue
+
+        values = ResolvedProperties(properties)
         try:
-            tls, login = _security(properties)
-            unknown = tuple(name for name in properties if not _is_known(name))
-            return cls(client_id=client_id, tls=tls, login=login, unknown_settings=unknown, **settings)
+            numbers = {field: _number(name, values[name]) for name, field in _NUMBERS.items() if name in values}
+            if "default_api_timeout_ms" not in numbers and "request_timeout_ms" in numbers:
+                # As in Kafka, a longer request timeout extends the default API timeout.
+                numbers["default_api_timeout_ms"] = max(cls().default_api_timeout_ms, numbers["request_timeout_ms"])
+            client_id = values.get("client.id", "").strip() or cls().client_id
+            tls, login = _security(values)
+            unknown = tuple(name for name in values if not _is_known(name))
+            return cls(client_id=client_id, tls=tls, login=login, unknown_settings=unknown, **numbers)
+        except InvalidValue as error:
+            name, reason = error.config, error.rule
         except ConfigError as error:
-            raise ConfigError(error.option, error.reason, file) from None
+            name, reason = error.option, error.reason
+        raise ConfigError(name, values.redact(reason, about=name), file)
 
     @classmethod
     def from_file(cls, path: str | Path) -> ClientConfig:
@@ -104,19 +108,19 @@ class ClientConfig:
         Raises ``ConfigError`` also if the file can't be read.
         """
         from kafkaproto.config.static import read_properties
-        from kafkaproto.config.values import ConfigError as WrongValue
+        from kafkaproto.config.values import ConfigError as InvalidValue
 
         try:
             properties = read_properties(Path(path))
         except OSError as error:
             raise ConfigError("", error.strerror or str(error), str(path)) from None
-        except WrongValue as error:
+        except InvalidValue as error:
             raise ConfigError("", f"not a properties file: {error.rule}", str(path)) from None
         return cls.from_properties(properties, str(path))
 
 
 def _is_known(name: str) -> bool:
-    if name in _NUMBERS or name in _WITHOUT_EFFECT or name in _ONLY_CLIENTS:
+    if name in _NUMBERS or name in _WITHOUT_EFFECT or name in _ONLY_CLIENTS or name.startswith("config.providers"):
         return True
     if not name.startswith(("sasl.", "ssl.")):
         return False
@@ -130,13 +134,13 @@ def _kafka_name(attribute: str) -> str:
     return next((name for name, own in _NUMBERS.items() if own == attribute), attribute)
 
 
-def _number(name: str, text: str, file: str) -> int:
+def _number(name: str, text: str) -> int:
     try:
         value = int(text.strip())
     except ValueError:
-        raise ConfigError(name, f"not a whole number: {text!r}", file) from None
+        raise ConfigError(name, f"not an integer: {text!r}") from None
     if not 0 <= value <= _INT32_MAX:
-        raise ConfigError(name, f"not from 0 to {_INT32_MAX}: {text!r}", file)
+        raise ConfigError(name, f"not from 0 to {_INT32_MAX}: {text!r}")
     return value
 
 
@@ -144,9 +148,5 @@ def _security(properties: Mapping[str, str]) -> tuple[ssl.SSLContext | None, Sas
     if "security.protocol" not in properties:
         return None, None
     from kafkaproto.client.security import read_security
-    from kafkaproto.config.values import ConfigError as WrongValue
 
-    try:
-        return read_security(properties)
-    except WrongValue as error:
-        raise ConfigError(error.config, error.rule) from None
+    return read_security(properties)

@@ -1,7 +1,7 @@
-"""Opens connections: TCP, TLS where the config has it, the versions of the node, and the login.
+"""Opens connections: TCP, TLS, version negotiation and SASL.
 
-If a node closes the connection at once, it may only expect another security protocol. It doesn't say so, and Kafka's
-own clients go on trying. Here the node is asked once more in another way, which shows what it expects.
+A node that expects another security protocol just closes the connection, and Kafka's clients keep retrying. This module
+probes the node once, to report what it expects.
 """
 
 from __future__ import annotations
@@ -34,18 +34,17 @@ C = TypeVar("C", bound=Connection)
 Connector = Callable[[Address], Awaitable[trio.abc.Stream]]
 """Opens a stream to an address, or raises ``OSError``."""
 
-_ANOTHER_WAY_S = 1.0
-"""How long a node may take to show what it expects."""
-_SAYS_NOTHING = (AdminError, NodeUnreachableError, ProtocolError, UnsupportedByServerError)
+_PROBE_TIMEOUT_S = 1.0
+_INCONCLUSIVE = (AdminError, NodeUnreachableError, ProtocolError, UnsupportedByServerError)
 
 
 async def open_stream(address: Address) -> trio.abc.Stream:
-    """Open a TCP connection to the first of the host's addresses that answers. Raises ``OSError`` if none does."""
+    """Open a TCP connection to the first of the host's addresses that accepts it. Raises ``OSError`` if none does."""
     try:
         return await trio.open_tcp_stream(address.host, address.port)
     except UnicodeError:
         # An empty or overlong part of the name, which the resolver isn't even asked for.
-        raise OSError("no host can have this name") from None
+        raise OSError("invalid host name") from None
 
 
 async def open_connection(
@@ -57,7 +56,7 @@ async def open_connection(
 ) -> C:
     """A connection on which requests can be sent. ``make`` is given the stream.
 
-    Raises ``NodeUnreachableError`` if there is none in time, ``AuthenticationError`` if one side refuses the other, and
+    Raises ``NodeUnreachableError`` if there is none in time, ``AuthenticationError`` if one side rejects the other, and
     what `Connection.handshake` raises.
     """
     limit = min(deadline, trio.current_time() + config.connection_setup_timeout_ms / 1000)
@@ -78,7 +77,7 @@ async def _reach(connect: Connector, address: Address, config: ClientConfig, lim
             except trio.BrokenResourceError:
                 if await _speaks_plaintext(connect, address, config):
                     raise AuthenticationError(address, NO_TLS) from None
-                raise NodeUnreachableError(address, "it closed the connection in the handshake of TLS") from None
+                raise NodeUnreachableError(address, "it closed the connection during the TLS handshake") from None
     except trio.TooSlowError:
         raise NodeUnreachableError(address, "no connection in time") from None
     except OSError as error:
@@ -86,9 +85,9 @@ async def _reach(connect: Connector, address: Address, config: ClientConfig, lim
 
 
 async def _speaks_plaintext(connect: Connector, address: Address, config: ClientConfig) -> bool:
-    """Whether the node tells its versions without TLS."""
+    """Whether the node responds to ApiVersions without TLS."""
     plain = replace(config, tls=None, login=None)
-    with trio.move_on_after(_ANOTHER_WAY_S), suppress(OSError, ClientError):
+    with trio.move_on_after(_PROBE_TIMEOUT_S), suppress(OSError, ClientError):
         connection = Connection(await connect(address), address, plain)
         try:
             await connection.handshake()
@@ -99,23 +98,25 @@ async def _speaks_plaintext(connect: Connector, address: Address, config: Client
 
 
 async def raise_if_sasl_required(connect: Connector, address: Address, config: ClientConfig) -> None:
-    """Raise ``AuthenticationError`` if the node takes no request without a login, and there is none in the config."""
+    """Raise ``AuthenticationError`` if the node requires SASL and the config has no credentials."""
     if config.login is not None:
         return
-    with trio.move_on_after(_ANOTHER_WAY_S), suppress(OSError, *_SAYS_NOTHING):
+    with trio.move_on_after(_PROBE_TIMEOUT_S), suppress(OSError, *_INCONCLUSIVE):
         connection = await open_connection(connect, address, config, lambda stream: Connection(stream, address, config))
         try:
-            answer = await connection.request(SaslHandshakeRequest(), SaslHandshakeResponse)
+            response = await connection.request(SaslHandshakeRequest(), SaslHandshakeResponse)
         finally:
             await connection.aclose()
-        if answer.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
+        if response.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
             protocol = "SASL_PLAINTEXT" if config.tls is None else "SASL_SSL"
-            mechanisms = ", ".join(answer.mechanisms)
-            raise AuthenticationError(address, f"wants a login ({mechanisms}); security.protocol must be {protocol}")
+            mechanisms = ", ".join(response.mechanisms)
+            raise AuthenticationError(
+                address, f"requires SASL authentication ({mechanisms}); security.protocol must be {protocol}"
+            )
 
 
 def _reason(error: OSError) -> str:
-    """What the operating system says. For a host name, trio collects one failure for each address."""
+    """The operating system's message. For a host name, trio collects one failure for each address."""
     cause = error.__cause__
     while isinstance(cause, BaseExceptionGroup) and cause.exceptions:
         cause = cause.exceptions[0]

@@ -1,7 +1,6 @@
-"""Where bearer tokens come from, as Kafka's settings ``sasl.oauthbearer.*`` and the options of the JAAS line say.
+"""Retrieves OAuth bearer tokens, as ``sasl.oauthbearer.*``, ``sasl.login.*`` and the JAAS options specify.
 
-A token is read from a file, got from a server for a client's id and secret (the grant ``client_credentials``), or made
-here without a signature, which only test servers take.
+A token is read from a file, fetched with the ``client_credentials`` grant, or created unsigned for test servers.
 """
 
 from __future__ import annotations
@@ -19,9 +18,10 @@ from typing import TYPE_CHECKING
 from urllib.parse import SplitResult, quote_plus, unquote, urlencode, urlsplit
 
 from kafkaproto.client.sasl_mechanisms import SaslError, TokenCredentials
-from kafkaproto.config.values import ConfigError
+from kafkaproto.config.values import ConfigError, whole_number
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.store_files import get_setting
+from kafkaproto.text_files import read_text_file
 
 if TYPE_CHECKING:
     import ssl
@@ -31,14 +31,22 @@ _HANDLER = "sasl.login.callback.handler.class"
 _RETRIEVER = "sasl.oauthbearer.jwt.retriever.class"
 _PACKAGE = "org.apache.kafka.common.security.oauthbearer."
 
-_LONGEST_ANSWER = 1_000_000
+_MAX_RESPONSE_BYTES = 1_000_000
 _TOKEN = re.compile(r"[-\w.]+", re.ASCII)
 _EXTENSION = re.compile(r"[A-Za-z]+"), re.compile(r"[\x21-\x7E \t\r\n]+")
-_TIMEOUT_S = 10.0
+_TIMES_MS = {
+    # Kafka's timeouts default to none. A command must end, so they default to that of an admin call.
+    "sasl.login.connect.timeout.ms": 60_000,
+    "sasl.login.read.timeout.ms": 60_000,
+    "sasl.login.retry.backoff.ms": 100,
+    "sasl.login.retry.backoff.max.ms": 10_000,
+}
+_FINAL_STATUSES = frozenset({*range(400, 408), *range(409, 416), 501, 505})
+"""The HTTP statuses that Kafka does not retry."""
 
 
 def build_token_credentials(settings: Mapping[str, str], options: Mapping[str, str]) -> TokenCredentials:
-    """The login that the settings and the options of the JAAS line describe. Raises ``ConfigError``."""
+    """The credentials for these settings and JAAS options. Raises ``ConfigError``."""
     for name, known in (
         (_HANDLER, ("OAuthBearerLoginCallbackHandler", "OAuthBearerUnsecuredLoginCallbackHandler")),
         (_RETRIEVER, ("DefaultJwtRetriever", "FileJwtRetriever", "ClientCredentialsJwtRetriever")),
@@ -56,7 +64,7 @@ def _extensions(options: Mapping[str, str], prefix: str) -> Mapping[str, str]:
     name_form, value_form = _EXTENSION
     for name, value in found.items():
         if not name_form.fullmatch(name) or name == "auth" or not value_form.fullmatch(value):
-            raise ConfigError(JAAS, f"{prefix}{name} is no extension that can be sent")
+            raise ConfigError(JAAS, f"{prefix}{name} is not a valid SASL extension")
     return found
 
 
@@ -76,7 +84,7 @@ def _retriever(settings: Mapping[str, str], options: Mapping[str, str]) -> Calla
     client_id = either("sasl.oauthbearer.client.credentials.client.id", "clientId")
     secret = either("sasl.oauthbearer.client.credentials.client.secret", "clientSecret")
     if not client_id or not secret:
-        raise ConfigError(JAAS, "must have clientId and clientSecret, which the server of tokens asks for")
+        raise ConfigError(JAAS, "must have clientId and clientSecret for the token endpoint")
     if get_setting(settings, "sasl.oauthbearer.header.urlencode").lower() == "true":
         client_id, secret = quote_plus(client_id), quote_plus(secret)
     tls = None
@@ -90,41 +98,77 @@ def _retriever(settings: Mapping[str, str], options: Mapping[str, str]) -> Calla
         base64.b64encode(f"{client_id}:{secret}".encode()).decode(),
         either("sasl.oauthbearer.scope", "scope"),
         tls,
+        *(_seconds(settings, name) for name in _TIMES_MS),
     )
+
+
+def _seconds(settings: Mapping[str, str], name: str) -> float:
+    milliseconds = whole_number(get_setting(settings, name) or str(_TIMES_MS[name]), 32)
+    if milliseconds is None or milliseconds < 0:
+        raise ConfigError(name, "must be a non-negative 32-bit integer")
+    return milliseconds / 1000
 
 
 @dataclass(frozen=True, slots=True)
 class _File:
-    """Read for each login, since whoever writes it puts new tokens there."""
+    """A token file. It is read for each authentication, since the token may be rotated."""
 
     path: Path
 
     def __call__(self) -> str:
         try:
-            return _checked(self.path.read_text("utf-8").strip(), f"the file {self.path}")
+            return _checked(read_text_file(self.path).strip(), f"the file {self.path}")
         except OSError as error:
             raise SaslError(f"there is no token: {self.path}: {error.strerror}") from None
-        except UnicodeDecodeError:
-            raise SaslError(f"there is no token: {self.path} is no text") from None
+        except ValueError:
+            raise SaslError(f"there is no token: {self.path} is not a text file") from None
 
 
 @dataclass(frozen=True, slots=True)
 class _Endpoint:
-    """A server of tokens. As in Kafka, no redirection is followed, since it might lead the secret elsewhere."""
+    """A token endpoint. Redirects are not followed, since they might send the secret elsewhere."""
 
     url: SplitResult
     credentials: str = field(repr=False)
     scope: str
     tls: ssl.SSLContext | None
+    connect_timeout_s: float
+    read_timeout_s: float
+    backoff_s: float
+    retry_for_s: float
 
     def __call__(self) -> str:
-        from http.client import HTTPConnection, HTTPException, HTTPSConnection
+        from http.client import HTTPException
 
-        host, port = self.url.hostname or "", self.url.port
+        host = self.url.hostname
+        deadline, backoff = time.monotonic() + self.retry_for_s, self.backoff_s
+        while True:
+            status = 0
+            try:
+                status, phrase, body = self._post()
+            except OSError as error:
+                reason = f"can't reach {host}: {error.strerror or error}"
+            except (HTTPException, ValueError):
+                reason = f"{host} sent an invalid HTTP response"
+            else:
+                if status in (HTTPStatus.OK, HTTPStatus.CREATED):
+                    return _parse_token(body, f"the response of {host}")
+                reason = f"{host} returned {status} {phrase}"
+            wait = min(backoff, deadline - time.monotonic())
+            if status in _FINAL_STATUSES or wait <= 0:
+                raise SaslError(f"there is no token: {reason}")
+            time.sleep(wait)
+            backoff *= 2
+
+    def _post(self) -> tuple[int, str, bytes]:
+        from http.client import HTTPConnection, HTTPSConnection
+
+        # As in Java, a timeout of 0 means none.
+        host, port, timeout = self.url.hostname or "", self.url.port, self.connect_timeout_s or None
         connection = (
-            HTTPConnection(host, port, timeout=_TIMEOUT_S)
+            HTTPConnection(host, port, timeout=timeout)
             if self.tls is None
-            else HTTPSConnection(host, port, timeout=_TIMEOUT_S, context=self.tls)
+            else HTTPSConnection(host, port, timeout=timeout, context=self.tls)
         )
         form = {"grant_type": "client_credentials"} | ({"scope": self.scope} if self.scope else {})
         headers = {
@@ -133,21 +177,20 @@ class _Endpoint:
             "Content-Type": "application/x-www-form-urlencoded",
         }
         target = f"{self.url.path or '/'}{'?' if self.url.query else ''}{self.url.query}"
-        try:
-            with closing(connection):
-                connection.request("POST", target, urlencode(form), headers)
-                answer = connection.getresponse()
-                found = json.loads(answer.read(_LONGEST_ANSWER)) if answer.status == HTTPStatus.OK else None
-        except OSError as error:
-            reason = f"can't reach {host}: {error.strerror or error}"
-        except (HTTPException, ValueError):
-            reason = f"{host} doesn't answer in JSON"
-        else:
-            if answer.status == HTTPStatus.OK:
-                token = found.get("access_token") or found.get("id_token") if isinstance(found, dict) else None
-                return _checked(token, f"the answer of {host}")
-            reason = f"{host} answers {answer.status} {answer.reason}"
-        raise SaslError(f"there is no token: {reason}")
+        with closing(connection):
+            connection.connect()
+            connection.sock.settimeout(self.read_timeout_s or None)
+            connection.request("POST", target, urlencode(form), headers)
+            with connection.getresponse() as response:
+                return response.status, response.reason, response.read(_MAX_RESPONSE_BYTES)
+
+
+def _parse_token(body: bytes, where: str) -> str:
+    try:
+        fields = json.loads(body)
+    except (ValueError, RecursionError):
+        raise SaslError(f"there is no token: {where} is not JSON") from None
+    return _checked(fields.get("access_token") or fields.get("id_token") if isinstance(fields, dict) else None, where)
 
 
 def _checked(token: object, where: str) -> str:
@@ -157,7 +200,7 @@ def _checked(token: object, where: str) -> str:
 
 
 def _unsecured(options: Mapping[str, str]) -> Callable[[], str]:
-    """Makes tokens that nobody has signed, with the claims in the options."""
+    """Creates unsigned tokens with the claims in the options."""
     claims: dict[str, object] = {}
     for name, value in options.items():
         kind, _, claim = name.removeprefix("unsecuredLogin").partition("_")
@@ -166,7 +209,7 @@ def _unsecured(options: Mapping[str, str]) -> Callable[[], str]:
         elif kind == "NumberClaim":
             claims[claim] = _number(name, value)
         elif kind == "ListClaim":
-            # Its first character stands between the entries.
+            # Its first character is the separator.
             claims[claim] = value[1:].split(value[0]) if value[1:] else []
     principal = options.get("unsecuredLoginPrincipalClaimName", "sub")
     if not claims.get(principal):

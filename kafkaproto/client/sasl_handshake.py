@@ -1,4 +1,4 @@
-"""The requests by which a client logs in: SaslHandshake, and SaslAuthenticate for each step of the mechanism."""
+"""The SASL exchange: SaslHandshake, then SaslAuthenticate for each step of the mechanism."""
 
 from __future__ import annotations
 
@@ -20,34 +20,34 @@ R = TypeVar("R", bound=Message)
 
 
 class Send(Protocol):
-    """Sends a request, and returns its answer."""
+    """Sends a request, and returns its response."""
 
-    async def __call__(self, message: Message, answer: type[R], /) -> R: ...
+    async def __call__(self, message: Message, response: type[R], /) -> R: ...
 
 
 async def authenticate(login: SaslCredentials, address: Address, send: Send) -> float:
-    """Log in, and return how many seconds that lasts. Raises ``AuthenticationError``."""
+    """Authenticate, and return the session lifetime in seconds. Raises ``AuthenticationError``."""
     handshake = await send(SaslHandshakeRequest(mechanism=login.mechanism), SaslHandshakeResponse)
     if handshake.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
         known = ", ".join(handshake.mechanisms) or "none"
-        raise AuthenticationError(address, f"has no logins by {login.mechanism}, only by {known} (sasl.mechanism)")
+        raise AuthenticationError(address, f"does not enable {login.mechanism}, only {known} (sasl.mechanism)")
     if handshake.error_code == ErrorCode.ILLEGAL_SASL_STATE:
-        raise AuthenticationError(address, "takes no logins; security.protocol must be PLAINTEXT or SSL")
+        raise AuthenticationError(address, "does not use SASL; security.protocol must be PLAINTEXT or SSL")
     if handshake.error_code:
-        raise AuthenticationError(address, f"refuses to begin a login ({error_name(handshake.error_code)})")
+        raise AuthenticationError(address, f"rejected the SASL handshake ({error_name(handshake.error_code)})")
     lifetime_ms = 0
 
     async def ask(data: bytes) -> bytes:
         nonlocal lifetime_ms
-        answer = await send(SaslAuthenticateRequest(auth_bytes=data), SaslAuthenticateResponse)
-        if answer.error_code:
-            reason = answer.error_message or error_name(answer.error_code)
-            raise AuthenticationError(address, f"refuses the login by {login.mechanism}: {reason}")
-        lifetime_ms = answer.session_lifetime_ms
-        return answer.auth_bytes
+        response = await send(SaslAuthenticateRequest(auth_bytes=data), SaslAuthenticateResponse)
+        if response.error_code:
+            reason = response.error_message or error_name(response.error_code)
+            raise AuthenticationError(address, f"rejected authentication with {login.mechanism}: {reason}")
+        lifetime_ms = response.session_lifetime_ms
+        return response.auth_bytes
 
     try:
         await login.run(ask)
     except SaslError as error:
-        raise AuthenticationError(address, f"can't be logged in to: {error}") from None
+        raise AuthenticationError(address, f"could not complete authentication: {error}") from None
     return lifetime_ms / 1000 if lifetime_ms > 0 else float("inf")

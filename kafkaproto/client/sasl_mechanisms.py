@@ -1,7 +1,4 @@
-"""Logins by SASL: what a client says to show who it is.
-
-``PasswordCredentials`` covers PLAIN and SCRAM, ``TokenCredentials`` OAUTHBEARER. No repr shows a secret.
-"""
+"""The client side of PLAIN, SCRAM and OAUTHBEARER. No repr shows a secret."""
 
 from __future__ import annotations
 
@@ -10,26 +7,26 @@ from dataclasses import dataclass, field
 from typing import Final, Protocol
 
 Ask = Callable[[bytes], Awaitable[bytes]]
-"""Sends bytes to the server, and returns its answer. Raises ``AuthenticationError`` if the server refuses."""
+"""Sends bytes to the server, and returns its response. Raises ``AuthenticationError`` if the server rejects them."""
 
 PASSWORD_MECHANISMS: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 TOKEN_MECHANISM: Final = "OAUTHBEARER"
 
 
 class SaslError(Exception):
-    """The server's part of the login is wrong, or there is no token. The text has no secret."""
+    """The server's SASL message is invalid, or no token is available. The message has no secret."""
 
 
 class SaslCredentials(Protocol):
-    """A way to log in. One object serves all connections."""
+    """Credentials for one mechanism, shared by all connections."""
 
     @property
     def mechanism(self) -> str:
-        """SASL's name of it."""
+        """The SASL mechanism name."""
         ...
 
     async def run(self, ask: Ask) -> None:
-        """Log in on a connection. Raises ``SaslError``, and whatever ``ask`` raises."""
+        """Authenticate a connection. Raises ``SaslError``, and whatever ``ask`` raises."""
         ...
 
 
@@ -52,22 +49,22 @@ class PasswordCredentials:
 
         try:
             client = ScramClient([self.mechanism], self.username, "")
-            # Kafka takes a password as it is. The library would put some signs in place of others.
+            # Kafka does not apply SASLprep, which the library skips for bytes.
             client.password = self.password.encode()
             client.set_server_first((await ask(client.get_client_first().encode())).decode())
             client.set_server_final((await ask(client.get_client_final().encode())).decode())
         except (ScramException, UnicodeDecodeError) as error:
-            reason = str(error) if isinstance(error, ScramException) else "it is no text"
+            reason = str(error) if isinstance(error, ScramException) else "it is not UTF-8"
         else:
             return
-        raise SaslError(f"its part of {self.mechanism} is wrong: {reason}")
+        raise SaslError(f"its {self.mechanism} message is invalid: {reason}")
 
 
 @dataclass(frozen=True, slots=True)
 class TokenCredentials:
-    """A bearer token. ``retrieve`` returns one, and is called for each login, in a thread, since it may take a while.
+    """A bearer token, sent with the SASL ``extensions``.
 
-    It may raise ``SaslError``. The server is also told the ``extensions``.
+    ``retrieve`` is called in a thread for each authentication, and may raise ``SaslError``.
     """
 
     retrieve: Callable[[], str] = field(repr=False)
@@ -82,8 +79,8 @@ class TokenCredentials:
 
         token = await trio.to_thread.run_sync(self.retrieve, abandon_on_cancel=True)
         pairs = [f"auth=Bearer {token}", *(f"{name}={value}" for name, value in self.extensions.items())]
-        refusal = await ask("\1".join(["n,,", *pairs, "", ""]).encode())
-        if refusal:
+        rejection = await ask("\1".join(["n,,", *pairs, "", ""]).encode())
+        if rejection:
             # The server waits for this byte before it says more.
             await ask(b"\1")
-            raise SaslError("it refuses the token")
+            raise SaslError("it rejected the token")

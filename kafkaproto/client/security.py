@@ -19,14 +19,14 @@ _FOR_JAVA = ("sasl.client.callback.handler.class", "sasl.login.class")
 
 
 class Security(NamedTuple):
-    """``tls`` is there with SSL and SASL_SSL, and ``login`` with SASL_PLAINTEXT and SASL_SSL."""
+    """``tls`` is set with SSL and SASL_SSL, and ``login`` with SASL_PLAINTEXT and SASL_SSL."""
 
     tls: ssl.SSLContext | None = None
     login: SaslCredentials | None = None
 
 
 def read_security(settings: Mapping[str, str]) -> Security:
-    """What the settings say. As in Kafka, those that the protocol doesn't need are ignored. Raises ``ConfigError``."""
+    """Read the settings. As in Kafka, those that the protocol doesn't need are ignored. Raises ``ConfigError``."""
     text = get_setting(settings, SETTING).upper() or SecurityProtocol.PLAINTEXT.name
     if text not in SecurityProtocol.__members__:
         raise ConfigError(SETTING, f"must be one of {', '.join(SecurityProtocol.__members__)}")
@@ -41,7 +41,7 @@ def read_security(settings: Mapping[str, str]) -> Security:
 
 def _login(settings: Mapping[str, str]) -> SaslCredentials:
     from kafkaproto.security.jaas import SETTING as JAAS
-    from kafkaproto.security.jaas import parse_jaas
+    from kafkaproto.security.jaas import jaas_from_environment, parse_jaas
 
     mechanism = get_setting(settings, "sasl.mechanism")
     known = (*PASSWORD_MECHANISMS, TOKEN_MECHANISM)
@@ -50,16 +50,17 @@ def _login(settings: Mapping[str, str]) -> SaslCredentials:
         raise ConfigError("sasl.mechanism", text if mechanism else f"{text}; the default, GSSAPI, can't be used here")
     for name in _FOR_JAVA:
         if get_setting(settings, name):
-            raise ConfigError(name, "is a class for Java, and can't be used here")
-    if not get_setting(settings, JAAS):
-        raise ConfigError(JAAS, "is missing; it has the user's name and password")
-    options = parse_jaas(settings[JAAS]).options
+            raise ConfigError(name, "is a Java class, and can't be used here")
+    jaas = get_setting(settings, JAAS) or jaas_from_environment(["KafkaClient"], mechanism)
+    if not jaas:
+        raise ConfigError(JAAS, "is missing; set it, or name a JAAS file in KAFKA_OPTS")
+    options = parse_jaas(jaas).options
     if mechanism == TOKEN_MECHANISM:
         from kafkaproto.client.oauth_tokens import build_token_credentials
 
         return build_token_credentials(settings, options)
     if options.get("tokenauth", "").lower() == "true":
-        raise ConfigError(JAAS, "has tokenauth, but logins by delegation tokens are not supported")
+        raise ConfigError(JAAS, "has tokenauth, but delegation tokens are not supported")
     for name in ("username", "password"):
         if not options.get(name):
             raise ConfigError(JAAS, f"must have {name}=")

@@ -28,7 +28,7 @@ class _Run:
 
     def __init__(self, admin: AdminClient) -> None:
         self._started: Future[tuple[trio.lowlevel.TrioToken, trio.Nursery]] = Future()
-        # A program that forgets to close its client can end all the same.
+        # A program that forgets to close its client can still exit.
         self.thread = Thread(target=trio.run, args=(self._serve, admin), name="kafkaproto.client", daemon=True)
 
     async def _serve(self, admin: AdminClient) -> None:
@@ -68,7 +68,7 @@ class ThreadBridge:
         self._turn = Lock()
 
     def _begin(self, future: Future[T], call: Callable[P, Awaitable[T]], *args: P.args, **kwargs: P.kwargs) -> None:
-        """Begin a call that is to fulfil the future. Whoever cancels the future ends the call too."""
+        """Start a call that resolves the future. Cancelling the future cancels the call."""
         scope = trio.CancelScope()
 
         async def fulfil() -> None:
@@ -102,7 +102,7 @@ class ThreadBridge:
 
 
 class Blocking(ThreadBridge):
-    """What is the same for all calls of the client that blocks."""
+    """Base class of the blocking client."""
 
     def __enter__(self) -> Self:
         return self
@@ -125,7 +125,7 @@ class Blocking(ThreadBridge):
 
 
 class Asyncio(ThreadBridge):
-    """What is the same for all calls of the client for asyncio."""
+    """Base class of the asyncio client."""
 
     async def __aenter__(self) -> Self:
         return self

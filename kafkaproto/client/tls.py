@@ -10,7 +10,7 @@ from kafkaproto.client.errors import AuthenticationError
 from kafkaproto.protocol.addresses import Address
 
 _NOT_TRUSTED = frozenset({2, 18, 19, 20, 21})
-"""OpenSSL's numbers for a chain of certificates that doesn't lead to one which is trusted."""
+"""OpenSSL's codes for a certificate chain without a trusted root."""
 
 _NO_TLS = frozenset({"WRONG_VERSION_NUMBER", "PACKET_LENGTH_TOO_LONG", "HTTP_REQUEST", "UNEXPECTED_MESSAGE"})
 
@@ -18,10 +18,10 @@ _NO_TLS = frozenset({"WRONG_VERSION_NUMBER", "PACKET_LENGTH_TOO_LONG", "HTTP_REQ
 async def with_tls(stream: trio.abc.Stream, address: Address, context: ssl.SSLContext) -> trio.abc.Stream:
     """The stream after the handshake. ``stream`` is closed if that fails.
 
-    Raises ``AuthenticationError`` if one side refuses the other, and ``trio.BrokenResourceError`` if the connection
+    Raises ``AuthenticationError`` if one side rejects the other, and ``trio.BrokenResourceError`` if the connection
     ends.
     """
-    # Kafka's messages tell their length, so it doesn't matter if a peer ends without the goodbye of TLS.
+    # Kafka's messages are length-prefixed, so a missing close_notify does no harm.
     secured = trio.SSLStream(stream, context, server_hostname=address.host, https_compatible=True)
     try:
         await secured.do_handshake()
@@ -33,28 +33,28 @@ async def with_tls(stream: trio.abc.Stream, address: Address, context: ssl.SSLCo
 
 
 def raise_refusal(error: BaseException, address: Address) -> None:
-    """Raise an ``AuthenticationError`` if TLS broke the stream because one side refuses the other.
+    """Raise an ``AuthenticationError`` if TLS broke the stream because one side rejects the other.
 
-    With TLS 1.3 a server may refuse the client's certificate only after the handshake.
+    With TLS 1.3 a server may reject the client's certificate only after the handshake.
     """
     cause = error.__cause__
     if not isinstance(cause, ssl.SSLError) or isinstance(cause, ssl.SSLEOFError):
         return
     if isinstance(cause, ssl.SSLCertVerificationError):
         hint = "; the trust store (ssl.truststore.location) doesn't have its authority"
-        text = f"has a certificate that is refused here: {cause.verify_message.rstrip('.')}"
+        text = f"has an invalid certificate: {cause.verify_message.rstrip('.')}"
         raise AuthenticationError(address, text + (hint if cause.verify_code in _NOT_TRUSTED else "")) from error
     reason = (cause.reason or "").upper()
     if reason in _NO_TLS:
         raise AuthenticationError(address, NO_TLS) from error
     _, alert, words = reason.partition("ALERT_")
     what = (
-        f"refuses this client in TLS: {_words(words)}"
+        f"rejected the TLS handshake: {_words(words)}"
         if alert
         else f"and this client have no TLS in common: {_words(reason)}"
     )
     if "CERTIFICATE" in words:
-        what += "; it wants a certificate that it trusts (ssl.keystore.location)"
+        what += "; it requires a trusted client certificate (ssl.keystore.location)"
     raise AuthenticationError(address, what) from error
 
 

@@ -1,4 +1,4 @@
-"""The version that the client tells servers, in the form that they demand."""
+"""The client software version for ApiVersions."""
 
 from __future__ import annotations
 
@@ -17,6 +17,6 @@ def software_version() -> str:
         version = metadata.version("kafkaproto")
     except metadata.PackageNotFoundError:
         return FALLBACK
-    # Kafka takes only letters, digits, "-" and "." (KIP-511), and answers INVALID_REQUEST to others. A local version
+    # Kafka takes only letters, digits, "-" and "." (KIP-511), and returns INVALID_REQUEST for others. A local version
     # has a plus sign.
     return re.sub(r"[^a-zA-Z0-9.-]", "-", version).strip("-.") or FALLBACK

@@ -105,21 +105,37 @@ def test_what_does_not_is_one_line_at_once(
     sasl = {"security.protocol": "SASL_SSL", **trust}
     foreign = Certificates(tmp_path, trustme.CA())
     cases: list[tuple[str, Settings, str]] = [
-        ("LOGIN", sasl | secured.password("PLAIN", "alice", WRONG), "refuses the login by PLAIN: "),
-        ("LOGIN", sasl | secured.password("SCRAM-SHA-512", "carol", WRONG), "refuses the login by SCRAM-SHA-512: "),
-        ("LOGIN", sasl | secured.password("SCRAM-SHA-512", "nobody", WRONG), "refuses the login by SCRAM-SHA-512: "),
+        ("LOGIN", sasl | secured.password("PLAIN", "alice", WRONG), "rejected authentication with PLAIN: "),
+        (
+            "LOGIN",
+            sasl | secured.password("SCRAM-SHA-512", "carol", WRONG),
+            "rejected authentication with SCRAM-SHA-512: ",
+        ),
+        (
+            "LOGIN",
+            sasl | secured.password("SCRAM-SHA-512", "nobody", WRONG),
+            "rejected authentication with SCRAM-SHA-512: ",
+        ),
         ("TLS", ssl | foreign.trust(), "unable to get local issuer certificate; the trust store (ssl.truststore"),
-        ("TLS", {"security.protocol": "SSL"}, "has a certificate that is refused here: "),
-        ("EXPIRED", ssl, "has a certificate that is refused here: certificate has expired"),
+        ("TLS", {"security.protocol": "SSL"}, "has an invalid certificate: "),
+        ("EXPIRED", ssl, "has an invalid certificate: certificate has expired"),
         ("ELSEWHERE", ssl, "IP address mismatch, certificate is not valid for '127.0.0.1'"),
-        ("MUTUAL", ssl, "refuses this client in TLS: bad certificate; it wants a certificate that it trusts"),
-        ("MUTUAL", ssl | foreign.key("mallory"), "refuses this client in TLS: certificate unknown; it wants"),
+        ("MUTUAL", ssl, "rejected the TLS handshake: bad certificate; it requires a trusted client certificate"),
+        ("MUTUAL", ssl | foreign.key("mallory"), "rejected the TLS handshake: certificate unknown; it requires"),
         ("TLS", {}, "speaks TLS; security.protocol must be SSL or SASL_SSL"),
         ("", ssl, "speaks no TLS; security.protocol must be PLAINTEXT or SASL_PLAINTEXT"),
         ("OPEN_LOGIN", sasl | ALICE, "speaks no TLS; security.protocol must be PLAINTEXT or SASL_PLAINTEXT"),
-        ("TLS", sasl | ALICE, "takes no logins; security.protocol must be PLAINTEXT or SSL"),
-        ("LOGIN", ssl, "wants a login (PLAIN, SCRAM-SHA-512, SCRAM-SHA-256, OAUTHBEARER); security.protocol must be"),
-        ("OPEN_LOGIN", {}, "wants a login (PLAIN, SCRAM-SHA-512, SCRAM-SHA-256, OAUTHBEARER); security.protocol must"),
+        ("TLS", sasl | ALICE, "does not use SASL; security.protocol must be PLAINTEXT or SSL"),
+        (
+            "LOGIN",
+            ssl,
+            "requires SASL authentication (PLAIN, SCRAM-SHA-512, SCRAM-SHA-256, OAUTHBEARER); security.protocol",
+        ),
+        (
+            "OPEN_LOGIN",
+            {},
+            "requires SASL authentication (PLAIN, SCRAM-SHA-512, SCRAM-SHA-256, OAUTHBEARER); security.protocol must",
+        ),
     ]
     for listener, settings, text in cases:
         begin = time.monotonic()

@@ -343,7 +343,7 @@ async def test_nodes_learnt_of_take_the_place_of_a_bootstrap_that_is_gone(
 async def test_a_host_name_that_cannot_be(autojump_clock: trio.testing.MockClock) -> None:
     """Nodes may tell any name. One with an empty part fails before the resolver is asked."""
     async with AdminClient(bootstrap_controllers="a..b:1") as admin:
-        with pytest.raises(NodeUnreachableError, match=r"can't reach a\.\.b:1: no host can have this name"):
+        with pytest.raises(NodeUnreachableError, match=r"can't reach a\.\.b:1: invalid host name"):
             await admin.api_versions(Node(1, "a..b", 1))
 
 

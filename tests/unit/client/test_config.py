@@ -36,7 +36,7 @@ def test_a_longer_request_makes_the_call_longer() -> None:
     [
         ({"security.protocol": "x"}, "f: security.protocol: must be one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"),
         ({"security.protocol": "sSl", "ssl.client.auth": "x", "ssl.truststore.location": "/no"}, "f: ssl.truststore."),
-        ({"request.timeout.ms": "abc"}, "f: request.timeout.ms: not a whole number: 'abc'"),
+        ({"request.timeout.ms": "abc"}, "f: request.timeout.ms: not an integer: 'abc'"),
         ({"request.timeout.ms": "-1"}, "f: request.timeout.ms: not from 0 to 2147483647"),
         ({"default.api.timeout.ms": "1"}, "f: default.api.timeout.ms: 1 is below request.timeout.ms"),
     ],

@@ -67,7 +67,7 @@ async def test_the_leader_is_found_and_then_asked_alone(nursery: trio.Nursery, a
 async def test_errors_that_say_how_to_go_on(nursery: trio.Nursery, autojump_clock: object) -> None:
     network = Network(nursery, {B: leads(answer(diverges=3))})
     async with MetadataObserver(str(B), connect=network.connect) as observer:
-        with pytest.raises(ProtocolError, match="its log is another one"):
+        with pytest.raises(ProtocolError, match="its log diverges"):
             await observer.fetch(7, 5)
         with pytest.raises(SnapshotGoneError, match="00000000000000000009-0000000005"):
             await observer.fetch_snapshot(SnapshotId(9, 5), 0)

@@ -109,7 +109,7 @@ async def test_scram_proves_both_sides(nursery: trio.Nursery, knows_it: bool) ->
     if knows_it:
         await connect(nursery, one, login)
     else:
-        with pytest.raises(AuthenticationError, match="its part of SCRAM-SHA-256 is wrong"):
+        with pytest.raises(AuthenticationError, match="its SCRAM-SHA-256 message is invalid"):
             await connect(nursery, one, login)
 
 
@@ -119,10 +119,10 @@ REFUSED = SaslAuthenticateResponse(error_code=58, error_message="no such user")
 @pytest.mark.parametrize(
     ("handshake", "steps", "text"),
     [
-        (SaslHandshakeResponse(error_code=33, mechanisms=["GSSAPI"]), [], "has no logins by PLAIN, only by GSSAPI"),
-        (SaslHandshakeResponse(error_code=34), [], "takes no logins; security.protocol must be PLAINTEXT or SSL"),
-        (SaslHandshakeResponse(error_code=-1), [], r"refuses to begin a login \(UNKNOWN_SERVER_ERROR\)"),
-        (SaslHandshakeResponse(), [REFUSED], "refuses the login by PLAIN: no such user"),
+        (SaslHandshakeResponse(error_code=33, mechanisms=["GSSAPI"]), [], "does not enable PLAIN, only GSSAPI"),
+        (SaslHandshakeResponse(error_code=34), [], "does not use SASL; security.protocol must be PLAINTEXT or SSL"),
+        (SaslHandshakeResponse(error_code=-1), [], r"rejected the SASL handshake \(UNKNOWN_SERVER_ERROR\)"),
+        (SaslHandshakeResponse(), [REFUSED], "rejected authentication with PLAIN: no such user"),
     ],
 )
 async def test_a_refusal_is_final(
@@ -147,7 +147,7 @@ async def test_a_token_with_extensions(nursery: trio.Nursery) -> None:
 async def test_a_refused_token(nursery: trio.Nursery) -> None:
     """The server says why only after another byte from the client."""
     one = node(SaslAuthenticateResponse(auth_bytes=b'{"status":"invalid_token"}'), REFUSED)
-    with pytest.raises(AuthenticationError, match="refuses the login by OAUTHBEARER: no such user"):
+    with pytest.raises(AuthenticationError, match="rejected authentication with OAUTHBEARER: no such user"):
         await connect(nursery, one, TokenCredentials(lambda: SECRET))
     assert proved(one.received[-1]) == b"\1"
 
@@ -161,7 +161,9 @@ async def test_a_node_that_wants_a_login_is_found_out(nursery: trio.Nursery) -> 
         apis=APIS, handlers={17: SaslHandshakeResponse(error_code=34), 60: [CLOSE, cluster(1, (1, A))]}
     )
     async with AdminClient(bootstrap_controllers=str(A), connect=Network(nursery, {A: wants}).connect) as admin:
-        with pytest.raises(AuthenticationError, match=r"wants a login \(PLAIN\); security.protocol must be SASL_PLAIN"):
+        with pytest.raises(
+            AuthenticationError, match=r"requires SASL authentication \(PLAIN\); security.protocol must be SASL_PLAIN"
+        ):
             await admin.describe_cluster()
     async with AdminClient(bootstrap_controllers=str(A), connect=Network(nursery, {A: restarted}).connect) as admin:
         assert (await admin.describe_cluster()).controller_id == 1
