@@ -1,13 +1,10 @@
-"""Make the log folders of a node, as ``kafka-storage format`` of Kafka 4.4.0 leaves them.
+"""Writes a node's initial log directories.
 
-Each folder has a ``meta.properties``. The metadata folder of a controller also has the snapshot at offset 0, with which
-its log begins.
+A controller's bootstrap records have two layouts. Kafka 4.4 puts them into the snapshot at offset 0. An older
+controller starts on that, but never appends them to its log, so separate brokers wait forever for a metadata.version.
+Every release, 4.4 included, reads ``bootstrap.checkpoint``.
 
-    write_first_snapshot(folder, levels, timestamp=now_ms, kraft_version=1, voters=[first_voter(...)])
-    format_folder(folder, MetaProperties(cluster_id, 3000, directory_id))
-
-A folder counts as formatted once its ``meta.properties`` is there, so that file has to be written last. Releases before
-4.4 start on such a folder too (measured with 4.2.1).
+A directory counts as formatted once it has ``meta.properties``, so write that file last.
 """
 
 from __future__ import annotations
@@ -18,10 +15,11 @@ from pathlib import Path
 
 from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.messages import KRaftVersionRecord, VotersRecord
+from kafkaproto.messages.base import Message
 from kafkaproto.messages.voters_record import Endpoint, KRaftVersionFeature, Voter
 from kafkaproto.protocol.bootstrap_features import feature_level_records
-from kafkaproto.records.files import make_directory
-from kafkaproto.records.snapshot import SnapshotWriter
+from kafkaproto.records.files import make_directory, sync_directory
+from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, SnapshotWriter
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
 
 KRAFT_VERSIONS = (0, 1)
@@ -46,11 +44,11 @@ def write_first_snapshot(
     timestamp: int,
     kraft_version: int,
     voters: Sequence[Voter] = (),
+    records: Sequence[Message] = (),
 ) -> Path:
-    """Write the snapshot at offset 0 into a log folder.
+    """Write the snapshot at offset 0, with the levels, further ``records``, and a dynamic quorum's version and voters.
 
-    It has the finalized levels and, in a dynamic quorum, its version and voters. Without voters, other controllers have
-    to begin the quorum. ``timestamp`` is in ms. Raises ``OSError``.
+    ``timestamp`` is in ms. Raises ``OSError``.
     """
     partition = folder / METADATA_PARTITION
     make_directory(partition)
@@ -63,12 +61,33 @@ def write_first_snapshot(
         voters=VotersRecord(voters=sorted(voters, key=lambda voter: voter.voter_id)) if voters else None,
     )
     with writer:
-        for record in feature_level_records(levels):
+        for record in (*feature_level_records(levels), *records):
             writer.append(record, 0)
     return writer.path
 
 
+def write_bootstrap_checkpoint(
+    folder: Path,
+    levels: Mapping[str, int],
+    *,
+    timestamp: int,
+    kraft_version: int,
+    voters: Sequence[Voter] = (),
+    records: Sequence[Message] = (),
+) -> Path:
+    """Like `write_first_snapshot`, in the older layout: only initial voters go into the snapshot at offset 0."""
+    make_directory(folder)
+    if voters:
+        write_first_snapshot(folder, {}, timestamp=timestamp, kraft_version=kraft_version, voters=voters)
+    with SnapshotWriter(folder, end_offset=0, epoch=0, timestamp=timestamp) as writer:
+        for record in (*feature_level_records(levels), *records):
+            writer.append(record, 0)
+    path = writer.path.replace(folder / BOOTSTRAP_SNAPSHOT)
+    sync_directory(folder)
+    return path
+
+
 def format_directory(folder: Path, properties: MetaProperties) -> None:
-    """Make the folder if it is missing, and write its ``meta.properties``. Raises ``OSError``."""
+    """Create the directory if it is missing, and write its ``meta.properties``. Raises ``OSError``."""
     make_directory(folder)
     write_meta_properties(folder / META_PROPERTIES_FILE, properties)

@@ -4,7 +4,6 @@ is then on the disk.  Wordings of stderr are each tool's own.
 
 from __future__ import annotations
 
-import base64
 import contextlib
 import io
 import re
@@ -15,13 +14,14 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.protocol.releases import release_facts
+from kafkaproto.records.snapshot import SnapshotReader
 from kafkaproto.tools.kafka.kafka_storage import main
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .conftest import NEWEST
-from .java_programs import run_java
 from .real_kafka import CLUSTER_ID
+from .resident_tools import resident_tools
 
 OWN, OTHER = "JEXY6aqzQY-32P5TStzaFg", "MvDxzVmcRsaTz33bUuRU6A"
 VOTERS = f"1@127.0.0.1:19093:{OWN},2@h:8083:{OTHER}"
@@ -30,9 +30,8 @@ Answer = tuple[int, str]
 
 def theirs(tools: KafkaTools, lists: Iterable[Sequence[str]]) -> list[Answer]:
     """Exit code and stdout of Kafka's tool for each list of arguments."""
-    lines = ("".join(base64.b64encode(word.encode()).decode() + "\t" for word in words) for words in lists)
-    answers = (line.split("\t") for line in run_java(tools, "Storage.java", lines))
-    return [(int(code), base64.b64decode(text).decode()) for code, text in answers]
+    with resident_tools(tools) as run:
+        return [run("kafka-storage", *arguments)[:2] for arguments in lists]
 
 
 def ours(words: Sequence[str]) -> Answer:
@@ -306,6 +305,21 @@ def snapshots(tools: KafkaTools, folder: Path) -> dict[str, str]:
     }
 
 
+def take_records(directory):
+    """The levels and voter endpoints in the checkpoints below the directory, which are then deleted."""
+    records = []
+    for path in sorted(directory.rglob("*.checkpoint")):
+        with SnapshotReader(path) as reader:
+            for entry in reader:
+                if entry.control is None:
+                    records.append(entry.message)
+                records += [(voter.voter_id, voter.endpoints) for voter in getattr(entry.message, "voters", ())]
+        path.unlink()
+        if path.parent.name == "__cluster_metadata-0":
+            path.parent.rmdir()
+    return records
+
+
 def test_formatting_and_info_are_the_same(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     """Exit code, lines on stdout, files, ids and the records of the snapshots."""
     tools, asked = kafka_tools(NEWEST), cases()
@@ -314,7 +328,11 @@ def test_formatting_and_info_are_the_same(kafka_tools: GetKafkaTools, tmp_path: 
     differing = []
     for number, (case, answer) in enumerate(zip(asked, their_answers, strict=True)):
         own = tmp_path / "ours" / str(number)
-        own_outcome = outcome(own, ours(case.prepare(own)))
+        own_answer = ours(case.prepare(own))
+        if any(own.rglob("bootstrap.checkpoint")):
+            # Below 4.4's levels we write the same records in the layout that older releases read too.
+            assert take_records(own) == take_records(tmp_path / "theirs" / str(number)), case
+        own_outcome = outcome(own, own_answer)
         their_outcome = outcome(tmp_path / "theirs" / str(number), answer)
         if own_outcome != their_outcome:
             differing.append((case, own_outcome, their_outcome))

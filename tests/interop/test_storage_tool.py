@@ -4,6 +4,7 @@ formatted.
 
 from __future__ import annotations
 
+import os
 import re
 import subprocess
 import sys
@@ -13,6 +14,8 @@ from typing import Literal
 
 import pytest
 
+from kafkaproto.client import ClientConfig, PasswordCredentials
+from kafkaproto.client.blocking import AdminClient
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .conftest import NEWEST, RealCluster
@@ -116,16 +119,40 @@ def test_c6_refused_then_mended_then_booted(
     node.wait_until_ready()
 
 
-def test_a_real_broker_boots_on_what_ours_formatted(real_controller: RealController, tmp_path: Path) -> None:
-    broker = RealBroker(real_controller, 41, folder=tmp_path)
+@pytest.mark.parametrize("quorum", ["static", "dynamic"])
+@pytest.mark.parametrize("version", os.environ.get("KAFKAPROTO_RELEASES", "4.0.2 4.4.0").split())
+def test_a_cluster_formatted_by_ours_starts_a_separate_broker(make_unstarted_controller, tmp_path, version, quorum):
+    """It also checks the tools where releases differ: SCRAM from the format, group configs and kraft.version."""
+    release = version[:3]
+    level = min(release, "4.0") if quorum == "static" else release
+    controller = make_unstarted_controller(version, 3000, quorum, metadata_version=level, formatted=False)
+    module = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+    sasl = {"sasl.enabled.mechanisms": "SCRAM-SHA-512", "listener.name.sasl.scram-sha-512.sasl.jaas.config": module}
+    broker = RealBroker(controller, folder=tmp_path, listeners={"SASL": "SASL_PLAINTEXT"}, properties=sasl)
     broker.configure()
-    done = format_by_ours(broker)
-    assert (done.returncode, done.stderr) == (0, "")
     try:
-        broker.launch()
+        for node in (controller, broker):
+            done = format_by_ours(node, "--add-scram", "SCRAM-SHA-512=[name=alice,password=alice]")
+            assert (done.returncode, done.stderr) == (0, "")
+            node.launch()
         broker.wait_until_ready()
+        at = ("--bootstrap-server", broker.bootstrap)
+        added = ours("kafka_configs", *at, "--alter", "--user", "bob", "--add-config", "SCRAM-SHA-512=[password=bob]")
+        assert added.returncode == 0, added.stderr
+        wait_until(lambda: "bob" in ours("kafka_configs", *at, "--describe", "--user", "bob").stdout, "bob exists")
+        port = re.search(r"name='SASL', host='127.0.0.1', port=(\d+)", controller.log())[1]
+        for user in ("alice", "bob"):
+            config = ClientConfig(login=PasswordCredentials(user, user))
+            with AdminClient(bootstrap_servers=f"127.0.0.1:{port}", config=config) as admin:
+                assert admin.describe_cluster().node(1)
+        if release >= "4.0":
+            assert ours("kafka_configs", *at, "--describe", "--group", "g").returncode == 0
+        if release >= "3.9":
+            done = ours("kafka_features", *at, "upgrade", "--feature", "kraft.version=1")
+            stays_static = quorum == "static" and release < "4.1"
+            assert (done.returncode, "still static" in done.stderr) == (stays_static, stays_static), done
     finally:
-        broker.stop()
+        broker.kill()
 
 
 # -- kafka-configs

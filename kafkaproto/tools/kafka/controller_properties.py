@@ -1,9 +1,10 @@
-"""The controller that ``add-controller`` adds: what its own ``server.properties`` and ``meta.properties`` say."""
+"""The controller that ``add-controller`` adds, from its ``server.properties`` and ``meta.properties``."""
 
 from __future__ import annotations
 
 import uuid
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,6 +17,8 @@ from kafkaproto.config.node_listeners import (
     controller_listeners,
     split_list,
 )
+from kafkaproto.config.providers import ResolvedProperties
+from kafkaproto.config.server_properties import CONTROLLER, ServerProperties
 from kafkaproto.config.values import ConfigError
 from kafkaproto.tools.runner import ToolError
 from kafkaproto.uuids import uuid_from_text
@@ -25,7 +28,7 @@ _META_PROPERTIES = "meta.properties"
 
 @dataclass(frozen=True, slots=True)
 class NewController:
-    """The controller's id, the id of its metadata directory, and its controller listeners as clients are told them."""
+    """The controller's id, the id of its metadata directory, and its advertised controller listeners."""
 
     node_id: int
     directory_id: uuid.UUID
@@ -33,21 +36,23 @@ class NewController:
 
     @classmethod
     def from_file(cls, path: str) -> NewController:
-        """Raises ``ToolError``, which says what is missing or wrong, and in which file."""
-        server = read_properties(Path(path))
+        """Raises ``ToolError``, which names the file and what is missing or invalid."""
+        server = ResolvedProperties(read_properties(Path(path)))
+        with reporting_errors(path, server):
+            return cls._from_properties(server, path)
 
-        def value(*names: str) -> str:
-            found = next((server[name].strip() for name in names if server.get(name, "").strip()), None)
-            if found is None:
-                raise ToolError(f"{path}: {' or '.join(names)} is missing")
-            return found
-
-        node_id = parse_int(value("node.id", "broker.id"), f"{path}: node.id")
-        if "controller" not in split_list(value("process.roles")):
-            raise ToolError(f"{path}: process.roles has no controller, so this is no controller's file")
-        # If no metadata directory is named, it is the first log directory.
-        folder = Path(split_list(value("metadata.log.dir", "log.dirs", "log.dir"))[0])
-        meta_path = folder / _META_PROPERTIES
+    @classmethod
+    def _from_properties(cls, server: Mapping[str, str], path: str) -> NewController:
+        node = ServerProperties(server)
+        node_id = node.node_id
+        if node_id is None:
+            raise ToolError(f"{path}: node.id or broker.id is missing")
+        require(server, "process.roles", path)
+        if CONTROLLER not in node.roles:
+            raise ToolError(f"{path}: process.roles has no controller; expected a controller's file")
+        if node.metadata_log_dir is None:
+            raise ToolError(f"{path}: metadata.log.dir or log.dirs or log.dir is missing")
+        meta_path = Path(node.metadata_log_dir) / _META_PROPERTIES
         meta = read_properties(meta_path)
         if "directory.id" not in meta:
             raise ToolError(
@@ -57,25 +62,40 @@ class NewController:
             directory_id = uuid_from_text(meta["directory.id"].strip())
         except ValueError as error:
             raise ToolError(f"{meta_path}: directory.id: {error}") from None
-        value(LISTENERS)
+        require(server, LISTENERS, path)
         listeners = {**parse_endpoints(server, LISTENERS, path), **parse_endpoints(server, ADVERTISED, path)}
-        value(OF_CONTROLLERS)
+        require(server, OF_CONTROLLERS, path)
         names = controller_listeners(server)
-        endpoints = tuple(listeners[name] for name in names if name in listeners)
-        if not endpoints:
-            raise ToolError(f"{path}: none of the controller.listener.names ({', '.join(names)}) is among listeners")
+        if missing := [name for name in names if name not in listeners]:
+            raise ToolError(f"{path}: controller.listener.names has {', '.join(missing)}, which is not among listeners")
+        endpoints = tuple(listeners[name] for name in names)
         for endpoint in endpoints:
             if endpoint.port == 0:
                 raise ToolError(
-                    f"{path}: listener {endpoint.listener} has port 0; advertised.listeners must say the real one"
+                    f"{path}: listener {endpoint.listener} has port 0; advertised.listeners must give the real port"
                 )
         return cls(node_id, directory_id, endpoints)
+
+
+@contextmanager
+def reporting_errors(path: str, properties: Mapping[str, str]) -> Iterator[None]:
+    """Raise errors about a properties file as ``ToolError``, without the values that config providers resolved."""
+    try:
+        yield
+    except (ConfigError, ToolError) as error:
+        text = f"{path}: {error}" if isinstance(error, ConfigError) else str(error)
+        raise ToolError(properties.redact(text) if isinstance(properties, ResolvedProperties) else text) from None
+
+
+def require(properties: Mapping[str, str], name: str, path: str) -> None:
+    """Raise ``ToolError`` if the property is missing or empty."""
+    if not split_list(properties.get(name, "")):
+        raise ToolError(f"{path}: {name} is missing")
 
 
 def read_properties(path: Path) -> Mapping[str, str]:
     """The entries of a properties file. Raises ``ToolError``, whose text has no values."""
     from kafkaproto.config import static
-    from kafkaproto.config.values import ConfigError
 
     try:
         return static.read_properties(path)
@@ -90,7 +110,7 @@ def parse_int(text: str, where: str) -> int:
     try:
         return int(text)
     except ValueError:
-        raise ToolError(f"{where}: {text!r} is no number") from None
+        raise ToolError(f"{where}: {text!r} is not a number") from None
 
 
 def parse_endpoints(properties: Mapping[str, str], setting: str, path: str) -> dict[str, RaftEndpoint]:
@@ -101,5 +121,5 @@ def parse_endpoints(properties: Mapping[str, str], setting: str, path: str) -> d
         found = addresses(properties, setting)
     except ConfigError as error:
         raise ToolError(f"{path}: {error}") from None
-    # As in Kafka, clients are told the machine's own name if a listener has no host.
+    # A node advertises its canonical host name for a listener without a host.
     return {name: RaftEndpoint(name, host or socket.getfqdn(), port) for name, (host, port) in found.items()}

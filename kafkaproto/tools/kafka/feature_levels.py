@@ -1,8 +1,4 @@
-"""Levels of features, as ``kafka-features`` takes and prints them: ``feature=level``, or the name of a
-metadata.version.
-
-The levels are those that Kafka 4.4.0's tool knows, including unstable ones.
-"""
+"""Parses and prints feature levels. It knows those of Kafka 4.4.0, including unstable ones."""
 
 from __future__ import annotations
 
@@ -13,7 +9,6 @@ from kafkaproto.protocol.releases import METADATA_VERSION, RELEASES, MetadataVer
 from kafkaproto.tools.runner import ToolError
 
 FACTS = release_facts(RELEASES[-1])
-"""Those of the newest release, which this tool is like."""
 _PARTS = re.compile(r"([^.]*\.[^.]*)\..*[^.].*", re.DOTALL)
 _INT16 = range(-(2**15), 2**15)
 
@@ -32,7 +27,7 @@ def metadata_version(text: str) -> MetadataVersionFacts:
         found = of_it[-1] if of_it else None
     if found is None:
         known = ", ".join(version.version for version in FACTS.metadata_versions)
-        raise ToolError(f"there is no metadata.version {text!r}; known are {known}")
+        raise ToolError(f"unknown metadata.version {text!r}; known are {known}")
     return found
 
 
@@ -43,9 +38,7 @@ def latest() -> MetadataVersionFacts:
 
 def metadata_version_name(level: int) -> str:
     """The name of a level, such as ``3.9-IV0`` for 21."""
-    return next(
-        (version.version for version in FACTS.metadata_versions if version.level == level), f"UNKNOWN [{level}]"
-    )
+    return next((version.version for version in FACTS.metadata_versions if version.level == level), f"UNKNOWN {level}")
 
 
 def level_text(feature: str, level: int) -> str:
@@ -91,10 +84,10 @@ def _with_name(feature: str, level: int) -> str:
 def _dependencies(feature: str, level: int) -> Mapping[str, int]:
     if feature == METADATA_VERSION:
         if all(version.level != level for version in FACTS.metadata_versions):
-            raise ToolError(f"there is no metadata.version {level}")
+            raise ToolError(f"unknown metadata.version {level}")
         return {}
     if feature not in FACTS.features:
-        raise ToolError(f"there is no feature {feature!r}")
+        raise ToolError(f"unknown feature {feature!r}")
     found = next((known for known in FACTS.features[feature].levels if known.level == level), None)
     if found is None:
         raise ToolError(f"feature {feature} has no level {level}")
@@ -108,7 +101,7 @@ def parse_level(entry: str) -> tuple[str, int]:
         raise ToolError(f"not of the form feature=level: {entry!r} has no equals sign")
     feature, text = feature.strip(), text.strip()
     if not re.fullmatch(r"[+-]?\d+", text) or int(text) not in _INT16:
-        raise ToolError(f"not of the form feature=level: {entry!r}, as {text!r} is no 16-bit whole number")
+        raise ToolError(f"not of the form feature=level: {entry!r}, as {text!r} is not a 16-bit integer")
     return feature, int(text)
 
 

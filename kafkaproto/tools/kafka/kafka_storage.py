@@ -1,24 +1,31 @@
-"""``kafka-storage``: Kafka's own tool, with the options, forms of output and exit codes of 4.4.0.
+"""``kafka-storage`` with the options, output and exit codes of Kafka 4.4.0.
 
-``format`` has two more options: ``--dry-run``, and ``--config-constraints`` with rules for configs. It writes nothing
-before everything is checked. ``--add-scram`` is not supported.
+``format`` also has ``--dry-run`` and ``--config-constraints``, and writes nothing before all checks have passed.
 """
 
 from __future__ import annotations
 
 import argparse
+import re
 import sys
 from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import FAILURE, HelpfulToolParser, ToolParser
 from kafkaproto.tools.runner import SUCCESS, ToolError, one_line, print_error, run_tool
 
+if TYPE_CHECKING:
+    from kafkaproto.tools.kafka.node_properties import NodeProperties
+
+_MAX_ARGUMENT_FILES = 100
 TOOL = "kafka-storage"
 
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
-    arguments = build_parser().parse_args(argv)
+    parser = build_parser()
+    arguments = parser.parse_args(_expand_files(parser, sys.argv[1:] if argv is None else argv))
     command: Callable[[argparse.Namespace], int] = arguments.command
 
     async def run() -> int:
@@ -27,10 +34,28 @@ def main(argv: Sequence[str] | None = None) -> int:
     return run_tool(TOOL, run)
 
 
+def _expand_files(parser: ToolParser, arguments: Sequence[str]) -> list[str]:
+    """Replace each ``@FILE`` by the non-empty lines of that file."""
+    from kafkaproto.text_files import read_text_file
+
+    expanded = list(arguments)
+    for _ in range(_MAX_ARGUMENT_FILES):
+        index = next((index for index, argument in enumerate(expanded) if argument.startswith("@")), None)
+        if index is None:
+            return expanded
+        try:
+            expanded[index : index + 1] = filter(None, re.split(r"\r?\n", read_text_file(Path(expanded[index][1:]))))
+        except (OSError, ValueError) as error:
+            parser.error(f"{expanded[index]}: {getattr(error, 'strerror', error)}")
+    return parser.error(f"more than {_MAX_ARGUMENT_FILES} @FILE arguments: does a file name itself?")
+
+
 def build_parser() -> ToolParser:
     """Build the argument parser."""
     parser = HelpfulToolParser(
-        prog=TOOL, description="Prepares the log directories of a node, and shows what they hold."
+        prog=TOOL,
+        description="Prepares the log directories of a node, and shows what they hold.",
+        epilog="@FILE is replaced by the lines of FILE, one argument per line.",
     )
     commands = parser.add_subparsers(metavar="COMMAND", required=True, dest="name")
 
@@ -47,9 +72,12 @@ def build_parser() -> ToolParser:
     format_.add_argument("--ignore-formatted", "-g", action="store_true",
                          help="leave directories that are formatted as they are, and format the others")  # fmt: skip
     format_.add_argument("--release-version", "-r", metavar="VERSION",
-                         help="features as that release has them, as 4.0 or 3.9-IV0; default: the latest")  # fmt: skip
+                         help="the feature levels of a release, such as 4.0 or 3.9-IV0; default: the latest, "
+                         "which only Kafka 4.4 can run")  # fmt: skip
     format_.add_argument("--feature", "-f", metavar="FEATURE=LEVEL", action="append", default=[],
                          help="level of one feature; may be repeated")  # fmt: skip
+    format_.add_argument("--add-scram", "-S", metavar="CREDENTIAL", action="append", default=[],
+                         help="such as SCRAM-SHA-256=[name=alice,password=secret]; may be repeated")  # fmt: skip
     quorum = format_.add_mutually_exclusive_group()
     quorum.add_argument("--standalone", "-s", action="store_true",
                         help="begin a dynamic quorum with this controller as its only voter")  # fmt: skip
@@ -59,14 +87,14 @@ def build_parser() -> ToolParser:
                         help="begin a dynamic quorum with these voters; the same on each of them")  # fmt: skip
     format_.add_argument("--dry-run", action="store_true", help="check everything, and write nothing")
     format_.add_argument("--config-constraints", metavar="FILE",
-                         help="what values configs may have from which metadata.version on, in TOML or Python; "
-                         "default: no more than Kafka's own rules")  # fmt: skip
-    mapping = add("version-mapping", "Shows the levels that a release's metadata.version goes with.", _mapping)
+                         help="config rules by metadata.version, in TOML or Python; "
+                         "default: only Kafka's own rules")  # fmt: skip
+    mapping = add("version-mapping", "Shows the default feature levels of a release.", _mapping)
     mapping.add_argument("--release-version", "-r", metavar="VERSION", help="as 4.0 or 3.9-IV0; default: the latest")
-    dependencies = add("feature-dependencies", "Shows what levels of features need.", _dependencies)
+    dependencies = add("feature-dependencies", "Shows the dependencies of feature levels.", _dependencies)
     dependencies.add_argument("--feature", "-f", metavar="FEATURE=LEVEL", action="append", required=True,
                               help="may be repeated")  # fmt: skip
-    add("random-uuid", "Prints a uuid to name a cluster or a directory by.", _random_uuid)
+    add("random-uuid", "Prints a random UUID for a cluster or directory id.", _random_uuid)
     return parser
 
 
@@ -81,23 +109,35 @@ def _info(arguments: argparse.Namespace) -> int:
 
 
 def _format(arguments: argparse.Namespace) -> int:
+    from kafkaproto.tools.kafka.controller_properties import reporting_errors
+    from kafkaproto.tools.kafka.node_properties import NodeProperties
+
+    node = NodeProperties.from_file(arguments.config)
+    with reporting_errors(node.file, node.texts):
+        return _format_node(arguments, node)
+
+
+def _format_node(arguments: argparse.Namespace, properties: NodeProperties) -> int:
     import random
 
-    from kafkaproto.tools.kafka.node_properties import NodeProperties
+    from kafkaproto.config.providers import ResolvedProperties
+    from kafkaproto.secrets import HIDDEN
     from kafkaproto.tools.kafka.property_conflicts import find_conflicts
     from kafkaproto.tools.kafka.storage_configs import definitions, violations
     from kafkaproto.tools.kafka.storage_format import chosen_levels, plan, write
 
-    properties = NodeProperties.from_file(arguments.config)
     version, _ = chosen_levels(arguments, properties)
     broken = violations(properties, definitions(arguments.config_constraints), version.level)
     if broken:
+        raw = ResolvedProperties(properties.texts).raw
         for violation in broken:
-            given = "" if violation.config in properties.texts else " (the default)"
-            print_error(TOOL, f"{violation.config}={violation.value}{given}: {violation.rule}")
+            name = violation.config
+            # A resolved value may be a secret, whichever config it is in.
+            value = violation.value if raw.get(name) == properties.texts.get(name) else HIDDEN
+            print_error(TOOL, f"{name}={value}{'' if name in raw else ' (the default)'}: {violation.rule}")
         count = "1 config" if len(broken) == 1 else f"{len(broken)} configs"
         raise ToolError(
-            f"{arguments.config}: {count} can't be so at metadata.version {version.version} ({version.level}); "
+            f"{arguments.config}: {count} invalid at metadata.version {version.version} ({version.level}); "
             "nothing was formatted"
         )
     source = random.SystemRandom()
@@ -105,6 +145,8 @@ def _format(arguments: argparse.Namespace) -> int:
     contradiction = next(find_conflicts(properties), None)
     if contradiction is not None:
         raise ToolError(f"{arguments.config}: {contradiction}; nothing was formatted")
+    for reason in planned.skipped:
+        print(f"Skipping an unreadable log directory: {one_line(reason)}")
     if not planned.folders:
         print("All of the log directories are already formatted.")
         return SUCCESS

@@ -1,17 +1,19 @@
-"""A node's ``server.properties``, as far as formatting needs it: roles, id, folders, listeners, quorum."""
+"""A node's ``server.properties``, as far as formatting needs it: roles, id, directories, listeners, quorum."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from kafkaproto.client.quorum import RaftEndpoint
-from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, controller_listeners, split_list
-from kafkaproto.tools.kafka.controller_properties import parse_endpoints, parse_int, read_properties
+from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, controller_listeners
+from kafkaproto.config.providers import ResolvedProperties
+from kafkaproto.config.server_properties import BROKER, CONTROLLER, ServerProperties
+from kafkaproto.config.static import check_kafka_encoding
+from kafkaproto.tools.kafka.controller_properties import parse_endpoints, read_properties, reporting_errors, require
 from kafkaproto.tools.runner import ToolError
 
-BROKER, CONTROLLER = "broker", "controller"
 ANY_ADDRESS = ("0.0.0.0", "::")
 
 _DEFAULT_LOG_DIR = "/tmp/kafka-logs"
@@ -19,15 +21,10 @@ _DEFAULT_LOG_DIR = "/tmp/kafka-logs"
 
 @dataclass(frozen=True, slots=True)
 class NodeProperties:
-    """What the file says.
-
-    * ``log_dirs`` has each folder once, in the order of the file.
-    * ``metadata_dir`` may be one of these folders.
-    * ``texts`` has all entries of the file.
-    """
+    """A validated ``server.properties``. ``metadata_dir`` may be one of ``log_dirs``; ``texts`` has all entries."""
 
     file: str
-    texts: Mapping[str, str] = field(repr=False)  # any of them may be a secret (C8)
+    texts: Mapping[str, str] = field(repr=False)  # any of them may be a secret
     node_id: int
     roles: frozenset[str]
     log_dirs: tuple[Path, ...]
@@ -35,39 +32,28 @@ class NodeProperties:
 
     @classmethod
     def from_file(cls, path: str) -> NodeProperties:
-        """Raises ``ToolError``, which says what is missing or wrong."""
-        texts = read_properties(Path(path))
-
-        def value(*names: str) -> str:
-            return next((texts[name].strip() for name in names if texts.get(name, "").strip()), "")
-
-        roles = split_list(value("process.roles"))
-        if not roles:
-            raise ToolError(f"{path}: process.roles is missing: broker, controller, or both")
-        for role in roles:
-            if role not in (BROKER, CONTROLLER):
-                raise ToolError(f"{path}: process.roles: {role!r} is no role; roles are broker and controller")
-        id_text = value("node.id", "broker.id")
-        if not id_text:
-            raise ToolError(f"{path}: node.id is missing")
-        node_id = parse_int(id_text, f"{path}: node.id")
-        if not 0 <= node_id < 2**31:
-            raise ToolError(f"{path}: node.id: {node_id} is not from 0 to {2**31 - 1}")
-        for name in ("listeners", "controller.listener.names"):
-            if not value(name) and (name != "listeners" or CONTROLLER in roles):
-                raise ToolError(f"{path}: {name} is missing")
-        if not value("controller.quorum.voters") and not value("controller.quorum.bootstrap.servers"):
-            raise ToolError(
-                f"{path}: the quorum can't be found: controller.quorum.bootstrap.servers (dynamic) or "
-                "controller.quorum.voters (static) must be set"
-            )
-        log_dirs = [Path(entry) for entry in split_list(value("log.dirs", "log.dir") or _DEFAULT_LOG_DIR)]
-        metadata_dir = Path(value("metadata.log.dir") or log_dirs[0])
-        return cls(path, texts, node_id, frozenset(roles), tuple(dict.fromkeys(log_dirs)), metadata_dir)
+        """Raises ``ToolError``, which says what is missing or invalid."""
+        texts = ResolvedProperties(read_properties(Path(path)))
+        node = ServerProperties(texts)
+        with reporting_errors(path, texts):
+            check_kafka_encoding(Path(path))
+            require(texts, "process.roles", path)
+            if CONTROLLER in node.roles:
+                require(texts, LISTENERS, path)
+            if node.node_id is None:
+                raise ToolError(f"{path}: node.id is missing")
+            require(texts, "controller.listener.names", path)
+            if not any(texts.get(f"controller.quorum.{key}", "").strip() for key in ("voters", "bootstrap.servers")):
+                raise ToolError(
+                    f"{path}: the quorum can't be found: controller.quorum.bootstrap.servers (dynamic) or "
+                    "controller.quorum.voters (static) must be set"
+                )
+            log_dirs = tuple(dict.fromkeys(map(Path, node.log_dirs or [_DEFAULT_LOG_DIR])))
+            return cls(path, texts, node.node_id, node.roles, log_dirs, Path(node.metadata_log_dir or log_dirs[0]))
 
     @property
     def folders(self) -> tuple[Path, ...]:
-        """All folders that are to be formatted."""
+        """All directories to format."""
         return tuple(dict.fromkeys((*self.log_dirs, self.metadata_dir)))
 
     @property
@@ -94,18 +80,16 @@ class NodeProperties:
         return controller_listeners(self.texts)[0]
 
     def controller_endpoint(self) -> RaftEndpoint:
-        """Where others find this controller: its advertised address, or else the one where it listens.
-
-        Raises ``ToolError``.
-        """
+        """The advertised controller endpoint, or else the one it listens on. Raises ``ToolError``."""
         name = self.controller_listener
         listeners = parse_endpoints(self.texts, LISTENERS, self.file)
-        listeners.update(parse_endpoints(self.texts, ADVERTISED, self.file))
+        advertised = parse_endpoints(self.texts, ADVERTISED, self.file)
+        listeners.update(advertised)
         if name not in listeners:
             raise ToolError(f"{self.file}: the controller listener {name} is not among listeners")
         found = listeners[name]
-        if found.host in ANY_ADDRESS:
-            raise ToolError(
-                f"{self.file}: {name} listens on all addresses; advertised.listeners must say which one others use"
-            )
-        return found
+        if found.host not in ANY_ADDRESS:
+            return found
+        if name in advertised:
+            raise ToolError(f"{self.file}: advertised.listeners: {name} needs a routable host, not {found.host}")
+        return replace(found, host="localhost")

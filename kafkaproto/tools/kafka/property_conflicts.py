@@ -1,6 +1,6 @@
 """Properties that contradict each other. No node starts with them, though each value obeys its own rule.
 
-Kafka 4.4.0's own tools refuse them too, since they read the file as a node does. Security settings are not checked, and
+Kafka 4.4.0's own tools reject them too, since they read the file as a node does. Security settings are not checked, and
 neither is what only plugins know.
 """
 
@@ -81,10 +81,10 @@ def _listeners(properties: NodeProperties) -> Iterator[str]:
             yield f"{OF_CONTROLLERS} has {name}, and {LISTENERS} has not"
     if not properties.is_broker:
         for name in sorted(own.keys() - controllers):
-            yield f"{LISTENERS} has {name}, which is no controller's, and process.roles has no broker"
+            yield f"{LISTENERS} has {name}, which is not a controller listener, and process.roles has no broker"
     else:
         if not properties.is_controller and (shared := sorted(controllers & own.keys())):
-            yield f"{LISTENERS} has {shared[0]}, which is a controller's, and process.roles has no controller"
+            yield f"{LISTENERS} has {shared[0]}, a controller listener, and process.roles has no controller"
         yield from _between_brokers(properties, (advertised or own).keys() - controllers)
     by_port: dict[int, list[str]] = {}
     for endpoint in own.values():
@@ -106,10 +106,10 @@ def _family(host: str) -> int:
 def _between_brokers(properties: NodeProperties, told: AbstractSet[str]) -> Iterator[str]:
     name, protocol = _text(properties, _BETWEEN_BROKERS).upper(), _text(properties, _PROTOCOL_BETWEEN_BROKERS)
     if name and protocol:
-        yield f"{_BETWEEN_BROKERS} and {_PROTOCOL_BETWEEN_BROKERS} say the same thing; only one may be set"
+        yield f"{_BETWEEN_BROKERS} and {_PROTOCOL_BETWEEN_BROKERS} are alternatives; only one may be set"
     name = name or protocol.upper() or "PLAINTEXT"
     if name not in told:
-        yield f"{_BETWEEN_BROKERS}: brokers talk to each other at {name}, and the broker has no listener of that name"
+        yield f"{_BETWEEN_BROKERS}: the inter-broker listener is {name}, and the broker has no listener of that name"
 
 
 def _protocols(properties: NodeProperties, names: AbstractSet[str], controllers: AbstractSet[str]) -> Iterator[str]:
@@ -126,4 +126,4 @@ def _cordoned(properties: NodeProperties) -> Iterator[str]:
     named = dict.fromkeys(split_list(_text(properties, _CORDONED)))
     texts = split_list(_text(properties, "log.dirs") or _text(properties, "log.dir"))
     if list(named) != ["*"] and not named.keys() <= set(texts):
-        yield f"{_CORDONED} has an entry that is not among log.dirs, as each must be by its very text, or * alone"
+        yield f"{_CORDONED} has an entry that is not among log.dirs; expected exact entries of it, or * alone"

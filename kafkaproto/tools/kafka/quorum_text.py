@@ -25,7 +25,7 @@ def status_lines(cluster_id: str | None, quorum: QuorumInfo) -> Iterator[str]:
         "MaxFollowerLag": 0 if leader is None or last is None else leader.log_end_offset - last.log_end_offset,
         "MaxFollowerLagTimeMs": 0 if leader is None or last is None else _lag_ms(leader, last),
         "CurrentVoters": _nodes(quorum.voters, quorum.endpoints),
-        # The leader does not tell the addresses of observers.
+        # The leader does not return the addresses of observers.
         "CurrentObservers": _nodes(quorum.observers, {}),
     }
     return (f"{name + ':':<24}{value}" for name, value in values.items())

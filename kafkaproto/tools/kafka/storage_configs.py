@@ -1,14 +1,11 @@
-"""The check of configs before a node is formatted (C6).
-
-Each broker config is checked against its rules at the metadata.version with which the cluster is to begin. It doesn't
-matter whether the value is in ``server.properties`` or is the default, or whether it is sensitive. Only values that may
-be shown are printed (C8).
-"""
+"""Checks a node's configs and their defaults against the rules of the initial metadata.version, before formatting."""
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from kafkaproto.config.values import ConfigError
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.tools.kafka.node_properties import NodeProperties
 from kafkaproto.tools.runner import ToolError
@@ -40,13 +37,13 @@ def definitions(constraints: str | None) -> ConfigDef:
 
 
 def violations(properties: NodeProperties, configs: ConfigDef, metadata_version: int) -> list[Violation]:
-    """What the file and the defaults break, ordered by the names of the configs.
-
-    Rules by metadata.version are for brokers. A node that is only a controller has only the rules that hold at every
-    level.
-    """
+    """The violations, by config name. Rules that depend on metadata.version apply only to brokers."""
     texts = {name: key.default_text for name, key in configs.keys.items()}
-    texts.update(properties.texts)
+    for name in properties.texts:
+        texts.pop(name, None)
+        # A secret that formatting does not need may be mounted only when the node starts.
+        with suppress(ConfigError):
+            texts[name] = properties.texts[name]
     # In Kafka, each of the two is the default of the other.
     for alias, other in ((_NODE_ID, _OLD_NODE_ID), (_OLD_NODE_ID, _NODE_ID)):
         if alias not in properties.texts and other in properties.texts:

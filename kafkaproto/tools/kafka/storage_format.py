@@ -1,8 +1,4 @@
-"""``kafka-storage format``: everything is found out and checked before anything is written.
-
-The order of steps, the lines and the refusals are those of Kafka 4.4.0's tool. That tool has no ``--dry-run`` and does
-not check configs (C6).
-"""
+"""``kafka-storage format``: plans and checks everything before it writes, in the order of Kafka 4.4.0's tool."""
 
 from __future__ import annotations
 
@@ -19,18 +15,28 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
+from kafkaproto.protocol.levels import SCRAM_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, MetadataVersionFacts
 from kafkaproto.records.errors import FileError
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, read_meta_properties
-from kafkaproto.records.storage_format import first_voter, format_directory, write_first_snapshot
+from kafkaproto.records.storage_format import (
+    first_voter,
+    format_directory,
+    write_bootstrap_checkpoint,
+    write_first_snapshot,
+)
+from kafkaproto.secrets import HIDDEN
 from kafkaproto.tools.kafka.feature_levels import FACTS, latest, metadata_version, parse_level
 from kafkaproto.tools.kafka.node_properties import NodeProperties
+from kafkaproto.tools.kafka.storage_scram import parse_credential
 from kafkaproto.tools.runner import ToolError
 from kafkaproto.uuids import random_uuid, uuid_from_text
 
 if TYPE_CHECKING:
+    from kafkaproto.messages import UserScramCredentialRecord
     from kafkaproto.messages.voters_record import Voter
 
+_SNAPSHOT_LEVEL = metadata_version("4.4-IV0").level
 _VOTER = re.compile(r"(?P<id>[0-9]+)@(?P<host>\[[^\]]+\]|[^:\[\]]+):(?P<port>[0-9]{1,5}):(?P<directory>[A-Za-z0-9_-]+)")
 
 
@@ -49,13 +55,16 @@ class Format:
     voters: Sequence[Voter]
     metadata_directory_id: uuid.UUID
     folders: Sequence[Path]
+    credentials: Sequence[UserScramCredentialRecord] = ()
+    skipped: Sequence[str] = ()
+    """The errors of unreadable data directories."""
 
     @property
     def is_voter(self) -> bool:
         return any(voter.voter_id == self.properties.node_id for voter in self.voters)
 
     def kind(self, folder: Path) -> str:
-        """What Kafka calls this kind of folder."""
+        """What Kafka calls this kind of directory."""
         if folder != self.properties.metadata_dir:
             return "data directory"
         if not self.voters:
@@ -63,11 +72,14 @@ class Format:
         return "dynamic metadata voter directory" if self.is_voter else "dynamic metadata directory"
 
     def bootstrap_line(self) -> str:
-        """The finalized levels in Java's form, as Kafka's tool prints them."""
-        records = ", ".join(
-            f"ApiMessageAndVersion(FeatureLevelRecord(name='{name}', featureLevel={level}) at version 0)"
-            for name, level in self.levels.items()
-        )
+        """The bootstrap records as Kafka's tool prints them, but without the SCRAM keys."""
+        texts = [f"FeatureLevelRecord(name='{name}', featureLevel={level})" for name, level in self.levels.items()]
+        texts += [
+            f"UserScramCredentialRecord(name='{user.name}', mechanism={user.mechanism}, salt={HIDDEN}, "
+            f"storedKey={HIDDEN}, serverKey={HIDDEN}, iterations={user.iterations})"
+            for user in self.credentials
+        ]
+        records = ", ".join(f"ApiMessageAndVersion({text} at version 0)" for text in texts)
         return (
             f"Bootstrap metadata: BootstrapMetadata(records=[{records}], "
             f"metadataVersionLevel={self.version.level}, source=format command)"
@@ -79,23 +91,29 @@ def plan(arguments: argparse.Namespace, properties: NodeProperties, source: rand
     version, chosen = chosen_levels(arguments, properties)
     directory_id, voters = _voters(arguments, properties, source)
     kraft_version = _kraft_version(chosen, properties)
-    folders = _folders_to_format(arguments, properties)
+    credentials = [parse_credential(text) for text in getattr(arguments, "add_scram", ())]
+    if credentials and version.level < SCRAM_LEVEL:
+        raise ToolError(f"--add-scram needs metadata.version 3.5-IV2 or later, not {version.version}")
+    folders, skipped = _directories_to_format(arguments, properties)
     levels = bootstrap_feature_levels(FACTS, version.level, chosen)
     return Format(
-        properties, arguments.cluster_id, version, levels, kraft_version, voters, directory_id, tuple(folders)
-    )
+        properties, arguments.cluster_id, version, levels, kraft_version, voters, directory_id, tuple(folders),
+        credentials, skipped,
+    )  # fmt: skip
 
 
 def write(planned: Format, source: random.Random) -> None:
-    """Format the folders. Raises ``ToolError`` for what the operating system refuses."""
+    """Format the directories. Raises ``ToolError`` for I/O errors."""
+    # Below 4.4's levels, the node may run a release that reads only bootstrap.checkpoint.
+    write_bootstrap = write_first_snapshot if planned.version.level >= _SNAPSHOT_LEVEL else write_bootstrap_checkpoint
     for folder in planned.folders:
         is_metadata = folder == planned.properties.metadata_dir
         directory_id = planned.metadata_directory_id if is_metadata else random_uuid(source)
         try:
             if is_metadata and planned.properties.is_controller:
-                write_first_snapshot(
+                write_bootstrap(
                     folder, planned.levels, timestamp=time.time_ns() // 1_000_000,
-                    kraft_version=planned.kraft_version, voters=planned.voters,
+                    kraft_version=planned.kraft_version, voters=planned.voters, records=planned.credentials,
                 )  # fmt: skip
             format_directory(folder, MetaProperties(planned.cluster_id, planned.properties.node_id, directory_id))
         except OSError as error:
@@ -117,14 +135,14 @@ def chosen_levels(
     if arguments.release_version is not None:
         if level is not None:
             raise ToolError(
-                "--release-version and --feature metadata.version both say the level; give --release-version alone"
+                "--release-version and --feature metadata.version both set the level; give --release-version alone"
             )
         version = metadata_version(arguments.release_version)
     elif level is not None:
         found = next((version for version in FACTS.metadata_versions if version.level == level), None)
         if found is None:
             ends = FACTS.metadata_versions[0].level, FACTS.metadata_versions[-1].level
-            raise ToolError(f"there is no metadata.version {level}; levels are {ends[0]} to {ends[1]}")
+            raise ToolError(f"unknown metadata.version {level}; levels are {ends[0]} to {ends[1]}")
         version = found
     else:
         version = FACTS.metadata_versions[-1] if properties.allows_unstable_versions else latest()
@@ -137,7 +155,7 @@ def chosen_levels(
 
 def _check_level(name: str, wanted: int, version: MetadataVersionFacts, chosen: Mapping[str, int]) -> None:
     if name not in FACTS.features:
-        raise ToolError(f"there is no feature {name!r}; known are {', '.join(sorted(FACTS.features))}")
+        raise ToolError(f"unknown feature {name!r}; known are {', '.join(sorted(FACTS.features))}")
     found = next((known for known in FACTS.features[name].levels if known.level == wanted), None)
     if found is None:
         raise ToolError(f"feature {name} has no level {wanted}")
@@ -153,7 +171,7 @@ def _check_level(name: str, wanted: int, version: MetadataVersionFacts, chosen: 
 def _voters(
     arguments: argparse.Namespace, properties: NodeProperties, source: random.Random
 ) -> tuple[uuid.UUID, list[Voter]]:
-    """The id of the metadata folder, and the voters that the snapshot names."""
+    """The id of the metadata directory, and the voters that the snapshot names."""
     dynamic = arguments.standalone or arguments.initial_controllers is not None
     if properties.has_static_voters and dynamic:
         raise ToolError(
@@ -192,7 +210,7 @@ def parse_voters(text: str, listener: str) -> list[Voter]:
         except ValueError as error:
             raise ToolError(f"--initial-controllers: {entry}: {error}") from None
         if voter_id >= 2**31 or not 0 < port < 2**16:
-            raise ToolError(f"--initial-controllers: {entry}: no id or no port has that number")
+            raise ToolError(f"--initial-controllers: {entry}: the id or port is out of range")
         if voter_id in voters:
             raise ToolError(f"--initial-controllers: {voter_id} is given more than once")
         voters[voter_id] = first_voter(voter_id, directory_id, listener, _host(match["host"]), port)
@@ -200,7 +218,7 @@ def parse_voters(text: str, listener: str) -> list[Voter]:
 
 
 def _host(text: str) -> str:
-    """The host without brackets. An address of IPv6 has the form that Java gives it, with all its groups."""
+    """The host without brackets. An IPv6 address is expanded, as Java does."""
     host = text.strip("[]")
     try:
         address = ipaddress.IPv6Address(host)
@@ -222,20 +240,24 @@ def _kraft_version(chosen: Mapping[str, int], properties: NodeProperties) -> int
     return level
 
 
-# -- folders
+# -- directories
 
 
-def _folders_to_format(arguments: argparse.Namespace, properties: NodeProperties) -> list[Path]:
-    """The folders that aren't formatted yet. With ``--ignore-formatted``, the others are left as they are."""
-    empty, formatted = [], []
+def _directories_to_format(arguments: argparse.Namespace, properties: NodeProperties) -> tuple[list[Path], list[str]]:
+    """The unformatted directories, and the errors of those that are skipped, as a failed JBOD disk is."""
+    empty, formatted, skipped = [], [], []
     for folder in properties.folders:
         meta = folder / META_PROPERTIES_FILE
         try:
-            found = read_meta_properties(meta) if meta.exists() else None
-        except FileError as error:
-            raise ToolError(str(error)) from None
-        except OSError as error:
-            raise ToolError(f"{meta}: {error.strerror or error}") from None
+            found = read_meta_properties(meta)
+        except FileNotFoundError:
+            found = None
+        except (FileError, OSError) as error:
+            reason = f"{meta}: {error.strerror or error}" if isinstance(error, OSError) else str(error)
+            if folder == properties.metadata_dir:
+                raise ToolError(reason) from None
+            skipped.append(reason)
+            continue
         if found is None:
             _check_place(folder)
             empty.append(folder)
@@ -251,11 +273,11 @@ def _folders_to_format(arguments: argparse.Namespace, properties: NodeProperties
         raise ToolError(
             f"{formatted[0]} is formatted already; --ignore-formatted leaves it as it is and formats the others"
         )
-    return empty
+    return empty, skipped
 
 
 def _check_place(folder: Path) -> None:
-    """Raise ``ToolError`` if a folder can't be made or written there."""
+    """Raise ``ToolError`` if the directory can't be created or written."""
     there = next(ancestor for ancestor in (folder, *folder.absolute().parents) if ancestor.exists())
     if not there.is_dir():
         raise ToolError(f"{folder}: {there} is not a directory")

@@ -1,4 +1,4 @@
-"""``kafka-storage info``: what a node's log folders hold, and what is wrong with them."""
+"""``kafka-storage info``: the contents and problems of a node's log directories."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kafkaproto.uuids import uuid_to_text
 
 
 def info(properties: NodeProperties) -> tuple[list[str], bool]:
-    """The lines, in the form of Kafka 4.4.0's tool, and whether all is well."""
+    """The lines, in the form of Kafka 4.4.0's tool, and whether there is no problem."""
     found: list[str] = []
     problems: list[str] = []
     first: MetaProperties | None = None

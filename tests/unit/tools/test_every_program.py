@@ -121,4 +121,4 @@ def test_a_reader_that_goes_away_as_head_does_is_no_traceback(
         process.stdout.close()
         err = process.stderr.read()
     assert process.returncode == code
-    assert err == ("kafka-features: there is no feature 'no'\n" if code == 1 else "")
+    assert err == ("kafka-features: unknown feature 'no'\n" if code == 1 else "")

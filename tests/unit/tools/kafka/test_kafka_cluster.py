@@ -296,7 +296,7 @@ def test_a_peer_that_is_not_kafka(controller: Served, capsys: Capture) -> None:
     ("text", "why"),
     [
         ("security.protocol=SASL_SSL", "sasl.mechanism: must be one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTH"),
-        ("request.timeout.ms=soon", "request.timeout.ms: not a whole number"),
+        ("request.timeout.ms=soon", "request.timeout.ms: not an integer"),
     ],
 )
 def test_settings_that_can_not_be_used(capsys: Capture, tmp_path: Path, text: str, why: str) -> None:

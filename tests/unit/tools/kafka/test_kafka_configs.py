@@ -251,7 +251,7 @@ def test_describe_at_a_controller(run: Run, nodes: Cluster) -> None:
     assert (code, out) == (0, "The broker '1' doesn't exist and doesn't have dynamic config.\n")
     for kind in ("topics", "groups", "client-metrics"):
         code, out, err = run(*nodes.at_controller, "--entity-type", kind, "--describe")
-        assert (code, out, err.count("\n"), f"can't say which {kind}" in err) == (1, "", 1, True)
+        assert (code, out, err.count("\n"), f"can't list {kind}" in err) == (1, "", 1, True)
     code, out, _ = run(*nodes.at_controller, "--topic", "a", "--describe", "--all")
     assert (code, out) == (0, "All configs for topic a are:\n")
 
@@ -291,7 +291,7 @@ def test_describe_groups_and_client_metrics(run: Run, nodes: Cluster) -> None:
         # With all of them it doesn't matter whether any is set.
         assert run(*nodes.at_broker, "--describe", option, "no", "--all")[1].startswith(f"All configs for {noun} no")
         code, _, err = run(*nodes.at_controller, "--describe", option, "no")
-        assert (code, "(ListConfigResources: " in err) == (1, True)
+        assert (code, "use --bootstrap-server" in err) == (1, True)
 
 
 def test_brokers_that_know_of_subscriptions_alone(run: Run, nodes: Cluster) -> None:
@@ -300,8 +300,11 @@ def test_brokers_that_know_of_subscriptions_alone(run: Run, nodes: Cluster) -> N
     nodes.first.handlers[74] = ListConfigResourcesResponse(config_resources=[ConfigResource(resource_name="s")])
     code, out, _ = run(*nodes.at_broker, "--describe", "--entity-type", "client-metrics")
     assert (code, out) == (0, "Dynamic configs for client-metric s are:\n")
-    code, out, err = run(*nodes.at_broker, "--describe", "--entity-type", "groups")
-    assert (code, out, "ListConfigResources" in err) == (1, "", True)
+    assert run(*nodes.at_broker, "--describe", "--group", "g") == (0, "Dynamic configs for group g are:\n", "")
+
+
+def test_all_configs_of_an_unlisted_broker_is_a_failure(run: Run, nodes: Cluster) -> None:
+    assert run(*nodes.at_broker, "--describe", "--broker", "77", "--all")[:2] == (1, "")
 
 
 def test_c8_values_that_a_server_should_not_have_told(run: Run, nodes: Cluster) -> None:
@@ -335,12 +338,12 @@ def test_describe_refused(run: Run, nodes: Cluster) -> None:
         "--alter --entity-type brokers --add-config a=b",
         "--alter --entity-type brokers --add-config a=b --add-config-file f --broker-defaults",
         "--alter --broker 1 --add-config a=b --add-config-file f",
-        "--alter --broker 1 --add-config a=b --all",
+        "--alter --broker 1 --add-config a=b --add-config c=d",
         "--describe --broker 1 --add-config a=b",
         "--describe --broker x",
         "--describe --broker 2147483648",
         "--describe --entity-type brokers --entity-name x",
-        "--describe --entity-type brokers --entity-name 1 --entity-default",
+        "--alter --entity-type brokers --entity-name 1 --entity-default --add-config a=b",
         "--describe --entity-type topics --entity-default",
         "--describe --entity-type users",
         "--describe --entity-type ips --entity-name 1.2.3.4",

@@ -127,8 +127,8 @@ def test_describe_at_a_node_that_is_not_there(run: Run, mock: MockController, tm
 def test_levels_that_no_release_has() -> None:
     (line,) = description_lines(NodeApiVersions({}, {"metadata.version": (7, 99)}, {}, -1))
     assert "SupportedMinVersion: 3.3-IV3 " in line
-    assert "SupportedMaxVersion: UNKNOWN [99] " in line
-    assert line.endswith("FinalizedVersionLevel: UNKNOWN [0]      Epoch: -")
+    assert "SupportedMaxVersion: UNKNOWN 99 " in line
+    assert line.endswith("FinalizedVersionLevel: UNKNOWN 0        Epoch: -")
 
 
 def test_d2_blocked_decommissioned_upgraded(run: Run, mock: MockController) -> None:

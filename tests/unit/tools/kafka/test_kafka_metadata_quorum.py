@@ -242,10 +242,10 @@ def _files(folder: Path, node_id: int, listener: str, directory: uuid.UUID) -> N
     ("file", "line", "instead", "says"),
     [
         ("server.properties", "node.id=7", "", "node.id or broker.id is missing"),
-        ("server.properties", "node.id=7", "node.id=x", "is no number"),
+        ("server.properties", "node.id=7", "node.id=x", "expected an integer"),
         ("server.properties", "process.roles=controller", "process.roles=broker", "no controller"),
         ("server.properties", "listeners=CONTROLLER://a:1", "listeners=a:1", "is no listener"),
-        ("server.properties", "listeners=CONTROLLER://a:1", "listeners=OTHER://a:1", "none of the controller"),
+        ("server.properties", "listeners=CONTROLLER://a:1", "listeners=OTHER://a:1", "not among listeners"),
         ("server.properties", "listeners=CONTROLLER://a:1", "listeners=CONTROLLER://a:0", "port 0"),
         ("data/meta.properties", f"directory.id={uuid_to_text(A)}", "", "directory.id is missing"),
         ("data/meta.properties", f"directory.id={uuid_to_text(A)}", "directory.id=AAAA", "'AAAA' is no uuid"),

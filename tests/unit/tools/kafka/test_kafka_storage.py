@@ -11,6 +11,7 @@ import pytest
 
 from kafkaproto.messages import FeatureLevelRecord, KRaftVersionRecord, VotersRecord
 from kafkaproto.messages.base import Message
+from kafkaproto.records.snapshot import SnapshotReader
 from kafkaproto.records.state_files import read_meta_properties
 from kafkaproto.uuids import uuid_to_text
 from tests.unit.tools.kafka.storage_node import CLUSTER_ID, OTHER_DIRECTORY, OWN_DIRECTORY, Node, run
@@ -48,6 +49,10 @@ def test_standalone(node: Node) -> None:
     (voter,) = voters.voters
     assert (voter.voter_id, voter.voter_directory_id) == (1, first.directory_id)
     assert [(one.name, one.host, one.port) for one in voter.endpoints] == [("CONTROLLER", "127.0.0.1", 19093)]
+    # Controllers before 4.4 would never copy levels from this snapshot into their log.
+    assert not levels(rest)
+    with SnapshotReader(node.first / "bootstrap.checkpoint") as reader:
+        rest = [entry.message for entry in reader]
     assert list(levels(rest).items()) == [
         ("metadata.version", 27), ("eligible.leader.replicas.version", 1), ("group.version", 1),
         ("transaction.version", 2),
@@ -153,7 +158,7 @@ def test_dry_run(node: Node) -> None:
     [
         ("", "one of --standalone"),
         ("-I x", "id@host:port:directory"),
-        ("-I 1@h:0:JEXY6aqzQY-32P5TStzaFg", "no port"),
+        ("-I 1@h:0:JEXY6aqzQY-32P5TStzaFg", "out of range"),
         ("-I 1@h:1:short", "no uuid"),
         ("-I 1@h:1:JEXY6aqzQY-32P5TStzaFg,1@h:1:JEXY6aqzQY-32P5TStzaFg", "more than once"),
         ("-N -r 9.9", "3.3-IV3"),
@@ -161,7 +166,7 @@ def test_dry_run(node: Node) -> None:
         ("-N -f metadata.version=34", "not yet stable"),
         ("-N -f metadata.version=50", "7 to 34"),
         ("-N -r 4.1 -f metadata.version=20", "--release-version alone"),
-        ("-N -f nope=1", "no feature 'nope'"),
+        ("-N -f nope=1", "unknown feature 'nope'"),
         ("-N -f group.version=9", "no level 9"),
         ("-N -f kraft.version=0", "makes the quorum dynamic"),
         ("-N -f metadata.version=20 -f eligible.leader.replicas.version=1", "needs metadata.version 23"),
@@ -179,13 +184,13 @@ def test_refusals(node: Node, arguments: str, words: str) -> None:
     ("changes", "words"),
     [
         ({"process_roles": None}, "process.roles is missing"),
-        ({"process_roles": "king"}, "no role"),
+        ({"process_roles": "king"}, "expected broker"),
         ({"node_id": None}, "node.id is missing"),
-        ({"node_id": "x"}, "no number"),
+        ({"node_id": "x"}, "expected an integer"),
         ({"controller_quorum_bootstrap_servers": None}, "the quorum can't be found"),
         ({"listeners": None}, "listeners is missing"),
         ({"listeners": "PLAINTEXT://:9"}, "CONTROLLER is not among listeners"),
-        ({"listeners": "CONTROLLER://0.0.0.0:9093"}, "advertised.listeners must say"),
+        ({"advertised_listeners": "CONTROLLER://0.0.0.0:9093"}, "needs a routable host"),
         ({"controller_quorum_voters": "1@h:1"}, "takes? that out"),
         ({"process_roles": "broker"}, "--standalone is for controllers"),
     ],
@@ -205,12 +210,29 @@ def test_no_such_file(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("below", ["", "/below", "/far/below"])
 def test_a_file_in_the_place_of_a_directory(node: Node, below: str) -> None:
-    """Found before the other directory is formatted; Kafka's tool passes over such a one."""
-    node.write(log_dirs=f"{node.first},{node.file}{below}")
+    """As in Kafka, this is fatal only for the metadata directory."""
+    node.write(log_dirs=f"{node.file}{below},{node.first}")
     before = node.content()
     code, out, err = run(*node.format("-s"))
     assert (code, out, err.count("\n"), node.content()) == (1, "", 1, before)
-    assert f"{node.file} is not a directory" in err
+    assert "Not a directory" in err
+    node.write(log_dirs=f"{node.first},{node.file}{below}")
+    code, out, _ = run(*node.format("-s"))
+    assert (code, out.count("Skipping"), out.count("Formatting")) == (0, 1, 1)
+
+
+def test_argument_files(tmp_path: Path) -> None:
+    file = tmp_path / "arguments"
+    file.write_bytes(b"\xef\xbb\xbf-r\r\n4.0\r\n")
+    assert run("version-mapping", f"@{file}") == run("version-mapping", "-r", "4.0")
+    file.write_text(f"@{file}")
+    assert "name itself" in run(f"@{file}")[2]
+
+
+@pytest.mark.parametrize(("fields", "code"), [("name=a,password=canary", 0), ("name=a,password=x,canary", 1)])
+def test_scram_secrets_are_not_printed(node: Node, fields: str, code: int) -> None:
+    done = run(*node.format("-s", "-S", f"SCRAM-SHA-256=[{fields}]"))
+    assert (done[0], "canary" in str(done), "storedKey=[hidden]" in done[1]) == (code, False, not code)
 
 
 def test_empty_entries_among_the_initial_controllers(node: Node) -> None:

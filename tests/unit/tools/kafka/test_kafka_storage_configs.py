@@ -33,7 +33,7 @@ def test_c6_a_violation_leaves_everything_untouched(node: Node, dry: tuple[str, 
     assert [one.split(":")[1].strip() for one in named] == [
         "log.segment.bytes=1048576", "num.io.threads=8 (the default)", "ssl.key.password=[hidden]",
     ]  # fmt: skip
-    assert "3 configs can't be so at metadata.version 4.4-IV2 (33); nothing was formatted" in last
+    assert "3 configs invalid at metadata.version 4.4-IV2 (33); nothing was formatted" in last
     assert CANARY not in err + out
 
 

@@ -1,0 +1,146 @@
+"""Every mutating command under every default fault, with a valid and with an invalid target.
+
+The short form injects faults only at writes and DescribeQuorum. KAFKAPROTO_ROUNDS above 1 tries every request.
+"""
+
+import os
+import uuid
+from importlib import import_module
+
+import pytest
+
+from kafkaproto.client import decommission
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.messages import BrokerRegistrationRequest, BrokerRegistrationResponse
+from kafkaproto.messages.broker_registration_request import Feature, Listener
+from kafkaproto.protocol.releases import registered_features
+from kafkaproto.uuids import uuid_to_text
+from mockcontroller import every_fault, running_cluster
+from mockcontroller.failure_points.points import DEFAULT_FAULTS
+from mockcontroller.failure_points.report import Outcome
+from tests.unit.tools.in_process import run
+
+LONG = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
+WRITES = (
+    "UnregisterBroker", "UnregisterController", "ControllerRegistration", "AddRaftVoter", "RemoveRaftVoter",
+    "UpdateFeatures", "IncrementalAlterConfigs", "AlterClientQuotas", "AlterUserScramCredentials", "DescribeQuorum",
+)  # fmt: skip
+SHORT_FAULTS = ",".join(f"{fault}@{api}" for fault in DEFAULT_FAULTS.split(",") for api in WRITES)
+CLUSTER = {
+    "nodes": "1=4.4,2=4.4,3=4.4",
+    "register": ["9=4.4"],
+    "topic": ["t"],
+    "controller_quorum_fetch_timeout_ms": 20,
+}
+STOCK = {"nodes": "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"}
+ABSENT_VOTER = {"voters": [1, 2, 3, 9]}
+OBSERVER = {"nodes": "1=4.4,2=4.4,3=4.4,4=4.4", "voters": [1, 2, 3]}
+CONTROLLER, BROKER = "--bootstrap-controller", "--bootstrap-server"
+BOTH = (CONTROLLER, BROKER)
+OTHER_DIRECTORY = "MvDxzVmcRsaTz33bUuRU6A"
+ADD_AND_DELETE = "configs {at} --alter --user a --add-config %s;configs {at} --alter --user {target} --delete-config %s"
+
+# Commands (only the last one has the target), valid target, invalid target, routes, cluster options.
+COMMANDS = [
+    ("cluster unregister {at} --id {target}", 7, 8, BOTH, {}),
+    ("cluster unregister-controller {at} --id {target}", 9, 8, BOTH, {}),
+    ("cluster decommission-controller {at} --id {target}", 9, 8, BOTH, {"metadata_version": "4.0"}),
+    ("cluster decommission-controller {at} --reregister --id {target}", 9, 3, [CONTROLLER], STOCK),
+    ("cluster decommission-controller {at} --reregister -i {target}", 9, 8, [CONTROLLER], {}),
+    ("metadata-quorum {at} remove-controller -i 9 -d {target}", "{directory}", OTHER_DIRECTORY, BOTH, ABSENT_VOTER),
+    ("metadata-quorum {at} remove-controller -i 9 -d {target} --unregister", "{directory}", OTHER_DIRECTORY, BOTH,
+     ABSENT_VOTER),
+    ("metadata-quorum {at} add-controller", 4, 3, BOTH, OBSERVER),
+    ("features {at} upgrade --release-version {target}", 4.4, 3.9, BOTH, {"metadata_version": "4.0"}),
+    ("features {at} downgrade --feature transaction.version={target}", 1, 9, BOTH, {}),
+    ("features {at} disable --feature {target}", "group.version", "metadata.version", BOTH, {}),
+    ("configs {at} --alter --topic {target} --add-config retention.ms=1", "t", "nosuch", BOTH, {}),
+    (ADD_AND_DELETE % ("producer_byte_rate=1", "producer_byte_rate"), "a", "b", [BROKER], {}),
+    (ADD_AND_DELETE % ("SCRAM-SHA-256=[password=x]", "SCRAM-SHA-256"), "a", "b", [BROKER], {}),
+]  # fmt: skip
+
+
+@pytest.fixture(autouse=True)
+def short_waits(monkeypatch):
+    monkeypatch.setattr(decommission, "SILENCE_S", 0.01)
+    monkeypatch.setattr(decommission, "READ_BACK_S", 0)
+    monkeypatch.setattr("kafkaproto.client.observer._WAIT_MS", 0)
+
+
+def register_broker(mock):
+    request = BrokerRegistrationRequest(
+        broker_id=7,
+        cluster_id=mock.cluster_id,
+        incarnation_id=uuid.UUID(int=777),
+        log_dirs=[uuid.UUID(int=778)],
+        listeners=[Listener(name="PLAINTEXT", host="127.0.0.1", port=1)],
+        features=[
+            Feature(name=name, min_supported_version=low, max_supported_version=high)
+            for name, (low, high) in registered_features("4.4").items()
+        ],
+    )
+    with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+        admin.request(request, BrokerRegistrationResponse)
+
+
+def directory_id(mock, node_id):
+    with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+        quorum = admin.describe_metadata_quorum()
+    replicas = (*quorum.voters, *quorum.observers)
+    return next(uuid_to_text(replica.directory_id) for replica in replicas if replica.replica_id == node_id)
+
+
+def run_commands(commands, mock, route, target, directory):
+    settings = "retry.backoff.ms=5\n"
+    if "cluster unregister " in commands:
+        register_broker(mock)
+    if "add-controller" in commands:
+        (directory / "meta.properties").write_text(f"directory.id={directory_id(mock, target)}")
+        settings += f"node.id={target}\nprocess.roles=controller\nlog.dirs={directory}\n"
+        settings += f"controller.listener.names=CONTROLLER\nlisteners=CONTROLLER://{mock.node(target).bootstrap}"
+    if target == "{directory}":
+        target = directory_id(mock, 9)
+    (directory / "settings").write_text(settings)
+    address = mock.bootstrap if route == CONTROLLER else mock.bootstrap_server
+    at = f"{route} {address} --command-config {directory / 'settings'}"
+    for command in commands.format(at=at, target=target).split(";"):
+        tool, *arguments = command.split()
+        yield run(import_module(f"kafkaproto.tools.kafka.kafka_{tool.replace('-', '_')}").main, *arguments)
+
+
+@pytest.mark.parametrize(
+    ("commands", "target", "valid", "route", "options"),
+    [
+        (commands, target, target == good, route, options)
+        for commands, good, bad, routes, options in COMMANDS
+        for route in routes
+        for target in (good, bad)
+    ],
+)
+def test_no_false_success(tmp_path, commands, target, valid, route, options):
+    def client(mock):
+        *setup, (code, out, err) = run_commands(commands, mock, route, target, tmp_path)
+        assert all(done[0] == 0 for done in setup), setup
+        assert code == (0 if valid else 1), out + err
+
+    options = CLUSTER | options | ({"broker_listen": "127.0.0.1:0"} if route == BROKER else {})
+    # The tools redirect stdout, so they can't share the process.
+    report = every_fault(client, jobs=1, faults=DEFAULT_FAULTS if LONG else SHORT_FAULTS, **options)
+    print(f"\n{len(report.results)} cases, {len(report.wrong)} with an unknown outcome")
+    # A broker does not show controller registrations.
+    unreadable = valid and route == BROKER and ("unregister-controller" in commands or "--unregister" in commands)
+    for result in report.wrong:
+        assert unreadable, (result.name, result.outcome, result.difference, result.output)
+        assert result.outcome is Outcome.FALSE_FAILURE
+        assert "the outcome is unknown" in result.output
+
+
+@pytest.mark.parametrize("fault", ["elect", "kill", "drop=before", "drop=after", "error=NOT_LEADER_OR_FOLLOWER"])
+@pytest.mark.parametrize("skip", range(4))
+def test_reregister_survives_faults_at_fetches(tmp_path, fault, skip):
+    """every-fault takes fetches for polling, and leaves them alone."""
+    with running_cluster(**CLUSTER | STOCK) as mock:
+        injected = mock.fault(f"Fetch {fault} skip={skip}")
+        ((code, _, err),) = run_commands(COMMANDS[3][0], mock, CONTROLLER, 9, tmp_path)
+        assert (code, injected.hits) == (0, 1), err
+        assert mock.registrations[9].features[-1].name == "__decommissioned_controller"
