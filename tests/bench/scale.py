@@ -21,6 +21,7 @@ from kafkaproto.protocol.error_fields import errors_of
 from tests.bench import programs
 from tests.bench.rows import Row
 from tests.large_cluster import build_registration, write_cluster
+from tests.unit.handlers.test_acls import FOR_ALL
 from tests.unit.storage.client import Client
 
 MOCK = [sys.executable, "-m", "mockcontroller"]
@@ -131,7 +132,19 @@ def compare_with_kfake(kfake):
 
 
 def compare_sizes(small, large):
-    command = [*LISTENING, "--control", "127.0.0.1:0", "--from"]
+    all_acls = messages.DescribeAclsRequest(
+        **FOR_ALL, resource_name_filter=None, principal_filter=None, host_filter=None
+    )
+    command = [
+        *LISTENING,
+        "--authorizer",
+        "standard",
+        "--super-users",
+        "User:ANONYMOUS",
+        "--control",
+        "127.0.0.1:0",
+        "--from",
+    ]
     with serve(*command, large) as mock, serve(*command, small) as smaller, serve(*LISTENING, "--from", large) as plain:
         for case, build_request in {
             "CreateTopics": create_topics,
@@ -152,6 +165,8 @@ def compare_sizes(small, large):
 
             for name, job in {
                 "Metadata of all topics": lambda: client.frame(*ALL_TOPICS),
+                "DescribeAcls of all": lambda: client.frame(all_acls, 3),
+                "ElectLeaders of all": lambda: client.frame(messages.ElectLeadersRequest(topic_partitions=None), 2),
                 "GET /state": lambda: mock.call("state"),
                 "GET /upgrade": lambda: mock.call("upgrade"),
                 "a fork": lambda: mock.call("fork", b"{}"),

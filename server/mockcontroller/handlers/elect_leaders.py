@@ -12,15 +12,18 @@ Without a list all partitions are meant, and those that need no election are lef
 
 from __future__ import annotations
 
+from itertools import islice
+
 from kafkaproto.messages import ElectLeadersRequest, ElectLeadersResponse
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.elect_leaders_response import PartitionResult, ReplicaElectionResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
+from mockcontroller.decisions.partitions.bulk_changes import write_batches
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, PartitionChange
-from mockcontroller.decisions.partitions.events import PartitionChanges, find_partition
-from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.decisions.partitions.events import BATCH_SIZE, PartitionChanges, find_partition
+from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
@@ -35,7 +38,7 @@ NOT_AVAILABLE = {
 
 
 @writes(ApiKey.ELECT_LEADERS)
-def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult:
+def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
     """Elect the leaders that can be."""
     request = context.request.body
     assert isinstance(request, ElectLeadersRequest)
@@ -47,25 +50,26 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult:
         asked = [(name, list(topics.partitions(topic_id))) for topic_id, name in topics.items()]
     else:
         asked = [(partition.topic, partition.partitions) for partition in request.topic_partitions]
-    changes = PartitionChanges(node)
-    answer = ElectLeadersResponse()
-    records: list[Message] = []
-    for name, indexes in asked:
-        results = []
-        for index in indexes:
+    results = [ReplicaElectionResult(topic=name) for name, _ in asked]
+    response = ElectLeadersResponse(replica_election_results=results)
+    remaining = ((topic, index) for topic, (_, indexes) in zip(results, asked, strict=True) for index in indexes)
+
+    def build_batch() -> list[Message] | None:
+        changes, batch, records = PartitionChanges(node), list(islice(remaining, BATCH_SIZE)), []
+        for topic, index in batch:
             result = PartitionResult(partition_id=index, error_message=None)
             try:
-                records.append(_elected(node, changes, election, name, index))
+                records.append(_elected(node, changes, election, topic.topic, index))
             except ApiError as error:
                 result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
             if request.topic_partitions is not None or result.error_code != ErrorCode.ELECTION_NOT_NEEDED:
-                results.append(result)
-        answer.replica_election_results.append(ReplicaElectionResult(topic=name, partition_result=results))
-    return (
-        ControllerResult.writes(answer, data_batch(node, *records))
-        if records
-        else ControllerResult.nothing_to_write(answer)
-    )
+                topic.partition_result.append(result)
+        return records if batch else None
+
+    if sum(len(indexes) for _, indexes in asked) > BATCH_SIZE:
+        return DeferredResult(lambda: write_batches(node, build_batch), lambda *_: ControllerResult(response))
+    records = build_batch()
+    return ControllerResult(response, (data_batch(node, *records),) if records else ())
 
 
 def _elected(node: NodeState, changes: PartitionChanges, election: Election, name: str, index: int) -> Message:

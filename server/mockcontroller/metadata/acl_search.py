@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
-from mockcontroller.metadata.acls import WILDCARD, Acl, Acls
+from mockcontroller.metadata.acls import WILDCARD, Acl, AclPattern, Acls
 
 
 class AclFilter(NamedTuple):
@@ -40,34 +41,32 @@ class AclFilter(NamedTuple):
 
 
 class AclSearch:
-    """Finds what filters match.
+    """Finds the ACLs that filters match, in time proportional to filters plus ACLs.
 
-    The first filter that names certain fields has all ACLs put into a table by those fields, and the others look there:
-    the time grows with the filters and with the ACLs, not with the product of both.
+    A filter that names a resource searches only that resource's ACLs. The first filter that sets certain fields builds
+    a table by those fields, which later filters reuse.
     """
 
     def __init__(self, acls: Acls) -> None:
-        self._acls = list(acls.items())
-        self._prefix_lengths = acls.prefix_lengths
-        self._tables: dict[tuple[int, ...], dict[tuple[object, ...], list[int]]] = {}
+        self._acls = acls
+        self._tables: dict[object, dict[tuple[object, ...], list[tuple[uuid.UUID, Acl]]]] = {}
 
     def matching(self, wanted: AclFilter) -> list[tuple[uuid.UUID, Acl]]:
-        """The ACLs with their ids, in ascending order of these."""
-        places = [place for exact in wanted.exactly(self._prefix_lengths) for place in self._places(exact)]
-        return [self._acls[place] for place in sorted(places)]
+        """The ACLs with their ids, in id order."""
+        entries = (entry for exact in wanted.exactly(self._acls.prefix_lengths) for entry in self._find(exact))
+        return sorted(entries, key=lambda entry: entry[0].int)
 
-    def _places(self, exact: AclFilter) -> Sequence[int]:
+    def _find(self, exact: AclFilter) -> Sequence[tuple[uuid.UUID, Acl]]:
         named = tuple(field for field, value in enumerate(exact) if value not in _ANYTHING)
-        if named not in self._tables:
-            self._tables[named] = self._table(named)
-        return self._tables[named].get(tuple(exact[field] for field in named), ())
-
-    def _table(self, named: Sequence[int]) -> dict[tuple[object, ...], list[int]]:
-        table: dict[tuple[object, ...], list[int]] = {}
-        for place, (_, acl) in enumerate(self._acls):
-            fields = (*acl.pattern, *acl[1:])
-            table.setdefault(tuple(fields[field] for field in named), []).append(place)
-        return table
+        patterns: tuple[AclPattern, ...] = ()
+        if exact.name is not None and exact.resource_type != AclResourceType.ANY:
+            patterns = tuple(AclPattern(exact.resource_type, exact.name, kind) for kind in PatternType)
+        if (named, patterns) not in self._tables:
+            table = self._tables[named, patterns] = {}
+            for acl_id, acl in chain(*map(self._acls.with_pattern, patterns)) if patterns else self._acls.items():
+                fields = (*acl.pattern, *acl[1:])
+                table.setdefault(tuple(fields[field] for field in named), []).append((acl_id, acl))
+        return self._tables[named, patterns].get(tuple(exact[field] for field in named), ())
 
 
 _ANYTHING = (None, AclResourceType.ANY)

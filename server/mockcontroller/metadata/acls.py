@@ -94,8 +94,8 @@ class Acl(NamedTuple):
         )
 
 
-AclsByCaller = dict[Caller, dict[Acl, int]]
-"""The ACLs of one pattern, and under how many ids there is each."""
+AclsByCaller = dict[Caller, dict[uuid.UUID, Acl]]
+"""The ACLs of one pattern, by caller and id."""
 
 
 class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
@@ -104,7 +104,7 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
     def __init__(self, by_id: Mapping[uuid.UUID, Acl] | None = None) -> None:
         self._by_id: dict[uuid.UUID, Acl] = {}
         self._by_pattern = SharedDict[AclPattern, AclsByCaller](
-            lambda callers: {caller: counts.copy() for caller, counts in callers.items()}
+            lambda callers: {caller: acls.copy() for caller, acls in callers.items()}
         )
         self._prefix_lengths: Counter[int] = Counter()
         self._ranges: Counter[str] = Counter()
@@ -135,7 +135,11 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
 
     def has(self, acl: Acl) -> bool:
         """Whether there is an equal one, under whatever id."""
-        return acl in self._by_pattern.get(acl.pattern, {}).get(acl.caller, ())
+        return acl in self._by_pattern.get(acl.pattern, {}).get(acl.caller, {}).values()
+
+    def with_pattern(self, pattern: AclPattern) -> Iterator[tuple[uuid.UUID, Acl]]:
+        """The ACLs that have exactly this pattern, with their ids."""
+        return (entry for acls in self._by_pattern.get(pattern, {}).values() for entry in acls.items())
 
     def about(self, resource_type: int, name: str) -> list[AclsByCaller]:
         """The ACLs whose pattern covers that resource, for each such pattern.
@@ -166,8 +170,7 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
 
     def _put(self, acl_id: uuid.UUID, acl: Acl) -> None:
         self._by_id[acl_id] = acl
-        counts = self._by_pattern.writable(acl.pattern, {}).setdefault(acl.caller, {})
-        counts[acl] = counts.get(acl, 0) + 1
+        self._by_pattern.writable(acl.pattern, {}).setdefault(acl.caller, {})[acl_id] = acl
         if acl.pattern.type == PatternType.PREFIXED:
             self._prefix_lengths[len(acl.pattern.name)] += 1
         if is_range(acl.host):
@@ -184,7 +187,7 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
             _count_down(self._ranges, acl.host)
             self._ranges_now = None
         callers = self._by_pattern.writable(acl.pattern)
-        _count_down(callers[acl.caller], acl)
+        del callers[acl.caller][acl_id]
         if not callers[acl.caller]:
             del callers[acl.caller]
         if not callers:

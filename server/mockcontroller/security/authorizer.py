@@ -82,7 +82,7 @@ class StandardAuthorizer:
             for by_caller in about
             for principal in (requester.principal, EVERYBODY)
             for host in hosts
-            for acl in by_caller.get((principal, host), ())
+            for acl in by_caller.get((principal, host), {}).values()
             if _is_for(acl, operation)
         ]
         for permission in (AclPermission.DENY, AclPermission.ALLOW):

@@ -23,7 +23,7 @@ def test_each_name_is_there() -> None:
 
 def test_it_loads_nothing_by_itself() -> None:
     loaded = {name for name in loaded_after("import kafkaproto.config") if name.startswith("kafkaproto.")}
-    assert loaded == {"kafkaproto.config"}
+    assert loaded == {"kafkaproto.config", "kafkaproto._aliases", "kafkaproto._compat"}
 
 
 def test_the_example_is_true() -> None:

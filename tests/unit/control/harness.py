@@ -52,9 +52,9 @@ def _json(data: bytes) -> Any:
 
 
 @contextmanager
-def control_port(token: str | None = None) -> Iterator[Port]:
+def control_port(token: str | None = None, **options) -> Iterator[Port]:
     async def start(nursery: trio.Nursery, _: trio.lowlevel.TrioToken) -> Port:
-        control = ControlService(Address("127.0.0.1", 0), token)
+        control = ControlService(Address("127.0.0.1", 0), token, **options)
         await control.start_in(nursery)
         return Port(str(control.ready_facts["control"]))
 

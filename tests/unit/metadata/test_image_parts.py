@@ -162,7 +162,7 @@ def test_a_change_of_a_partition_loses_no_field() -> None:
     before = PartitionRecord()
     for number, name in enumerate(PartitionRecord.FIELDS, 10):
         setattr(before, name, number)
-    before.topic_id, before.partition_id = TOPIC, 0
+    before.topic_id, before.partition_id, before.directories = TOPIC, 0, [TOPIC]
 
     def changed(change: PartitionChangeRecord) -> dict[str, object]:
         topics = Topics()

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from functools import partial
-from itertools import islice
+from itertools import chain, islice
 
+from kafkaproto.messages.base import Message
 from mockcontroller.decisions.broker_records import FENCED, data_batch, fencing_record
 from mockcontroller.decisions.partitions.events import BATCH_SIZE, PartitionEvent, TopicPartitionState
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
@@ -37,25 +38,33 @@ async def apply_in_batches(node: NodeState, find_event: Callable[[], PartitionEv
     Raises ``NotLeaderError`` if leadership is lost.
     """
     keys = ((topic.topic_id, index) for topic in list(node.pending.topics.all()) for index in list(topic.partitions))
-    done = False
 
-    def decide(_: NodeState) -> Sequence[PendingBatch]:
-        nonlocal done
-        event, done = find_event(), True
-        if event is None:
-            return ()
+    def build_batch() -> Sequence[Message] | None:
+        event, first = find_event(), next(keys, None)
+        if event is None or first is None:
+            return None
         concerned = []
-        for topic_id, index in islice(keys, _SCAN_SIZE):
-            done = False
+        for topic_id, index in chain([first], islice(keys, _SCAN_SIZE)):
             partition = node.pending.topics.partitions(topic_id).get(index)
             if partition is not None and event.concerns(partition) and event.back in (None, *partition.replicas):
                 concerned.append(TopicPartitionState(topic_id, partition))
                 if len(concerned) == BATCH_SIZE:
                     break
-        records = event.build_records(node, concerned)
+        return event.build_records(node, concerned)
+
+    await write_batches(node, build_batch)
+
+
+async def write_batches(node: NodeState, build_batch: Callable[[], Sequence[Message] | None]) -> None:
+    """Commit one batch after another, each built on the current pending image, until the result is ``None``."""
+    records: Sequence[Message] | None = ()
+
+    def decide(_: NodeState) -> Sequence[PendingBatch]:
+        nonlocal records
+        records = build_batch()
         return [data_batch(node, *records)] if records else ()
 
-    while not done:
+    while records is not None:
         await _write(node, decide)
 
 

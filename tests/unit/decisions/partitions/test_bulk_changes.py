@@ -1,0 +1,67 @@
+"""Copied clusters, and partition events that are too large for one batch."""
+
+import pytest
+import trio
+
+from kafkaproto import messages
+from mockcontroller import arunning
+from mockcontroller.decisions.partitions.events import BATCH_SIZE, handle_broker_fenced, iter_partitions
+from mockcontroller.failure_points.cluster_state import capture_state
+from tests.large_cluster import build_registration, write_cluster
+from tests.unit.controller.harness import Peer
+from tests.unit.handlers.test_brokers import beat, register
+
+
+@pytest.fixture
+async def mock(tmp_path):
+    async with arunning(from_=write_cluster(tmp_path, 2500, brokers=3)) as mock:
+        yield mock
+
+
+def list_leaders(peer):
+    return {(found.partition.leader, *found.partition.isr) for found in iter_partitions(peer.controller.state)}
+
+
+async def test_a_copy_stays_as_it_is_until_a_broker_registers(mock, autojump_clock):
+    peer = Peer(mock._node.controller)
+    written = len(peer.records)
+    await trio.sleep(3600)
+    assert len(peer.records) == written
+
+    _, epoch = await register(peer, build_registration(1))
+    await beat(peer, 1, epoch)
+    assert [broker.fenced for broker in peer.controller.state.committed.brokers.values()] == [False, True, True]
+    assert list_leaders(peer) == {(1, 1)}
+
+    await trio.sleep(10)
+    assert list_leaders(peer) == {(-1, 1)}
+    assert max(len(batch.records) for batch in peer.controller.log) == BATCH_SIZE
+
+
+@pytest.mark.parametrize("interrupted", [False, True])
+async def test_several_batches_hold_the_records_of_one(mock, interrupted):
+    peer, request = Peer(mock._node.controller), messages.UnregisterBrokerRequest(broker_id=2)
+    expected = handle_broker_fenced(peer.controller.state, 2)
+    if interrupted:
+        mock.fail_commits()
+        assert (await peer.reply(request)).outcome == "NOT_CONTROLLER"
+        await peer.controller.lead()
+    assert (await peer.reply(request)).outcome == "NONE"
+    assert len(expected) == 2500
+    assert [record for record in peer.records if record.NAME == "PartitionChangeRecord"] == expected
+
+
+async def test_a_large_election_has_a_result_for_each_partition(mock):
+    peer = Peer(mock._node.controller)
+    led = len(list(iter_partitions(peer.controller.state, lambda partition: partition.leader == 2)))
+    await peer.reply(messages.UnregisterBrokerRequest(broker_id=2))
+    topics = (await peer.reply(messages.ElectLeadersRequest(topic_partitions=None), 2)).body.replica_election_results
+    assert [result.error_code for topic in topics for result in topic.partition_result] == [80] * led
+
+
+async def test_a_state_relative_to_a_clone_holds_only_the_difference(mock):
+    base, before = mock._cluster.state.committed.clone(), capture_state(mock._cluster)
+    await Peer(mock._node.controller).reply(messages.DeleteTopicsRequest(topic_names=["topic-7"], timeout_ms=1000), 5)
+    difference = capture_state(mock._cluster, base)
+    assert len(difference) == 13
+    assert before + difference == capture_state(mock._cluster)

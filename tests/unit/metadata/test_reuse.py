@@ -1,0 +1,83 @@
+"""Under random histories, whatever images share or derive equals what a fresh replay of the log gives."""
+
+import random
+
+import pytest
+
+from kafkaproto import messages
+from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
+from mockcontroller.handlers import describe_configs
+from mockcontroller.metadata.image import Image
+from tests.seeding import SEED
+from tests.unit.controller.harness import running
+from tests.unit.handlers import test_acls as acls
+from tests.unit.handlers.partitions import Cluster
+from tests.unit.handlers.test_configs import SET, TOPIC, alter
+from tests.unit.handlers.test_partition_histories import BROKERS, HERE, _directories, _step
+from tests.unit.handlers.test_topics import create, topic
+
+NAMES = ["a.b", "a_b", *"cdefghijkl"]
+RESOURCES = [DescribeConfigsResource(resource_type=TOPIC, resource_name=name) for name in ("t", *NAMES)]
+READS = [
+    (messages.MetadataRequest(topics=None, include_topic_authorized_operations=True), 12),
+    (messages.MetadataRequest(topics=None), 12),
+    (messages.MetadataRequest(topics=[]), 0),
+    (messages.DescribeTopicPartitionsRequest(response_partition_limit=15), 0),
+    (messages.DescribeConfigsRequest(resources=RESOURCES, include_synonyms=True), 4),
+    (messages.ListPartitionReassignmentsRequest(), 0),
+]
+
+
+def replay(peer, end_offset):
+    image = Image()
+    for batch in peer.controller.log.between(0, end_offset):
+        image.replay(batch)
+    return image
+
+
+async def change(cluster, source, alive):
+    peer, name = cluster.peer, source.choice(NAMES)
+    match source.randrange(10):
+        case 0 | 1:
+            await create(peer, topic(name, source.randint(1, 3)))
+        case 2:
+            await peer.reply(messages.DeleteTopicsRequest(topic_names=[name], timeout_ms=1000), 5)
+        case 3:
+            await acls.create(peer, acls.creation(resource_name=name, operation=source.choice([3, 4, 10])))
+        case 4:
+            await acls.delete(peer, acls.wanted(resource_name_filter=name))
+        case 5:
+            kind, owner, config = source.choice([(TOPIC, name, "retention.ms"), (4, "", "log.retention.ms")])
+            await alter(peer, kind, owner, (config, str(source.randrange(1000)), SET))
+        case _:
+            await _step(cluster, source, alive)
+
+
+@pytest.mark.parametrize("options", [{}, acls.STANDARD])
+async def test_reused_results_equal_fresh_ones(options, autojump_clock, monkeypatch):
+    source, clones = random.Random(SEED), []
+    async with running(HERE, **options) as peer:
+        cluster, state, alive = Cluster(peer), peer.controller.state, set(BROKERS)
+        for broker_id in BROKERS:
+            await cluster.start(broker_id, log_dirs=_directories(broker_id))
+        await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])
+        await create(peer, *map(topic, NAMES))
+        for _ in range(80):
+            await change(cluster, source, alive)
+            if source.random() < 0.2:
+                clones.append(state.committed.clone())
+            client = {"kind": "broker", "principal": source.choice(["User:a", "User:ANONYMOUS"])}
+            reused = [(await peer.reply(*read, **client)).body for read in READS]
+            with monkeypatch.context() as patch:
+                patch.setattr(state, "committed", replay(peer, state.committed.end_offset))
+                patch.setattr("mockcontroller.metadata.topics.Topic.derive", lambda self, make, key: make(self, key))
+                patch.setattr(
+                    describe_configs, "_build_topic_defaults", describe_configs._build_topic_defaults.__wrapped__
+                )
+                assert reused == [(await peer.reply(*read, **client)).body for read in READS]
+        for clone in clones:
+            fresh = replay(peer, clone.end_offset)
+            assert clone == fresh
+            assert [clone.acls.about(TOPIC, name) for name in NAMES] == [
+                fresh.acls.about(TOPIC, name) for name in NAMES
+            ]
