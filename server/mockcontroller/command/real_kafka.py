@@ -55,7 +55,7 @@ It ends on SIGTERM or SIGINT. Exit codes: 0 ended by a signal; 1 it could not st
 def build_parser() -> argparse.ArgumentParser:
     """The options of a node."""
     parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
-    parser.add_argument("version", metavar="VERSION", help="a release of Kafka, from 4.0.0 on")
+    parser.add_argument("version", metavar="VERSION", help="a release of Kafka, from 3.7.0 on")
     parser.add_argument("role", metavar="broker|controller|TOOL",
                         help="what to run; everything behind the name of a tool is for the tool")  # fmt: skip
     parser.add_argument("--bootstrap-controller", "-C", metavar="HOST:PORT,...", help="controllers to join")
@@ -97,7 +97,9 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> JoiningNode:
-    from kafkaproto.properties import entries
+    from kafkaproto.config import ServerProperties
+    from kafkaproto.config.providers import ResolvedProperties
+    from kafkaproto.config.static import read_properties
     from kafkaproto.records.state_files import META_PROPERTIES_FILE, read_meta_properties
     from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
     from mockcontroller.real_kafka.tools import parse_version
@@ -107,16 +109,20 @@ def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> Joini
         parser.error(f"{options.role}: the name of a tool comes right behind the version, and its options after that")
     if options.bootstrap_controller is None:
         parser.error("--bootstrap-controller must be given: the controllers that --config names are not used")
-    found = entries(options.config.read_text("iso-8859-1")) if options.config is not None else []
-    properties = {entry.key: entry.value for entry in found if not _LEFT_OUT.fullmatch(entry.key)}
+    found = {} if options.config is None else read_properties(options.config)
+    properties = {name: value for name, value in found.items() if not _LEFT_OUT.fullmatch(name)}
     kept = [directory / META_PROPERTIES_FILE for directory in options.data_dir]
     said = [options.node_id, *(read_meta_properties(path).node_id for path in kept if path.exists())]
-    usual = 1 if options.role == "broker" else 3001
+    node_id = next((candidate for candidate in said if candidate is not None), None)
+    if node_id is None:
+        node_id = ServerProperties(ResolvedProperties(found)).node_id
+    if node_id is None:
+        node_id = 1 if options.role == "broker" else 3001
     return JoiningNode(
         options.version,
         options.role,
         find_quorum(options.bootstrap_controller),
-        int(next(candidate for candidate in (*said, properties.get("node.id"), usual) if candidate is not None)),
+        node_id,
         properties=properties,
         data_dirs=options.data_dir,
         port=options.port,

@@ -28,12 +28,13 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import KRAFT_VERSION
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller.embedded.node import MockNode
 from mockcontroller.real_kafka.process import NodeFailedError, RealNode, random_uuid
+from mockcontroller.real_kafka.tools import parse_version
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import MockCluster
@@ -97,11 +98,6 @@ def find_quorum(bootstrap_controller: str) -> Quorum:
 
 
 def _quorum_at(address: Address, bootstrap: str) -> Quorum:
-    versions = send_request(address, ApiVersionsRequest(), 0, ApiVersionsResponse)
-    newest = max((key.max_version for key in versions.api_keys if key.api_key == 18), default=0)
-    question = ApiVersionsRequest(client_software_name="real-kafka", client_software_version="1")
-    versions = send_request(address, question, min(newest, 4), ApiVersionsResponse)
-    levels = {feature.name: feature.max_version_level for feature in versions.finalized_features}
     cluster = send_request(address, DescribeClusterRequest(endpoint_type=2), 1, DescribeClusterResponse)
     if cluster.error_code:
         raise NodeFailedError(f"{address} doesn't say which cluster it belongs to: {_name(cluster.error_code)}")
@@ -110,16 +106,25 @@ def _quorum_at(address: Address, bootstrap: str) -> Quorum:
         raise NodeFailedError(f"{address} knows no active controller")
     topics = [TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData()])]
     at_leader = Address(leader.host, leader.port)
-    quorum = send_request(at_leader, DescribeQuorumRequest(topics=topics), 2, DescribeQuorumResponse)
-    if quorum.error_code or not quorum.nodes:
-        raise NodeFailedError(f"{at_leader} doesn't lead, and nobody else does")
-    voters = {node.node_id: node.listeners[0] for node in quorum.nodes if node.listeners}
-    listener = next(voter.name for voter in voters.values())
-    if levels.get(KRAFT_VERSION, 0) > 0:
+    apis = send_request(at_leader, ApiVersionsRequest(), 0, ApiVersionsResponse).api_keys
+    version = max((min(api.max_version, 2) for api in apis if api.api_key == ApiKey.DESCRIBE_QUORUM), default=0)
+    quorum = send_request(at_leader, DescribeQuorumRequest(topics=topics), version, DescribeQuorumResponse)
+    replicas = [
+        voter for topic in quorum.topics for partition in topic.partitions for voter in partition.current_voters
+    ]
+    if not replicas:
+        raise NodeFailedError(f"{at_leader} is not the leader, and knows no other")
+    # Before 3.9, DescribeQuorum has neither addresses nor listener names.
+    endpoints = {node.node_id: node.listeners[0] for node in quorum.nodes if node.listeners}
+    addresses = {node.broker_id: Address(node.host, node.port) for node in cluster.brokers}
+    addresses |= {node_id: Address(endpoint.host, endpoint.port) for node_id, endpoint in endpoints.items()}
+    voters = [replica.replica_id for replica in replicas if replica.replica_id in addresses]
+    listener = next((endpoint.name for endpoint in endpoints.values()), "CONTROLLER")
+    # Only dynamic voters have directory ids. A static 3.9 quorum may report kraft.version 1.
+    if replicas[0].replica_directory_id.int:
         found_by = ("controller.quorum.bootstrap.servers", bootstrap)
     else:
-        listed = ",".join(f"{node_id}@{Address(voter.host, voter.port)}" for node_id, voter in voters.items())
-        found_by = ("controller.quorum.voters", listed)
+        found_by = ("controller.quorum.voters", ",".join(f"{node_id}@{addresses[node_id]}" for node_id in voters))
     return Quorum(cluster.cluster_id, frozenset(voters), at_leader, listener, found_by)
 
 
@@ -190,6 +195,10 @@ class JoiningNode(RealNode):
             raise ValueError(
                 f"--node-id {node_id}: a voter of the quorum has this id. Start mock-controller with a --node-id that "
                 "no node of the cluster has"
+            )
+        if not quorum.is_static and parse_version(version) < (3, 9):
+            raise ValueError(
+                f"Kafka {version} can join only a static quorum; start mock-controller with --quorum static"
             )
         super().__init__(version, node_id, folder=None, cluster_id=quorum.cluster_id, port=port)
         self.quorum = quorum

@@ -53,27 +53,25 @@ _DEPENDENCY_PLUGIN = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1"
 _VERSION = re.compile(r"(\d+)\.(\d+)\.(\d+)(-[A-Za-z0-9]+)?")
 
 # The main classes of each tool, newest first, with the release from which on each is used.
+_TOOLS = "org.apache.kafka.tools"
 _MAIN_CLASSES: Mapping[str, Sequence[tuple[tuple[int, int], str]]] = {
-    "kafka-cluster": (((4, 0), "org.apache.kafka.tools.ClusterTool"),),
-    "kafka-features": (((4, 0), "org.apache.kafka.tools.FeatureCommand"),),
-    "kafka-metadata-quorum": (((4, 0), "org.apache.kafka.tools.MetadataQuorumCommand"),),
-    "kafka-configs": (
-        ((4, 4), "org.apache.kafka.tools.ConfigCommand"),
-        ((4, 0), "kafka.admin.ConfigCommand"),
+    "kafka-cluster": (((3, 7), f"{_TOOLS}.ClusterTool"),),
+    "kafka-features": (((3, 7), f"{_TOOLS}.FeatureCommand"),),
+    "kafka-metadata-quorum": (((3, 7), f"{_TOOLS}.MetadataQuorumCommand"),),
+    "kafka-configs": (((4, 4), f"{_TOOLS}.ConfigCommand"), ((3, 7), "kafka.admin.ConfigCommand")),
+    "kafka-acls": (((4, 0), f"{_TOOLS}.AclCommand"), ((3, 7), "kafka.admin.AclCommand")),
+    "kafka-storage": (((3, 3), "kafka.tools.StorageTool"),),
+    "kafka-dump-log": (((4, 3), f"{_TOOLS}.DumpLogSegments"), ((3, 7), "kafka.tools.DumpLogSegments")),
+    "kafka-topics": (((3, 7), f"{_TOOLS}.TopicCommand"),),
+    "kafka-get-offsets": (((3, 7), f"{_TOOLS}.GetOffsetShell"),),
+    "kafka-console-producer": (((4, 0), f"{_TOOLS}.ConsoleProducer"), ((3, 7), "kafka.tools.ConsoleProducer")),
+    "kafka-console-consumer": (((3, 8), f"{_TOOLS}.consumer.ConsoleConsumer"), ((3, 7), "kafka.tools.ConsoleConsumer")),
+    "kafka-consumer-groups": (
+        ((3, 8), f"{_TOOLS}.consumer.group.ConsumerGroupCommand"),
+        ((3, 7), "kafka.admin.ConsumerGroupCommand"),
     ),
-    "kafka-acls": (((4, 0), "org.apache.kafka.tools.AclCommand"),),
-    "kafka-storage": (((4, 0), "kafka.tools.StorageTool"),),
-    "kafka-dump-log": (
-        ((4, 3), "org.apache.kafka.tools.DumpLogSegments"),
-        ((4, 0), "kafka.tools.DumpLogSegments"),
-    ),
-    "kafka-topics": (((4, 0), "org.apache.kafka.tools.TopicCommand"),),
-    "kafka-get-offsets": (((4, 0), "org.apache.kafka.tools.GetOffsetShell"),),
-    "kafka-console-producer": (((4, 0), "org.apache.kafka.tools.ConsoleProducer"),),
-    "kafka-console-consumer": (((4, 0), "org.apache.kafka.tools.consumer.ConsoleConsumer"),),
-    "kafka-consumer-groups": (((4, 0), "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"),),
-    "kafka-leader-election": (((4, 0), "org.apache.kafka.tools.LeaderElectionCommand"),),
-    "kafka-server-start": (((4, 0), "kafka.Kafka"),),
+    "kafka-leader-election": (((3, 7), f"{_TOOLS}.LeaderElectionCommand"),),
+    "kafka-server-start": (((3, 3), "kafka.Kafka"),),
 }
 
 # Each of these makes the JVM print a line of its own on stderr, or changes how wide a help text is laid out.
@@ -142,7 +140,7 @@ def parse_version(version: str) -> tuple[int, int, int]:
 def main_class(tool: str, version: str) -> str:
     """The Java class behind a tool's script, such as `kafka-configs`, in that release.
 
-    ValueError for an unknown tool, a malformed version, or a release before 4.0.
+    ValueError for an unknown tool, a malformed version, or a release that is too old.
     """
     choices = _MAIN_CLASSES.get(tool)
     if choices is None:
@@ -151,7 +149,7 @@ def main_class(tool: str, version: str) -> str:
     for first, name in choices:
         if release >= first:
             return name
-    raise ValueError(f"Kafka {version} is too old: releases from 4.0 on are supported")
+    raise ValueError(f"Kafka {version} is too old: {tool} is supported from {first[0]}.{first[1]} on")
 
 
 def default_cache(env: Mapping[str, str] | None = None) -> Path:
@@ -260,7 +258,9 @@ class KafkaDistribution:
         if not all((lib / f"{name}-{version}.jar").is_file() for name in main):
             return None
         # Sorted: the order of a folder differs between file systems, and with it which class would win.
-        return cls(version, folder, tuple(sorted(lib.glob("*.jar"))))
+        # Kafka 3.x depends on a second logging binding, which would take precedence and print nothing.
+        jars = sorted(jar for jar in lib.glob("*.jar") if not jar.name.startswith("slf4j-reload4j"))
+        return cls(version, folder, tuple(jars))
 
 
 @contextmanager
@@ -340,6 +340,7 @@ class KafkaTools:
         self.java = find_java()
         self.distribution = KafkaDistribution.fetch(version, cache=cache)
         self.version = version
+        self.jvm_options: Sequence[str] = ()
 
     def __repr__(self) -> str:
         return f"KafkaTools({self.version!r})"
@@ -356,7 +357,7 @@ class KafkaTools:
             f"-Dorg.slf4j.simpleLogger.defaultLogLevel={log_level}",
             f"-Dorg.slf4j.simpleLogger.showDateTime={str(log_times).lower()}",
             "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd HH:mm:ss,SSS",
-            "-cp", self.distribution.classpath, main, *args,
+            *self.jvm_options, "-cp", self.distribution.classpath, main, *args,
         ]  # fmt: skip
 
     def run(self, main: str, *args: str, **options: Unpack[RunOptions]) -> Completed:

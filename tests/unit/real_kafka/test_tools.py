@@ -58,7 +58,7 @@ def test_main_class_refuses_what_it_does_not_know() -> None:
     with pytest.raises(ValueError, match="unknown Kafka tool: 'kafka-shell'"):
         main_class("kafka-shell", "4.4.0")
     with pytest.raises(ValueError, match="too old"):
-        main_class("kafka-cluster", "3.9.1")
+        main_class("kafka-cluster", "3.6.2")
 
 
 @pytest.mark.parametrize(
