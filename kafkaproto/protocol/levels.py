@@ -1,9 +1,13 @@
-"""The metadata.version levels from which on a cluster has certain abilities. No definition has these."""
+"""The metadata.version levels that enable each capability. The message definitions do not state them."""
 
 from __future__ import annotations
 
 from typing import Final
 
+FEATURE_RECORDS_LEVEL: Final = 4
+"""3.3-IV0: metadata.version is stored in the log, and no lower level can be finalized (KIP-778)."""
+CONTROLLED_SHUTDOWN_LEVEL: Final = 7
+"""3.3-IV3: a broker's registration records its controlled shutdown (KIP-841)."""
 MIGRATION_LEVEL: Final = 8
 """3.4-IV0: clusters can migrate from ZooKeeper (KIP-866)."""
 SCRAM_LEVEL: Final = 11
@@ -11,9 +15,9 @@ SCRAM_LEVEL: Final = 11
 KEPT_LEADER_EPOCH_LEVEL: Final = 12
 """3.6-IV0: the epoch of a leader stays when its ISR shrinks."""
 METADATA_TRANSACTIONS_LEVEL: Final = 13
-"""3.6-IV1: the log may have Begin-, End- and AbortTransactionRecords (KIP-866). This was measured."""
+"""3.6-IV1: the log may have Begin-, End- and AbortTransactionRecords (KIP-866)."""
 CONTROLLER_REGISTRATION_LEVEL: Final = 15
-"""3.7-IV0: controllers register (KIP-919), and can be decommissioned (D8)."""
+"""3.7-IV0: controllers register (KIP-919), and can be decommissioned."""
 DIRECTORY_ASSIGNMENT_LEVEL: Final = 17
 """3.7-IV2: brokers register their log directories, and each replica is assigned to one of them (KIP-858)."""
 ELIGIBLE_LEADER_REPLICAS_LEVEL: Final = 23

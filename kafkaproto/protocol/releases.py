@@ -195,7 +195,6 @@ RELEASES: tuple[str, ...] = tuple(_files())
 _OLDER_REGISTRATIONS: Mapping[str, Mapping[str, tuple[int, int]]] = {
     "3.7": {METADATA_VERSION: (1, 19)},
     "3.8": {METADATA_VERSION: (1, 20)},
-    "3.9": {METADATA_VERSION: (1, 21), KRAFT_VERSION: (0, 1)},
 }
 """The feature ranges that controllers of older releases register. There are no other facts about these releases."""
 
@@ -205,7 +204,12 @@ REGISTERING_RELEASES = (*_OLDER_REGISTRATIONS, *RELEASES)
 
 def is_since(release: str, first: str) -> bool:
     """Whether a release is ``first`` or a later one."""
-    return RELEASES.index(release) >= RELEASES.index(first)
+    return release_number(release) >= release_number(first)
+
+
+def release_number(release: str) -> tuple[int, ...]:
+    """``4.2`` as a sort key."""
+    return tuple(map(int, release.split(".")))
 
 
 def release_of(version: str) -> str:
@@ -225,3 +229,22 @@ def release_facts(release: str) -> ReleaseFacts:
 def registered_features(release: str) -> Mapping[str, tuple[int, int]]:
     """The feature ranges that a controller of one of ``REGISTERING_RELEASES`` registers."""
     return _OLDER_REGISTRATIONS.get(release) or release_facts(release).feature_ranges()
+
+
+@cache
+def known_metadata_versions() -> Mapping[int, MetadataVersionFacts]:
+    """Every level of metadata.version, including those that the newest release has dropped."""
+    oldest, newest = release_facts(RELEASES[0]), release_facts(RELEASES[-1])
+    return {version.level: version for version in (*oldest.metadata_versions, *newest.metadata_versions)}
+
+
+def infer_release(ranges: Mapping[str, tuple[int, int]]) -> str | None:
+    """The release of a node that supports these feature ranges. ``None`` if they match no known release."""
+    version = known_metadata_versions().get(ranges.get(METADATA_VERSION, (0, 0))[1])
+    return None if version is None else version.release
+
+
+def format_level(feature: str, level: int) -> str:
+    """A level with its name, such as ``21 (3.9-IV0)``. Only those of metadata.version have names."""
+    version = known_metadata_versions().get(level) if feature == METADATA_VERSION else None
+    return str(level) if version is None else f"{level} ({version.version})"

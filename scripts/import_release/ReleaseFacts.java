@@ -3,7 +3,6 @@ import org.apache.kafka.common.errors.InvalidMetadataException;
 import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.Errors;
-import org.apache.kafka.server.common.Feature;
 import org.apache.kafka.server.common.FeatureVersion;
 import org.apache.kafka.server.common.MetadataVersion;
 
@@ -40,6 +39,9 @@ public final class ReleaseFacts {
     private static List<Object> metadataVersions() {
         var rows = new TreeMap<Short, Object>();
         for (var one : MetadataVersion.VERSIONS) {
+            if (one.featureLevel() < 1) {
+                continue; // Predates KRaft.
+            }
             rows.put(one.featureLevel(), row(
                 "level", one.featureLevel(), "version", one.version(), "release", one.shortVersion(),
                 "production", one.isProduction(), "metadata_changed", one.didMetadataChange()));
@@ -47,21 +49,34 @@ public final class ReleaseFacts {
         return new ArrayList<>(rows.values());
     }
 
-    private static List<Object> features() {
+    private static List<Object> features() throws Exception {
         var rows = new ArrayList<Object>();
-        for (var feature : Feature.PRODUCTION_FEATURES) {
+        for (var feature : (List<?>) featureEnum().getField("PRODUCTION_FEATURES").get(null)) {
             var levels = new ArrayList<Object>();
-            for (FeatureVersion one : feature.featureVersions()) {
+            for (FeatureVersion one : (FeatureVersion[]) call(feature, "featureVersions")) {
                 levels.add(row(
                     "level", one.featureLevel(),
                     "bootstrap_metadata_version", one.bootstrapMetadataVersion().featureLevel(),
                     "depends", new TreeMap<>(one.dependencies())));
             }
             rows.add(row(
-                "name", feature.featureName(), "min", feature.minimumProduction(),
-                "max", feature.latestProduction(), "levels", levels));
+                "name", call(feature, "featureName"), "min", call(feature, "minimumProduction"),
+                "max", call(feature, "latestProduction"), "levels", levels));
         }
         return rows;
+    }
+
+    /** Kafka 4.0 renamed it. */
+    private static Class<?> featureEnum() throws Exception {
+        try {
+            return Class.forName("org.apache.kafka.server.common.Feature");
+        } catch (ClassNotFoundException e) {
+            return Class.forName("org.apache.kafka.server.common.Features");
+        }
+    }
+
+    private static Object call(Object target, String method) throws Exception {
+        return target.getClass().getMethod(method).invoke(target);
     }
 
     private static List<Object> errors() {

@@ -83,10 +83,12 @@ Maker = Callable[[random.Random, int], Message | Callable[[View], Message]]
 """Makes a request of one api at a version."""
 
 
-def random_step(source: random.Random, api_key: int, makers: Mapping[int, Maker] | None = None) -> Step:
-    """A request of that api, at any of its versions; now and then at one that the node doesn't take."""
-    facts = FACTS.apis[api_key]
-    version = source.randint(facts.min, facts.max)
+def random_step(
+    source: random.Random, api_key: int, makers: Mapping[int, Maker] | None = None, release: str = "4.4"
+) -> Step:
+    """A request of that API, at any of its versions; now and then at one that the node doesn't take."""
+    facts = release_facts(release).apis[api_key]
+    version = source.randint(FACTS.apis[api_key].min, facts.max)
     made = (MAKERS if makers is None else makers)[api_key](source, version)
     message = made if callable(made) else _same(made)
     if source.random() < 0.03:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import shutil
 from collections.abc import Callable
 from pathlib import Path
@@ -13,9 +14,6 @@ from typing import Any
 
 import pytest
 
-from kafkaproto.constants import UpgradeType
-from kafkaproto.messages import UpdateFeaturesRequest
-from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.releases import registered_features, release_of
 from mockcontroller import running
 from mockcontroller.command.main import main
@@ -23,7 +21,7 @@ from mockcontroller.storage.remote_log import read_cluster
 from mockcontroller.testing.plugin import GetKafkaTools
 
 from .conftest import RealCluster
-from .feature_requests import STALE, client, register
+from .feature_requests import STALE, register
 from .real_kafka import RealController, wait_until
 
 Capture = pytest.CaptureFixture[str]
@@ -39,22 +37,7 @@ def explain(capsys: Capture, target: str, source: str, where: object, *more: str
 def without_roles(report: dict[str, Any]) -> dict[str, Any]:
     """Only a running cluster tells who runs, and that decides what helps."""
     kept = [{name: one[name] for name in one.keys() - {"role", "remedy"}} for one in report["obstacles"]]
-    return {**report, "obstacles": kept}
-
-
-def follow(real: RealController, steps: list[dict[str, Any]]) -> None:
-    """Take each step of a plan. There is a way back where the plan says so."""
-
-    def passes(feature: str, level: int, upgrade_type: UpgradeType, *, dry_run: bool = False) -> bool:
-        wanted = FeatureUpdateKey(feature=feature, max_version_level=level, upgrade_type=upgrade_type)
-        with client(real.host, real.port) as one:
-            answer = one.ask(UpdateFeaturesRequest(feature_updates=[wanted], validate_only=dry_run), 2)
-        return int(answer["errorCode"]) == 0
-
-    assert [one["feature"] for one in steps].count("metadata.version") >= 4
-    for one in steps:
-        assert passes(one["feature"], one["to"], UpgradeType.UPGRADE), one
-        assert passes(one["feature"], one["from"], UpgradeType.SAFE_DOWNGRADE, dry_run=True) == one["wayBack"], one
+    return {"blocked": report["blocked"], "obstacles": kept}
 
 
 def test_the_verdict_of_a_running_cluster(
@@ -93,9 +76,8 @@ def test_the_verdict_of_a_running_cluster(
     register(real, STALE, registered_features(target))
     code, plan = explain(capsys, target, *at, "--plan")
     assert code == 0
-    follow(real, plan["steps"])
-    done = kafka_tools(any_release).features(*at, "upgrade", "--release-version", target)
-    assert done.returncode == 0
+    (step,) = plan["plan"]
+    assert kafka_tools(any_release).features(*shlex.split(step["command"])[1:]).returncode == 0
 
 
 def test_an_observer_that_runs(make_real_controller: MakeController, capsys: Capture) -> None:
@@ -108,7 +90,9 @@ def test_an_observer_that_runs(make_real_controller: MakeController, capsys: Cap
 def test_by_a_broker(real_cluster: RealCluster, capsys: Capture) -> None:
     """It names the controllers, which have the log."""
     by_broker = explain(capsys, "4.4", "--bootstrap-server", real_cluster.broker.bootstrap)
-    assert by_broker == explain(capsys, "4.4", "--bootstrap-controller", real_cluster.controller.bootstrap)
+    by_controller = explain(capsys, "4.4", "--bootstrap-controller", real_cluster.controller.bootstrap)
+    assert without_roles(by_broker[1]) == without_roles(by_controller[1])
+    assert by_broker[1]["nodes"] == by_controller[1]["nodes"]
 
 
 def test_without_the_right(make_real_controller: MakeController, capsys: Capture) -> None:
@@ -119,4 +103,4 @@ def test_without_the_right(make_real_controller: MakeController, capsys: Capture
         main(["explain-upgrade", "--bootstrap-controller", real.bootstrap, "--release-version", "4.4"])
     out, err = capsys.readouterr()
     assert (out, err.count("\n")) == ("", 1)
-    assert "needs the right CLUSTER_ACTION on the cluster" in err
+    assert "needs the permission CLUSTER_ACTION on the cluster" in err

@@ -290,6 +290,6 @@ def test_c5_the_report_on_a_real_cluster_names_its_configs(
     assert [one[:2] for one in obstacles] == [("log.cleaner.threads", "abc"), ("num.io.threads", "4")]
     assert not _explain(real.data_folder, "4.4-IV0")[1]["blocked"]
     for _, _, remedy in obstacles:
-        command = remedy.partition("kafka-configs --alter --entity-type brokers ")[2]
+        command = remedy.partition("--alter --entity-type brokers ")[2]
         assert operator.configure(real, *command.split()).returncode == 0
     wait_until(lambda: not found(), "they are deleted on the disk")

@@ -1,33 +1,21 @@
-"""``mock-controller explain-upgrade`` tells whether ``kafka-features upgrade`` would pass on a real cluster (F2).
-
-If it wouldn't, the report says why. The command reads the metadata of a running cluster over the wire (N6), or the
-metadata directory of a controller, which may be running, or a copy of that directory. It changes nothing. With
-``--config-validation on`` it also checks the cluster's configs (C5).
-
-The report goes to stdout, as text, JSON or Markdown. With ``--plan`` it also has each step to the wanted version. The
-exit code is 0 if nothing blocks the upgrade, 1 if something does, and 2 for wrong options or metadata that can't be
-read.
-"""
+"""``mock-controller explain-upgrade``: reports what blocks a cluster's upgrade, and plans it. It changes nothing."""
 
 from __future__ import annotations
 
 import argparse
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, NoReturn
+from typing import TYPE_CHECKING, NoReturn
 
 from kafkaproto.tools.arguments import USAGE, OneLineParser, add_bootstrap, add_command_config
-from kafkaproto.tools.runner import one_line, print_error, run_printing
+from kafkaproto.tools.runner import print_error, run_printing
 from mockcontroller.command.arguments import add_options
 from mockcontroller.options.table import OPTIONS
 
 if TYPE_CHECKING:
-    from mockcontroller.storage.directory import MetadataDirectory
-    from mockcontroller.storage.progress import ProgressLine
-    from mockcontroller.storage.replay import LoadResult
-    from mockcontroller.upgrade.blockers import Report
-    from mockcontroller.upgrade.plan import UpgradePlan
+    from mockcontroller.upgrade.cluster import Upgrade
+    from mockcontroller.upgrade.report import UpgradeReport
 
 COMMAND = "explain-upgrade"
 PROGRAM = f"mock-controller {COMMAND}"
@@ -36,174 +24,133 @@ EXIT_PASSES, EXIT_BLOCKED, EXIT_USAGE = 0, 1, USAGE
 OVERLAY = "static-configs"
 """With it, logs can be read that no release of Kafka reads, and all others too."""
 
-NOBODY = -1
-"""The node id by which the upgrade is decided. Since no controller has it, the report is about every controller, and so
-about the active one too.
-"""
-
 _DESCRIPTION = """\
-Tells whether "kafka-features upgrade --release-version VERSION" would pass on a cluster, from its metadata,
-and names everything that stands against it: each node with what it is, what it supports, and what would help.
+Reports what blocks the upgrade of a KRaft cluster (Kafka 3.3 or later) to VERSION: outdated and stale nodes,
+an unfinished ZooKeeper migration, and configs that the new release rejects. It changes nothing.
 
-The metadata is read over the wire, which takes the right CLUSTER_ACTION on the cluster, or from a directory.
-Only a running cluster can tell whether the process of a registered controller still runs. From a directory, the
-report says "registration without a voter" of one that is an observer if it runs, and stale if it doesn't.
+  mock-controller explain-upgrade --bootstrap-controller HOST:9093 --release-version 4.4 --plan
 
-Kafka itself looks at no configs. With --config-validation on, or --config-constraints, the report has each one
-that would be against the rules of the new metadata.version, and says which brokers told nothing to look at.
+A running cluster needs CLUSTER_ACTION, DESCRIBE and DESCRIBE_CONFIGS permission. A directory does not show which
+nodes are running, or their static configs. The report lists what it assumed and what it could not check.
+
+Exit codes: 0 no blocker found; 1 blocked; 2 invalid options or unreadable metadata.
 """
 
 
 def main(argv: Sequence[str]) -> int:
-    """Run the command. Returns its exit code, or raises ``SystemExit`` for ``--help`` and wrong options."""
+    """Run the command. Returns its exit code, or raises ``SystemExit`` for ``--help`` and invalid options."""
     options = build_parser().parse_args(argv)
     return run_printing(lambda: _print(_report(options), options.format))
 
 
-def _print(report: Report | UpgradePlan, form: str) -> int:
+def _print(report: UpgradeReport, form: str) -> int:
     if form == "json":
         print(json.dumps(report.as_json()))
     else:
-        for line in map(one_line, report.markdown() if form == "markdown" else report.lines()):
+        for line in report.markdown() if form == "markdown" else report.lines():
             print(line)
     return EXIT_BLOCKED if report.blocked else EXIT_PASSES
 
 
 def build_parser() -> argparse.ArgumentParser:
-    """The parser for the words of the command."""
+    """The parser for the command's arguments."""
     parser = OneLineParser(
         prog=PROGRAM,
         description=_DESCRIPTION,
         allow_abbrev=False,
     )
     add_bootstrap(parser).add_argument("--from", dest="source", metavar="DIR", type=Path,
-                        help="instead of a running cluster, the metadata directory of a controller: the folder that "
-                        "holds __cluster_metadata-0, that one itself, or a copy")  # fmt: skip
+                        help="instead of a running cluster, the metadata directory of a controller: the one that "
+                        "holds __cluster_metadata-0, a copy or archive of it, or a snapshot")  # fmt: skip
     add_command_config(parser)
     parser.add_argument("--release-version", metavar="VERSION", required=True,
-                        help="what the cluster is to be upgraded to: 4.2, or 4.2-IV1")  # fmt: skip
+                        help="the target version: 4.2, or 4.2-IV1")  # fmt: skip
     parser.add_argument("--static-voters", metavar="ID,...",
                         help="controller.quorum.voters of the active controller, which in a static quorum is the voter "
-                        "set; default: what the last election in the log named there, none in a dynamic "
-                        "one")  # fmt: skip
-    parser.add_argument("--behaviour", choices=("patched", "vanilla"), default="patched",
-                        help="patched: the controllers have the decommission patch; default: %(default)s")  # fmt: skip
+                        "set; default: read from the cluster, or from the last election in the log")  # fmt: skip
+    parser.add_argument("--gone", metavar="ID,...", action="append", default=[],
+                        help="voters and brokers that are permanently gone; the plan removes no others")  # fmt: skip
+    parser.add_argument("--server-properties", metavar="[ID=]FILE", action="extend", nargs="+", default=[],
+                        help="nodes' configuration files; default: ask the running nodes")  # fmt: skip
+    parser.add_argument("--schemas", metavar="PATH", type=Path, action="append", default=[],
+                        help="a vendor's record definitions, in a directory or jar; default: count and skip unknown "
+                        "records")  # fmt: skip
+    parser.add_argument("--behaviour", choices=("patched", "vanilla"),
+                        help="whether the controllers have the decommission patch; default: vanilla, unless the "
+                        "active controller shows that it is patched")  # fmt: skip
     add_options(parser, [OPTIONS["config_validation"], OPTIONS["config_constraints"]])
     parser.add_argument("--plan", action="store_true",
-                        help="also show each step to that version, and try them one after the other on a copy in "
-                        "memory")  # fmt: skip
+                        help="also list the steps of the upgrade, with their commands")  # fmt: skip
     parser.add_argument("--format", choices=("text", "json", "markdown"), default="text",
                         help="markdown is for a ticket; default: %(default)s")  # fmt: skip
     return parser
 
 
-def _report(options: argparse.Namespace) -> Report | UpgradePlan:
-    from kafkaproto.protocol.releases import RELEASES, release_facts
-    from kafkaproto.tools.kafka.feature_levels import metadata_version, upgrade_levels
-    from kafkaproto.tools.runner import ToolError
-    from mockcontroller.decisions.features.validation import FeatureContext, Update
-    from mockcontroller.options.behaviour import VANILLA, Behaviour
-    from mockcontroller.options.configs import ConfigSettings
-    from mockcontroller.storage.effective_options import voters_of
-    from mockcontroller.upgrade.blockers import UpgradeContext, find_blockers, rules_if_checked
-
-    try:
-        configs = ConfigSettings.of(vars(options))
-    except ValueError as error:
-        _fail(str(error))
-    static = None if options.static_voters is None else _ids(options.static_voters)
-    try:
-        levels = upgrade_levels(options.release_version)
-        if not metadata_version(options.release_version).production:
-            _fail(f"--release-version {options.release_version}: no release has this metadata.version for production")
-    except ToolError as error:
-        _fail(f"--release-version: {error}")
-    directory, loaded, runs = _read(options)
-    patched = options.behaviour == "patched"
-    voters = voters_of(directory, loaded)
-    if loaded.image.quorum.kraft_version == 0:
-        # In a static quorum, the voters are those that are configured on the active controller.
-        voters = static = voters if static is None else static
-    situation = FeatureContext(
-        loaded.image,
-        release_facts(RELEASES[-1]),
-        NOBODY,
-        static_voters=static or (),
-        patched=patched,
-    )
-    behaviour = Behaviour(escalate=True) if patched else VANILLA
-    around = UpgradeContext(frozenset(voters), behaviour, runs, rules=rules_if_checked(configs))
-    updates = [Update(name, level) for name, level in levels.items()]
-    if options.plan:
-        from mockcontroller.upgrade.plan import plan_upgrade
-
-        return plan_upgrade(situation, updates, around)
-    return find_blockers(situation, updates, around)
-
-
-class _Metadata(NamedTuple):
-    """``runs`` tells whether a controller's process runs. It is ``None`` if nobody knows."""
-
-    directory: MetadataDirectory
-    loaded: LoadResult
-    runs: Callable[[int], bool] | None = None
-
-
-def _read(options: argparse.Namespace) -> _Metadata:
-    """Read the metadata. On a terminal a line shows how far a long read is."""
+def _report(options: argparse.Namespace) -> UpgradeReport:
     from kafkaproto.client import ClientError
-    from kafkaproto.tools.runner import ToolError
+    from kafkaproto.errors import SchemaError
+    from kafkaproto.sets import SchemaSet
+    from kafkaproto.tools.kafka.feature_levels import metadata_version, upgrade_levels
+    from kafkaproto.tools.runner import ToolError, load_config
+    from mockcontroller.command.upgrade_source import UpgradeSource
+    from mockcontroller.decisions.features.validation import Update
+    from mockcontroller.options.configs import ConfigSettings
     from mockcontroller.storage.errors import DirectoryError
     from mockcontroller.storage.progress import ProgressLine
+    from mockcontroller.upgrade.blockers import rules_if_checked
+    from mockcontroller.upgrade.report import UpgradeReport
 
-    line = ProgressLine(f"reading {options.source or options.bootstrap_controller or options.bootstrap_server}")
     try:
-        try:
-            return _read_cluster(options, line) if options.source is None else _read_directory(options, line)
-        finally:
-            line.end()
-    except DirectoryError as error:
-        _fail(str(error) if options.source is None else f"--from: {error}")
-    except (ClientError, ToolError) as error:
+        rules = rules_if_checked(ConfigSettings.of(vars(options)))
+    except ValueError as error:
         _fail(str(error))
-
-
-def _read_directory(options: argparse.Namespace, line: ProgressLine) -> _Metadata:
-    from kafkaproto.sets import SchemaSet
-    from mockcontroller.storage.directory import MetadataDirectory
-    from mockcontroller.storage.loader import load
-
-    directory = MetadataDirectory.find(options.source)
-    return _Metadata(directory, load(directory, codec=SchemaSet.bundled(OVERLAY), report=line))
-
-
-def _read_cluster(options: argparse.Namespace, line: ProgressLine) -> _Metadata:
-    from kafkaproto.sets import SchemaSet
-    from kafkaproto.tools.runner import load_config
-    from mockcontroller.storage.remote_log import read_cluster
+    static = None if options.static_voters is None else _parse_ids("--static-voters", options.static_voters)
+    gone = _parse_ids("--gone", ",".join(options.gone))
+    try:
+        updates = [Update(name, level) for name, level in upgrade_levels(options.release_version).items()]
+        if not metadata_version(options.release_version).production:
+            _fail(f"--release-version {options.release_version}: this metadata.version is not production-ready")
+    except ToolError as error:
+        _fail(f"--release-version: {error}")
+    progress = ProgressLine(f"reading {options.source or options.bootstrap_controller or options.bootstrap_server}")
 
     def say(text: str) -> None:
-        line.end()
+        progress.end()
         print_error(PROGRAM, text)
 
-    live = read_cluster(
-        options.bootstrap_controller or options.bootstrap_server,
-        brokers=options.bootstrap_controller is None,
-        codec=SchemaSet.bundled(OVERLAY),
-        config=load_config(options, PROGRAM),
-        report=line,
-        say=say,
-    )
-    if live.quorum is None:
-        say("the right DESCRIBE on the cluster is missing, so the report can't say which controllers run")
-    return _Metadata(live.directory, live.loaded, None if live.quorum is None else live.runs)
-
-
-def _ids(text: str) -> tuple[int, ...]:
     try:
-        return tuple(int(entry) for entry in text.split(",")) if text else ()
+        try:
+            source = UpgradeSource(options, load_config(options, PROGRAM), SchemaSet.bundled(OVERLAY), progress, say)
+            upgrade = source.build(updates, static, gone, rules)
+        finally:
+            progress.end()
+    except DirectoryError as error:
+        _fail(str(error) if options.source is None else f"--from: {error}")
+    except SchemaError as error:
+        _fail(f"--schemas: {error}")
+    except (ClientError, ToolError) as error:
+        _fail(str(error))
+    _check_gone(upgrade)
+    return UpgradeReport(upgrade, plan=options.plan)
+
+
+def _check_gone(upgrade: Upgrade) -> None:
+    for node_id in sorted(upgrade.gone):
+        members = [member for member in upgrade.members if member.node_id == node_id]
+        if not members:
+            _fail(f"--gone {node_id}: the cluster has no such node")
+        if all(member.running for member in members) or any(member.running and member.is_voter for member in members):
+            _fail(f"--gone {node_id}: this node is running; stop it and retry after 10 s")
+    voters = upgrade.context.voters
+    if voters and 2 * len(voters - upgrade.gone) <= len(voters) and upgrade.context.is_connected is None:
+        _fail("--gone: the remaining voters are not a majority, so the quorum cannot elect a leader")
+
+
+def _parse_ids(option: str, text: str) -> tuple[int, ...]:
+    try:
+        return tuple(int(entry.partition("@")[0]) for entry in text.split(",")) if text else ()
     except ValueError:
-        _fail(f"--static-voters {text}: must be ids, with commas between them")
+        _fail(f"{option} {text}: expected node ids separated by commas")
 
 
 def _fail(message: str) -> NoReturn:

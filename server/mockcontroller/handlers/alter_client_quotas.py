@@ -22,8 +22,10 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
+from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
+from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
@@ -68,6 +70,8 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerR
         except ApiError as error:
             result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
         results[identity] = result
+    if len(records) > RECORDS_MAX:
+        return ControllerResult.refuses(error_response(node.schema_set, context.request, *TOO_MANY_RECORDS))
     answer = AlterClientQuotasResponse(entries=list(results.values()))
     if not records or request.validate_only:
         return ControllerResult.nothing_to_write(answer)

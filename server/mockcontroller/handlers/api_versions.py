@@ -25,7 +25,8 @@ from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.api_versions_response import ApiVersion, FinalizedFeatureKey, SupportedFeatureKey
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import KRAFT_VERSION
+from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
+from mockcontroller.decisions.release_changes import KRAFT_ONLY
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.identification import MOCK_TAG
 from mockcontroller.exchange.requests import RequestContext
@@ -92,6 +93,9 @@ def _finalized(node: NodeState) -> dict[str, int]:
         # A node that has read no metadata.version knows nothing of features, kraft.version included.
         return {}
     levels = dict(node.committed.features)
+    if is_since(node.config.release, KRAFT_ONLY):
+        # Only 3.9 reports a FeatureLevelRecord of kraft.version, which has no effect on the quorum.
+        levels.pop(KRAFT_VERSION, None)
     if node.committed.quorum.kraft_version > 0:
         levels[KRAFT_VERSION] = node.committed.quorum.kraft_version
     return levels

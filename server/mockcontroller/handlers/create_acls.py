@@ -34,6 +34,7 @@ from kafkaproto.protocol.releases import is_since
 from kafkaproto.uuids import random_uuid
 from mockcontroller.decisions import acl_codes
 from mockcontroller.decisions.acl_codes import normalize_code
+from mockcontroller.decisions.record_limit import RECORDS_MAX
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
@@ -43,9 +44,6 @@ from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.security.authorizer import FIRST_RELEASE_WITH_HOST_RANGES
 from mockcontroller.security.hosts import parse_range
 from mockcontroller.state.node import NodeState
-
-RECORDS_MAX = 10_000
-"""The most ACLs that a real controller creates for one request."""
 
 Refusal = tuple[ErrorCode, str]
 

@@ -23,6 +23,7 @@ from kafkaproto.messages.delete_acls_response import DeleteAclsFilterResult, Del
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions import acl_codes
+from mockcontroller.decisions.record_limit import RECORDS_MAX
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
@@ -31,9 +32,6 @@ from mockcontroller.metadata.acl_search import AclFilter, AclSearch
 from mockcontroller.metadata.acls import Acl
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
-
-RECORDS_MAX = 10_000
-"""The most ACLs that a real controller deletes for one request."""
 
 
 @decides_itself(

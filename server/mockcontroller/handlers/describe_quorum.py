@@ -98,6 +98,9 @@ def _replica(node: NodeState, replica_id: int, directory_id: uuid.UUID) -> Repli
         found.last_fetch_timestamp, found.last_caught_up_timestamp = follower.fetch_ms, follower.caught_up_ms
     else:
         found.log_end_offset = -1
+        if node.pending.quorum.kraft_version == 0:
+            # Clients infer from it whether kraft.version can be raised.
+            found.last_fetch_timestamp = node.raft.last_fetch_ms.get(replica_id, -1)
     return found
 
 

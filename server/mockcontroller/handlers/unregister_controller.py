@@ -1,7 +1,7 @@
 """UnregisterController (KIP-1312) and DecommissionController (KAFKA-20295), key 94, version 0, both listeners.
 
 This is the one handler for patched and vanilla nodes of every release. ``Behaviour`` says how they differ. Errors, in
-this order (D11):
+this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
 2. NOT_CONTROLLER (41) if the node is not active.
@@ -10,12 +10,11 @@ this order (D11):
 5. CONTROLLER_ID_NOT_REGISTERED (136).
 6. Patched, with the guard ``static``: INVALID_REQUEST (42) if the id is in this node's own
    ``controller.quorum.voters``.
-7. Patched, with the guard ``live``: INVALID_REQUEST (42) if the id is that of a live voter. Uncommitted changes count.
+7. With the guard ``live``: INVALID_REQUEST (42) if the id is that of a live voter. Uncommitted changes count.
 
 Success has an empty message. Some nodes delete the registration with an UnregisterControllerRecord: vanilla ones, and
 patched ones with ``escalate``, at metadata.version 33 or above. All others write the registration anew with the marker,
-or nothing if it has the marker already (D6).
-
+or nothing if it has the marker already.
 """
 
 from __future__ import annotations
@@ -63,7 +62,7 @@ def unregister_controller(node: NodeState, context: RequestContext) -> Controlle
 
 
 def _refusal(node: NodeState, controller_id: int) -> tuple[ErrorCode, str] | None:
-    """The first error that applies, in the order of D11 from the third on."""
+    """The first error that applies, from the third check on."""
     config, level = node.config, _metadata_version(node)
     behaviour = config.behaviour
     if controller_id == config.node_id:
@@ -82,14 +81,12 @@ def _refusal(node: NodeState, controller_id: int) -> tuple[ErrorCode, str] | Non
                 "; it is in controller.quorum.voters of the active controller, and blocks upgrades until it registers"
             )
         return ErrorCode.CONTROLLER_ID_NOT_REGISTERED, text
-    if not behaviour.patched:
-        return None
-    if in_static_list and "static" in behaviour.guards:
+    if in_static_list and behaviour.enforces("static"):
         return ErrorCode.INVALID_REQUEST, (
             f"controller {controller_id} is in controller.quorum.voters of the active controller; stop the node, "
             "remove the id from controller.quorum.voters on every node, then retry"
         )
-    if "live" in behaviour.guards and any(voter.voter_id == controller_id for voter in node.live_voters()):
+    if behaviour.enforces("live") and any(voter.voter_id == controller_id for voter in node.live_voters()):
         return (
             ErrorCode.INVALID_REQUEST,
             f"controller {controller_id} is a voter of the quorum; {_how_to_remove(node, controller_id)}",

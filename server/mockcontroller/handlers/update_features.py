@@ -4,18 +4,15 @@ Errors, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
 2. NOT_CONTROLLER (41) if the node is not active.
-3. INVALID_UPDATE_VERSION (95) if anything stands against one of the updates. Either all are made or none.
+3. INVALID_UPDATE_VERSION (95) if any update is rejected; none is applied then. Release 3.9 instead reports this error
+   per feature, and applies the others.
 
-``features`` says what is checked in which order (F1), and ``feature_records`` which records are written. With
-validation of configs on, a change of metadata.version is audited after those checks (C5, ``config_audit``).
+``decisions.features`` has the checks and the records. With config validation on, a change of metadata.version is also
+audited. An error names the feature and the first node that blocks it, or all configs that do. The log, and the response
+to a dry run, name every blocker and its remedy.
 
-A refusal names the feature, and if a node is the cause, that node and its range (F2). If configs are the cause, it
-names all of them. The log, and the answer to a dry run, name everything that stands against the updates, and what would
-help. Each decision logs which controllers it skipped (D2), and what it could not audit.
-
-Version 0 has no upgrade type. Its flag that allows a downgrade is ignored, as by real controllers from 4.0 on. Success
-has a null message, and in versions 0 and 1 a list of the features. A refusal has no such list. The time-out has no
-effect, since nothing here takes long.
+Version 0 has no upgrade type. Its AllowDowngrade flag is ignored, as by real controllers. Success has a null message,
+and in versions 0 and 1 a list of the features. The timeout has no effect.
 """
 
 from __future__ import annotations
@@ -30,8 +27,10 @@ from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.update_features_response import UpdatableFeatureResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import infer_release, is_since
 from mockcontroller.decisions.features.records import update_batches
-from mockcontroller.decisions.features.validation import FeatureContext, Update
+from mockcontroller.decisions.features.validation import FeatureContext, Update, range_map
+from mockcontroller.decisions.release_changes import ATOMIC_FEATURE_UPDATES, KRAFT_VERSION_UPGRADE
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
@@ -43,6 +42,7 @@ RESULTS_LAST_VERSION = 1
 NO_ERROR_TEXT = "NONE"
 """The message that real controllers of 4.0 to 4.4 give with each feature of a success."""
 
+_REJECTED = int(ErrorCode.INVALID_UPDATE_VERSION)
 _CUT = " … (the controller's log has all of it)"
 
 logger = logging.getLogger("mockcontroller.features")
@@ -50,7 +50,7 @@ logger = logging.getLogger("mockcontroller.features")
 
 @writes(ApiKey.UPDATE_FEATURES, operation=AclOperation.ALTER)
 def update_features(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Finalize the wanted levels, or say what stands against it."""
+    """Finalize the requested levels, or report what blocks them."""
     request = context.request.body
     assert isinstance(request, UpdateFeaturesRequest)
     situation = build_feature_context(node)
@@ -58,13 +58,10 @@ def update_features(node: NodeState, context: RequestContext) -> ControllerResul
         Update(update.feature, update.max_version_level, update.upgrade_type) for update in request.feature_updates
     ]
     _log_skipped(situation, updates)
-    report = find_blockers(situation, updates, UpgradeContext.of(node))
-    if report.blocked:
-        for line in report.lines():
-            logger.warning("%s", line)
-        return ControllerResult.refuses(_refusal(_text(report, dry_run=request.validate_only)))
-    for omission in report.omissions:
-        logger.warning("%s", omission.text)
+    if not situation.is_since(ATOMIC_FEATURE_UPDATES):
+        return _update_separately(node, situation, updates, dry_run=request.validate_only)
+    if error := _check(node, situation, updates, dry_run=request.validate_only):
+        return ControllerResult.refuses(UpdateFeaturesResponse(error_code=_REJECTED, error_message=error))
     response = UpdateFeaturesResponse(error_message=None)
     if context.request.api_version <= RESULTS_LAST_VERSION:
         response.results = [
@@ -75,15 +72,53 @@ def update_features(node: NodeState, context: RequestContext) -> ControllerResul
     return ControllerResult.writes(response, *update_batches(situation, updates, _known_voters(node)))
 
 
+def _update_separately(
+    node: NodeState, situation: FeatureContext, updates: Sequence[Update], *, dry_run: bool
+) -> ControllerResult:
+    response, accepted = UpdateFeaturesResponse(error_message=""), []
+    for name, update in sorted({update.feature: update for update in updates}.items()):
+        error = _check(node, situation, [update], dry_run=dry_run)
+        code = _REJECTED if error else 0
+        response.results.append(UpdatableFeatureResult(feature=name, error_code=code, error_message=error))
+        if not error:
+            accepted.append(update)
+    if dry_run:
+        return ControllerResult.nothing_to_write(response)
+    return ControllerResult.writes(response, *update_batches(situation, accepted, ()))
+
+
+def _check(node: NodeState, situation: FeatureContext, updates: Sequence[Update], *, dry_run: bool) -> str | None:
+    """Log the blockers, and return the error message if there are any."""
+    report = find_blockers(situation, updates, UpgradeContext.of(node))
+    for line in report.lines() if report.blocked else (omission.text for omission in report.omissions):
+        logger.warning("%s", line)
+    return _within(_text(report, dry_run=dry_run), MAX_TEXT, _CUT) if report.blocked else None
+
+
 def build_feature_context(node: NodeState) -> FeatureContext:
-    """What the node's decisions are based on now."""
+    """The node's current state, as feature validation needs it."""
+    config = node.config
+    silent = frozenset(voter.voter_id for voter in node.live_voters() if not _has_reported(node, voter))
     return FeatureContext(
-        node.pending, node.facts, node.node_id, node.config.static_voters, patched=node.config.behaviour.patched
+        node.pending, node.facts, node.node_id, config.static_voters, config.behaviour.patched, silent
     )
 
 
+def _has_reported(node: NodeState, voter: Voter) -> bool:
+    """Whether the voter has sent its kraft.version range to this leader. Simulated absent voters always have."""
+    raft, voter_id = node.raft, voter.voter_id
+    if voter_id in raft.real:
+        if raft.replication.followers.find(voter_id, voter.directory_id) is None:
+            return False
+    elif voter_id not in raft.members and voter_id not in raft.last_fetch_ms:
+        return voter_id not in raft.dead
+    registration = node.pending.registrations.get(voter_id)
+    release = None if registration is None else infer_release(range_map(registration.features))
+    return voter_id == node.node_id or release is None or is_since(release, KRAFT_VERSION_UPGRADE)
+
+
 def _text(report: Report, *, dry_run: bool) -> str:
-    """The text of a refusal. As in real Kafka, it names the first obstacle.
+    """The error message. As in real Kafka, it names the first obstacle.
 
     If that is a config, all configs are named. In a dry run every obstacle is named. The text is short, since Kafka's
     own tool prints it once for each feature.
@@ -122,12 +157,6 @@ def _within(text: str, most: int, cut: str) -> str:
     if len(data) <= most:
         return text
     return data[: max(0, most - len(cut.encode()))].decode("utf-8", "ignore") + cut
-
-
-def _refusal(text: str) -> UpdateFeaturesResponse:
-    return UpdateFeaturesResponse(
-        error_code=int(ErrorCode.INVALID_UPDATE_VERSION), error_message=_within(text, MAX_TEXT, _CUT)
-    )
 
 
 def _log_skipped(situation: FeatureContext, updates: list[Update]) -> None:

@@ -9,7 +9,7 @@ Errors, in this order:
 5. INVALID_REQUEST (42) without a valid id and directory id, without an endpoint for the leader's listener, or with an
    invalid range of kraft.version.
 6. REQUEST_TIMED_OUT (7) while another change waits for its new voter.
-7. UNSUPPORTED_VERSION (35) in release 4.0 at kraft.version 0.
+7. UNSUPPORTED_VERSION (35) before release 4.1 at kraft.version 0.
 8. REQUEST_TIMED_OUT (7) while another change is not committed.
 9. INVALID_REQUEST (42) if the range lacks the finalized kraft.version.
 10. VOTER_NOT_FOUND (127) if no voter has this id and directory. At kraft.version 0 only the id counts.
@@ -29,15 +29,15 @@ from kafkaproto.messages import UpdateRaftVoterRequest, UpdateRaftVoterResponse
 from kafkaproto.messages.update_raft_voter_response import CurrentLeader
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.quorum import voter_changes as changes
 from mockcontroller.decisions.quorum.raft_responses import check_epoch
+from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
-
-FIRST_RELEASE = "4.0"
 
 
 @decides_itself(ApiKey.UPDATE_RAFT_VOTER, operation=AclOperation.CLUSTER_ACTION)
@@ -53,7 +53,7 @@ def update_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
         changes.check_endpoint(node, request.listeners),
         _no_range(request),
         changes.check_no_pending_change(node),
-        changes.check_dynamic_quorum(node) if node.config.release == FIRST_RELEASE else None,
+        changes.check_dynamic_quorum(node) if not is_since(node.config.release, KRAFT_VERSION_UPGRADE) else None,
         changes.check_voters_committed(node),
         _range_without_finalized(node, request),
     )

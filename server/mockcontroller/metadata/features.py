@@ -3,14 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, ClassVar
 
 from kafkaproto.messages import FeatureLevelRecord
+from kafkaproto.protocol.levels import CONTROLLED_SHUTDOWN_LEVEL
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.metadata.section import ImageSection
 
+if TYPE_CHECKING:
+    from kafkaproto.messages import ZkMigrationStateRecord
+
+MIGRATION, PRE_MIGRATION = 1, 2
+"""The states of an unfinished ZooKeeper migration (KIP-866)."""
+
 
 class FinalizedFeatures(ImageSection, Mapping[str, int]):
-    """Levels by name. A feature at level 0 is not finalized. kraft.version is not here, but in the quorum state.
+    """Levels by name. A feature at level 0 is not finalized. The quorum state has the effective kraft.version.
 
     ``epoch`` is the offset of the last record of the batch that last changed a feature, or -1 before the first. On a
     controller, ApiVersions calls it FinalizedFeaturesEpoch.
@@ -19,6 +27,9 @@ class FinalizedFeatures(ImageSection, Mapping[str, int]):
     def __init__(self, levels: Mapping[str, int] | None = None, epoch: int = -1) -> None:
         self._levels = dict(levels or {})
         self.epoch = epoch
+        self.migration_state = 0
+        self.has_legacy_record = False
+        """Whether a metadata.version was replayed that Kafka 4.0 and later cannot read."""
 
     def __getitem__(self, name: str) -> int:
         return self._levels[name]
@@ -39,6 +50,14 @@ class FinalizedFeatures(ImageSection, Mapping[str, int]):
         finalized = self.metadata_version
         return finalized is not None and finalized >= level
 
+    @property
+    def is_migrating(self) -> bool:
+        return self.migration_state in (MIGRATION, PRE_MIGRATION)
+
+    def set_migration_state(self, record: ZkMigrationStateRecord) -> None:
+        """Replay the record."""
+        self.migration_state = record.zk_migration_state
+
     def set_level(self, record: FeatureLevelRecord, batch_last_offset: int) -> None:
         """Replay the record."""
         if record.feature_level == 0:
@@ -46,11 +65,20 @@ class FinalizedFeatures(ImageSection, Mapping[str, int]):
         else:
             self._levels[record.name] = record.feature_level
         self.epoch = batch_last_offset
+        self.has_legacy_record |= record.name == METADATA_VERSION and record.feature_level < CONTROLLED_SHUTDOWN_LEVEL
 
     def clone(self) -> FinalizedFeatures:
-        return FinalizedFeatures(self._levels, self.epoch)
+        clone = FinalizedFeatures(self._levels, self.epoch)
+        clone.migration_state, clone.has_legacy_record = self.migration_state, self.has_legacy_record
+        return clone
 
-    def records(self, metadata_version: int) -> Iterator[FeatureLevelRecord]:
+    def records(self, metadata_version: int) -> Iterator[FeatureLevelRecord | ZkMigrationStateRecord]:
         """metadata.version first, since it says how to read the rest."""
         names = sorted(self._levels, key=lambda name: (name != METADATA_VERSION, name))
-        return (FeatureLevelRecord(name=name, feature_level=self._levels[name]) for name in names)
+        yield from (FeatureLevelRecord(name=name, feature_level=self._levels[name]) for name in names)
+        if self.is_migrating:
+            from kafkaproto.messages import ZkMigrationStateRecord
+
+            yield ZkMigrationStateRecord(zk_migration_state=self.migration_state)
+
+    REPLAYS: ClassVar = {"ZkMigrationStateRecord": set_migration_state}

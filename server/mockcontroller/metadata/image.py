@@ -175,7 +175,5 @@ _BY_IMAGE: Mapping[str, Callable[[Image, Any, int, Batch], None]] = {
     "EndTransactionRecord": lambda image, *_: image.end_transaction(),
     "AbortTransactionRecord": lambda image, *_: image.abort_transaction(),
     "NoOpRecord": lambda *_: None,
-    # Left over from a migration from ZooKeeper. Real nodes from 4.0 on read it, and keep nothing of it.
-    "ZkMigrationStateRecord": lambda *_: None,
 }
 """Records that are about no part or several parts, or whose place in the log matters."""

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import (
+    CONTROLLED_SHUTDOWN_LEVEL,
     CORDONED_LOG_DIRS_LEVEL,
     DIRECTORY_ASSIGNMENT_LEVEL,
     ELIGIBLE_LEADER_REPLICAS_LEVEL,
@@ -28,7 +29,7 @@ _STEPS: Mapping[str, tuple[tuple[int, int], ...]] = {
         (CORDONED_LOG_DIRS_LEVEL, 4),
         (DIRECTORY_ASSIGNMENT_LEVEL, 3),
         (MIGRATION_LEVEL, 2),
-        (0, 1),
+        (CONTROLLED_SHUTDOWN_LEVEL, 1),
     ),
     "PartitionRecord": _PARTITION,
     "PartitionChangeRecord": _PARTITION,

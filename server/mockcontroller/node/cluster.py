@@ -238,6 +238,7 @@ class Cluster:
                 await self._start_node(config, listeners[config.node_id])
         for node_id in self.plan.killed:
             await self.kill(node_id)
+            self.raft.last_fetch_ms.pop(node_id, None)
 
     def stop(self) -> None:
         """Stop every node, as `Node.stop` does. May be called more than once."""

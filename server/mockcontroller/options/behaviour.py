@@ -1,4 +1,4 @@
-"""How a node retires controllers (api key 94): with the decommission patch, or as its release was published."""
+"""How a node retires controllers (API key 94): with the decommission patch, or as its release was published."""
 
 from __future__ import annotations
 
@@ -14,13 +14,12 @@ GUARDS = ("static", "live")
 
 
 class Behaviour(NamedTuple):
-    """How a node answers api key 94.
+    """How a node handles API key 94.
 
-    * ``patched`` says whether it has the decommission patch. Without it, the others mean nothing.
-    * ``encoding`` is ``A`` if a registration is only marked, and ``A+G`` if it gets permissive ranges too (D12).
-    * ``guards`` may have ``static``, which refuses ids of the node's own static list (D9), and ``live``, which refuses
-      those of the live voters (D10).
-    * ``escalate`` deletes the registration instead of marking it, from metadata.version 33 on (D7).
+    * ``patched`` is whether it has the decommission patch. Without it, only ``guards`` of ``live`` alone has an effect.
+    * ``encoding`` is ``A`` if a registration is only marked, and ``A+G`` if it also gets open ranges.
+    * ``guards``: ``static`` rejects ids in the node's ``controller.quorum.voters``, and ``live`` the current voters.
+    * ``escalate`` deletes the registration instead of marking it, from metadata.version 33 on.
     """
 
     patched: bool = True
@@ -28,12 +27,16 @@ class Behaviour(NamedTuple):
     guards: frozenset[str] = frozenset(GUARDS)
     escalate: bool = False
 
+    def enforces(self, guard: str) -> bool:
+        """Whether the guard applies. Stock Kafka has none up to 4.4, and only ``live`` after it (KAFKA-20865)."""
+        return guard in self.guards and (self.patched or "static" not in self.guards)
+
     def deletes(self, metadata_version: int) -> bool:
         """Whether a retired registration is deleted at this level, not marked."""
         return metadata_version >= CONTROLLER_UNREGISTRATION_LEVEL and (self.escalate or not self.patched)
 
     def lowest_metadata_version(self) -> int:
-        """The level from which a controller can be retired. Below it the answer is 35 (D8, KIP-1312)."""
+        """The level from which a controller can be retired. Below it the error is UNSUPPORTED_VERSION."""
         return CONTROLLER_REGISTRATION_LEVEL if self.patched else CONTROLLER_UNREGISTRATION_LEVEL
 
 
@@ -47,9 +50,9 @@ def behaviour_of(facts: ReleaseFacts, options: Mapping[str, Any]) -> Behaviour:
     if encoding not in (None, *ENCODINGS):
         raise OptionError(f"--encoding {encoding}: must be A+G or A")
     if name == "vanilla":
-        if encoding not in (None, ENCODINGS[0]) or guards != frozenset(GUARDS) or escalate is not None:
-            raise OptionError("--encoding, --guards and --escalate say how a patched node behaves; this one is vanilla")
-        return VANILLA
+        if encoding not in (None, ENCODINGS[0]) or guards == {"static"} or escalate is not None:
+            raise OptionError("--encoding, --escalate and --guards static need a patched node; this one is vanilla")
+        return VANILLA._replace(guards=guards)
     if name != "patched":
         raise OptionError(f"--behaviour {name}: must be patched or vanilla")
     can_delete = facts.latest_production_metadata_version.level >= CONTROLLER_UNREGISTRATION_LEVEL

@@ -1,32 +1,32 @@
-"""Which requests a node takes on its listeners."""
+"""The APIs and versions that a node advertises on its listeners."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from kafkaproto.protocol.releases import ReleaseFacts
+from kafkaproto.protocol.releases import ReleaseFacts, is_since, release_facts
 from kafkaproto.schema.definitions import overlay_entries
 from kafkaproto.schema.model import MessageKind
 from mockcontroller.options.listeners import ListenerKind
 
 _WITH_TELEMETRY = frozenset({71, 72})
-"""A broker has these apis only with a plug-in that takes what clients measure."""
+"""A broker advertises these APIs only with a client telemetry plugin."""
 
 
 def list_api_versions(
     facts: ReleaseFacts, overlays: Iterable[str | Path] = (), listener: ListenerKind = "controller"
 ) -> Mapping[int, tuple[int, int]]:
-    """Lowest and highest version by api key, in ascending order of the keys.
+    """The lowest and highest version by API key, in ascending order of the keys.
 
-    It has every api of the release that a listener of that kind has, whether a handler serves it or not. A real node
-    tells clients of them all, and clients choose by that. An api that an overlay defines has the versions given there
-    (D14).
+    It lists every API of the release for that kind of listener, whether or not a handler serves it, except for the
+    versions that Kafka 4.0 removed. An API that an overlay defines has the overlay's versions.
     """
+    served = facts.apis if is_since(facts.release, "4.0") else release_facts("4.0").apis
     gate = {
-        key: (api.min, api.max)
+        key: (served[key].min, api.max)
         for key, api in facts.apis.items()
-        if listener in api.listeners and api.max >= 0 and key not in _WITH_TELEMETRY
+        if listener in api.listeners and min(api.max, served[key].max) >= 0 and key not in _WITH_TELEMETRY
     }
     for entry in (entry for overlay in overlays for entry in overlay_entries(overlay)):
         if entry.kind is MessageKind.REQUEST and entry.api_key is not None:

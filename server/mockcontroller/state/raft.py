@@ -140,6 +140,8 @@ class Raft:
         other node that is a voter acknowledges everything at once, be it one that runs here or not."""
         self.background_changes = True
         """Whether periodic elections run, and brokers that never sent a heartbeat are fenced."""
+        self.last_fetch_ms: dict[int, int] = {}
+        """For nodes that were killed under the current leader: the time of the last record they fetched."""
         self._snapshots = snapshots
         self._replication: Replication | None = None
         self.real: set[int] = set()
@@ -285,6 +287,7 @@ class Raft:
         """
         member = self._members.pop(node_id)
         self.dead.add(node_id)
+        self.last_fetch_ms[node_id] = self.log.last_timestamp
         if self.leader_id == node_id:
             member.step_down()
             self.leader_id = NO_LEADER
@@ -309,6 +312,7 @@ class Raft:
         self.epoch = self.epoch + 1 if epoch is None else epoch
         self.leader_id = leader_id
         self._voted_for = None
+        self.last_fetch_ms.clear()
         for member in list(self._members.values()):
             member.follow(leader_id, self.epoch)
         if self._replication is not None:

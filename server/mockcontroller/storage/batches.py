@@ -20,6 +20,7 @@ from kafkaproto.records.errors import BatchError
 from kafkaproto.sets import SchemaSet
 from mockcontroller.metadata.log import Batch, Record
 from mockcontroller.storage.errors import LoadError
+from mockcontroller.storage.unknown_records import UnknownRecords
 
 _PREFIX = 3
 """Bytes before a metadata record: frame version, api key and version. Each nearly always takes one byte."""
@@ -27,16 +28,17 @@ _PREFIX = 3
 _NO_OP = bytes((1, 20, 0, 0))
 _NO_OP_RECORD = Record(NoOpRecord())
 
-_NEWER = f"which a release after {RELEASES[-1]} must have written"
+_NEWER = f"which a vendor or a release after {RELEASES[-1]} must have written"
 _WITH_CONFIGS = "it has static configs of a broker, which only a node with --static-configs reads"
 
 
 class BatchReader:
-    """``codec`` must have the overlays that the log was written with."""
+    """``codec`` must have the overlays that the log was written with. Without ``unknown``, no record is skipped."""
 
-    def __init__(self, codec: SchemaSet) -> None:
+    def __init__(self, codec: SchemaSet, unknown: UnknownRecords | None = None) -> None:
+        self._unknown = unknown
         self._codec = codec
-        # Class and version of the records that were met, by their first bytes.
+        # Class and version of the records seen so far, by their first bytes.
         self._known: dict[bytes, tuple[type[Message], int]] = {}
         self._programs: Programs = {}
         self._learn(_NO_OP[:_PREFIX], NoOpRecord, 0)
@@ -79,6 +81,8 @@ class BatchReader:
         try:
             found = decode_metadata_record(self._codec, value)
         except DecodeError as error:
+            if self._unknown is not None and (recovered := self._unknown.recover(value, error)) is not None:
+                return recovered
             raise LoadError(where, _unreadable(error, value), offset) from None
         if max(value[:_PREFIX]) < 0x80:
             self._learn(value[:_PREFIX], type(found.message), found.version)
@@ -96,9 +100,13 @@ class BatchReader:
                 found = decode_control_record(record, self._codec)
             except DecodeError as error:
                 raise LoadError(where, _unreadable(error), record.offset) from None
-            if found.message is None:
-                raise LoadError(where, f"a control record of type {found.type}, {_NEWER}", record.offset)
-            yield Record(found.message, found.version)
+            if found.message is not None:
+                yield Record(found.message, found.version)
+                continue
+            reason = f"a control record of type {found.type}, {_NEWER}"
+            if self._unknown is None:
+                raise LoadError(where, reason, record.offset)
+            yield self._unknown.skip(reason)
 
 
 def _unreadable(error: DecodeError, value: bytes = b"") -> str:

@@ -28,9 +28,10 @@ from mockcontroller.storage.batches import BatchReader
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DamagedLogError, LoadError, os_reason
 from mockcontroller.storage.replay import LoadResult, Progress, Replay, pause_gc
+from mockcontroller.storage.unknown_records import UnknownRecords
 
 TRIES = 20
-"""A running node may remove segments and snapshots while they are read. The load then begins anew with the others."""
+"""A running node may remove segments and snapshots while they are read. The load then starts again."""
 
 
 def load(
@@ -38,10 +39,12 @@ def load(
     *,
     codec: SchemaSet | None = None,
     report: Callable[[Progress], None] | None = None,
+    unknown: UnknownRecords | None = None,
 ) -> LoadResult:
     """Replay everything. Raises ``LoadError``, which says what can't be replayed, and where.
 
-    ``codec`` must have the overlays that the log was written with. ``report`` is called after each batch.
+    ``codec`` must have the overlays that the log was written with. ``report`` is called after each batch. With
+    ``unknown``, unknown records are counted there and skipped.
     """
     partition = directory.partition
     for attempt in range(1, TRIES + 1):
@@ -49,7 +52,7 @@ def load(
             found = _names(partition)
             try:
                 with pause_gc():
-                    return _read(partition, codec or SchemaSet.bundled(), report)
+                    return _read(partition, codec or SchemaSet.bundled(), report, unknown)
             except (FileNotFoundError, LoadError):
                 if attempt == TRIES or _names(partition) == found:
                     raise
@@ -83,14 +86,16 @@ def formatted_level(directory: MetadataDirectory) -> int | None:
     return level
 
 
-def _read(partition: Path, codec: SchemaSet, report: Callable[[Progress], None] | None) -> LoadResult:
+def _read(
+    partition: Path, codec: SchemaSet, report: Callable[[Progress], None] | None, unknown: UnknownRecords | None
+) -> LoadResult:
     newest = next(reversed(snapshots(partition)), None)
     segments = log_segments(partition)
     begins = None if newest is None else snapshot_id(newest)
     start = begins.end_offset if begins else 0
     _check_reach(partition, segments, newest, start)
     total_bytes = sum(_sizes([*filter(None, [newest]), *_from(segments, start)]))
-    replay = Replay(partition, codec, Progress(total_bytes), report)
+    replay = Replay(partition, codec, Progress(total_bytes), report, unknown)
     tail: list[Recovery] = []
     try:
         if newest is not None and begins is not None:

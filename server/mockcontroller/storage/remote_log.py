@@ -1,11 +1,11 @@
-"""Reads the metadata of a running cluster over the wire, as an observer does (N6).
+"""Reads the metadata of a running cluster over the wire, as an observer does.
 
     live = read_cluster("127.0.0.1:9093")
     live.loaded.image, live.runs(9990)
 
 It begins with the newest snapshot, and goes on until it has everything that is committed. What was replayed stays when
 another controller leads: only committed records are replayed, and the new leader has those too. If the leader has
-dropped what comes next, or replaces the snapshot while it is read, the read begins anew with the next snapshot.
+dropped what comes next, or replaces the snapshot while it is read, the read starts again with the next snapshot.
 """
 
 from __future__ import annotations
@@ -18,13 +18,20 @@ from typing import Any
 
 import trio
 
-from kafkaproto.client import AdminError, AuthenticationError, ClientConfig, ClientError, NotReadyError
+from kafkaproto.client import (
+    AdminError,
+    AuthenticationError,
+    ClientConfig,
+    ClientError,
+    NotReadyError,
+    UnsupportedByServerError,
+)
 from kafkaproto.client.cluster import report_retries
 from kafkaproto.client.observer import MetadataObserver, SnapshotGoneError
 from kafkaproto.client.quorum import QuorumAdmin, QuorumInfo
 from kafkaproto.messages import QuorumStateData
 from kafkaproto.messages.quorum_state_data import Voter
-from kafkaproto.protocol.addresses import parse_addresses
+from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.batch import RecordBatch, iter_batches
 from kafkaproto.records.errors import BatchCutShortError, BatchError
@@ -33,7 +40,9 @@ from kafkaproto.records.state_files import MetaProperties
 from kafkaproto.sets import SchemaSet
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import LoadError
+from mockcontroller.storage.node_probe import parse_voters, probe_nodes
 from mockcontroller.storage.replay import LoadResult, Progress, Replay, pause_gc
+from mockcontroller.storage.unknown_records import UnknownRecords
 
 RUNS_MS = 10_000
 """A controller that has fetched within this time runs. It fetches at least twice a second."""
@@ -47,16 +56,17 @@ class LiveCluster:
     """What was read.
 
     ``directory`` says what the leader's own directory would say beside the log. Its path is the address that was given,
-    since errors name that. ``quorum`` is ``None`` if the right to describe it is missing.
+    since errors name that. ``quorum`` is ``None`` if DESCRIBE permission is missing.
     """
 
     directory: MetadataDirectory
     loaded: LoadResult
     quorum: QuorumInfo | None
+    leader_address: Address | None = None
 
     def runs(self, controller_id: int) -> bool:
         """Whether the process of that controller runs. It counts what the leader knew when the read began."""
-        assert self.quorum is not None, "nobody said who fetches"
+        assert self.quorum is not None, "the quorum was not described"
         last = {
             replica.replica_id: replica.last_fetch_timestamp
             for replica in (*self.quorum.observers, *self.quorum.voters)
@@ -73,6 +83,7 @@ def read_cluster(
     config: ClientConfig | None = None,
     report: Callable[[Progress], None] | None = None,
     say: Callable[[str], object] = lambda _: None,
+    unknown: UnknownRecords | None = None,
 ) -> LiveCluster:
     """Read everything from the leader, which any of the ``bootstrap`` addresses tells.
 
@@ -85,8 +96,8 @@ def read_cluster(
 
     async def read() -> LiveCluster:
         controllers = await _controllers(bootstrap, options) if brokers else bootstrap
-        async with MetadataObserver(controllers, **options) as observer:
-            return await _Reading(observer, Path(bootstrap), codec or SchemaSet.bundled(), report).run()
+        async with _Observer(controllers, **options) as observer:
+            return await _Reading(observer, Path(bootstrap), codec or SchemaSet.bundled(), report, unknown).run()
 
     with pause_gc():
         return trio.run(read)
@@ -100,8 +111,14 @@ async def _controllers(brokers: str, options: dict[str, Any]) -> str:
         except AdminError as error:
             if not _lacks_describe(error):
                 raise
-            reason = "a broker names the controllers only with the right DESCRIBE on the cluster"
+            reason = "a broker names the controllers only with DESCRIBE permission on the cluster"
             raise AdminError(error.api, error.code, reason, error.address) from None
+        if not quorum.listeners():
+            # Before 3.9 the quorum is static, and only a broker's configuration has the addresses.
+            nodes = {node.id: [node.address] for node in (await admin.describe_cluster()).nodes[:3]}
+            for probe in (await probe_nodes(nodes, options["config"])).values():
+                if voters := parse_voters(probe.static):
+                    return ",".join(map(str, voters.values()))
     listeners = [",".join(map(str, addresses)) for addresses in quorum.listeners().values()]
     if not listeners:
         reason = "it doesn't tell the addresses of the controllers; give one as a bootstrap controller"
@@ -120,7 +137,7 @@ async def _takes_client(controllers: str, options: dict[str, Any]) -> bool:
         except AuthenticationError:
             return False
         except ClientError:
-            # Whatever this is, the reading will meet it too, and say it.
+            # Whatever this is, the reading will report it.
             pass
     return True
 
@@ -129,14 +146,28 @@ def _lacks_describe(error: AdminError) -> bool:
     return error.api == "DescribeQuorum" and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
 
+class _Observer(MetadataObserver):
+    leader_address: Address | None = None
+
+    async def _find_active(self, deadline: float) -> Address:
+        self.leader_address = await super()._find_active(deadline)
+        if self.leader_id not in self._addresses:
+            # Before 3.9, only DescribeCluster names the other controllers. They are tried if this one does not lead.
+            with suppress(AdminError, NotReadyError, UnsupportedByServerError):
+                await self._describe(deadline)
+        return self.leader_address
+
+
 class _Reading:
     def __init__(
         self,
-        observer: MetadataObserver,
+        observer: _Observer,
         where: Path,
         codec: SchemaSet,
         report: Callable[[Progress], None] | None,
+        unknown: UnknownRecords | None,
     ) -> None:
+        self._unknown = unknown
         self._observer = observer
         self._where = where
         self._codec = codec
@@ -145,13 +176,18 @@ class _Reading:
     async def run(self) -> LiveCluster:
         quorum = await self._quorum()
         loaded = await self._log()
-        cluster_id = await self._observer.cluster_id()
+        cluster_id = None
+        # Controllers before 3.7 do not serve DescribeCluster.
+        with suppress(UnsupportedByServerError):
+            cluster_id = await self._observer.cluster_id()
         leader_id = self._observer.leader_id
         state = QuorumStateData(leader_id=leader_id, leader_epoch=loaded.epoch)
         if quorum is not None:
             state.current_voters = [Voter(voter_id=voter.replica_id) for voter in quorum.voters]
         meta = None if cluster_id is None else MetaProperties(cluster_id, leader_id)
-        return LiveCluster(MetadataDirectory(self._where, self._where, meta, state), loaded, quorum)
+        return LiveCluster(
+            MetadataDirectory(self._where, self._where, meta, state), loaded, quorum, self._observer.leader_address
+        )
 
     async def _quorum(self) -> QuorumInfo | None:
         try:
@@ -185,11 +221,11 @@ class _Reading:
                 return replay.loaded()
             if found.records and replay.end_offset == begin:
                 raise LoadError(self._where, "the batch doesn't come whole", begin)
-            # Nobody tells the size of the log. It is estimated, as if all records were of one size.
+            # The size of the log is unknown. It is estimated, as if all records were of one size.
             replay.progress.total_bytes = replay.progress.bytes * found.high_watermark // max(replay.end_offset, 1)
 
     def _begin(self) -> Replay:
-        return Replay(self._where, self._codec, Progress(0), self._report)
+        return Replay(self._where, self._codec, Progress(0), self._report, self._unknown)
 
     async def _snapshot(self, replay: Replay, snapshot: SnapshotId) -> None:
         replay.begin_snapshot(snapshot, self._where / snapshot.file_name)
@@ -204,7 +240,7 @@ class _Reading:
         replay.end_snapshot()
 
     def _batches(self, data: bytes) -> Iterator[RecordBatch]:
-        """The whole batches. The last one may be cut short, and then comes whole with the next answer."""
+        """The whole batches. The last one may be cut short, and then comes whole with the next response."""
         try:
             with suppress(BatchCutShortError):
                 yield from iter_batches(data)

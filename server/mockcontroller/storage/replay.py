@@ -23,6 +23,7 @@ from mockcontroller.metadata.image import Image, UnknownRecordError
 from mockcontroller.metadata.log import Batch
 from mockcontroller.storage.batches import BatchReader
 from mockcontroller.storage.errors import LoadError
+from mockcontroller.storage.unknown_records import UnknownRecords
 
 _FRAMING = frozenset({"SnapshotHeaderRecord", "SnapshotFooterRecord"})
 
@@ -78,11 +79,18 @@ class Replay:
     """
 
     def __init__(
-        self, where: Path, codec: SchemaSet, progress: Progress, report: Callable[[Progress], None] | None = None
+        self,
+        where: Path,
+        codec: SchemaSet,
+        progress: Progress,
+        report: Callable[[Progress], None] | None = None,
+        unknown: UnknownRecords | None = None,
     ) -> None:
+        if unknown is not None:
+            unknown.clear()
         self.progress = progress
         self._where = where
-        self._reader = BatchReader(codec)
+        self._reader = BatchReader(codec, unknown)
         self._report = report
         self._image = Image()
         self._epoch = 0

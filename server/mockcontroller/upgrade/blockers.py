@@ -1,11 +1,6 @@
-"""Reports everything that blocks an upgrade.
+"""Finds everything that blocks a feature update: each node with its role, range and remedy, and each invalid config.
 
-For each node that stands against it, the report has the node's role, its range, and the command that helps (F2). It
-also has every config that would break a rule at the wanted level (C5).
-
-The answer to UpdateFeatures names only the first obstacle. This report names all, for the mock's log, for a dry run and
-for ``mock-controller explain-upgrade``. It is made from an image and what else is known, without asking any node. Its
-JSON names each feature that a node lacks, and its lines for people each thing to do.
+An UpdateFeatures response names only the first blocker. The mock's log, a dry run and ``explain-upgrade`` name all.
 """
 
 from __future__ import annotations
@@ -17,14 +12,13 @@ from enum import StrEnum
 from itertools import islice
 from typing import TYPE_CHECKING, Any
 
-from kafkaproto.constants import ConfigResourceType
-from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
-from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION
 from mockcontroller.decisions.features.validation import Cause, FeatureContext, Rejection, Update, find_rejections
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.image import Image
 from mockcontroller.options.behaviour import Behaviour
 from mockcontroller.upgrade import remedies
+from mockcontroller.upgrade.document import escape_markdown
 
 if TYPE_CHECKING:
     from mockcontroller.decisions.configs.audit import Audit, Finding, Omission
@@ -53,8 +47,8 @@ class UpgradeContext:
     """What the image does not say.
 
     * ``voters`` are the live voters.
-    * ``behaviour`` says how api key 94 is answered.
-    * ``is_connected`` tells whether a controller's process is seen to run. It is ``None`` if nobody can tell.
+    * ``behaviour`` is how API key 94 is handled.
+    * ``is_connected`` returns whether a controller is running. It is ``None`` if that is unknown.
     * ``rules`` are those of configs. They are ``None`` if a change of metadata.version does not look at configs.
     """
 
@@ -62,6 +56,16 @@ class UpgradeContext:
     behaviour: Behaviour = field(default_factory=Behaviour)
     is_connected: Callable[[int], bool] | None = None
     rules: ConfigRules | None = None
+    connection: remedies.Connection = field(default_factory=remedies.Connection)
+
+    def is_running(self, controller_id: int) -> bool | None:
+        return None if self.is_connected is None else self.is_connected(controller_id)
+
+    def role_of(self, controller_id: int) -> Role:
+        running = self.is_running(controller_id)
+        if controller_id in self.voters:
+            return Role.GONE_VOTER if running is False else Role.VOTER
+        return Role.NO_VOTER if running is None else Role.OBSERVER if running else Role.STALE
 
     @classmethod
     def of(cls, node: NodeState) -> UpgradeContext:
@@ -81,7 +85,7 @@ def rules_if_checked(settings: ConfigSettings) -> ConfigRules | None:
 
 
 OBSTACLES_MAX = 1_000
-"""Refusals that a report names: a request may have thousands of features, and a cluster thousands of nodes."""
+"""The most rejections that a report names. A request may have thousands of features."""
 _WORDS = re.compile(r"\w+")
 
 CONFIG = "config"
@@ -90,7 +94,7 @@ CONFIG = "config"
 
 @dataclass(frozen=True, slots=True)
 class Blocker:
-    """One thing that blocks ``update``: a refusal of the feature checks, or a config that the audit found.
+    """One thing that blocks ``update``: a rejection by feature validation, or a config that the audit found.
 
     ``role`` is ``None`` if the obstacle is not a node of the cluster.
     """
@@ -168,11 +172,9 @@ class Report:
         return [_text(alike) for alike in self.groups()]
 
     def groups(self) -> list[list[Blocker]]:
-        """What blocks: each node once, for the first feature that it lacks. Those that the same remedy helps are
-        together.
-        """
+        """The blockers, grouped by remedy. Each node appears once, for metadata.version if it blocks that."""
         once: dict[object, Blocker] = {}
-        for obstacle in self.obstacles:
+        for obstacle in sorted(self.obstacles, key=lambda it: (it.is_config, it.update.feature != METADATA_VERSION)):
             once.setdefault(obstacle.in_the_way, obstacle)
         together: dict[object, list[Blocker]] = {}
         for obstacle in once.values():
@@ -227,11 +229,6 @@ class Report:
         }
 
 
-def escape_markdown(text: str) -> str:
-    """The text for Markdown, without anything that would be read as a sign of it."""
-    return re.sub(r"([\\`*_<>|])", r"\\\1", text)
-
-
 def _text(alike: Sequence[Blocker]) -> str:
     """One line for obstacles with the same remedy."""
     first = alike[0]
@@ -258,7 +255,7 @@ def find_blockers(situation: FeatureContext, updates: Sequence[Update], around: 
     image = situation.image
     for finding in found.findings:
         role = _broker_role(image, finding.broker_id)
-        obstacles.append(Blocker(change, finding, role, _config_remedy(image, finding)))
+        obstacles.append(Blocker(change, finding, role, _config_remedy(image, finding, around.connection)))
     return Report(tuple(updates), tuple(obstacles), situation.skipped(), found.omissions)
 
 
@@ -284,12 +281,7 @@ def _role(situation: FeatureContext, refusal: Rejection, around: UpgradeContext)
         return _broker_role(situation.image, node_id)
     if refusal.cause is Cause.NOT_REGISTERED:
         return Role.STATIC
-    is_voter = node_id in around.voters
-    if around.is_connected is None:
-        return Role.VOTER if is_voter else Role.NO_VOTER
-    if around.is_connected(node_id):
-        return Role.VOTER if is_voter else Role.OBSERVER
-    return Role.GONE_VOTER if is_voter else Role.STALE
+    return around.role_of(node_id)
 
 
 def _broker_role(image: Image, broker_id: int | None) -> Role | None:
@@ -300,48 +292,42 @@ def _broker_role(image: Image, broker_id: int | None) -> Role | None:
 
 
 def _remedy(situation: FeatureContext, refusal: Rejection, role: Role | None, around: UpgradeContext) -> str:
+    node_id, at, quorum = refusal.node_id, around.connection, situation.image.quorum
     if role is None:
-        return _rule_remedy(refusal)
+        return "" if refusal.needs is None else f"first, or with it: {remedies.upgrade_feature(*refusal.needs, at)}"
     upgrade = "start it with a release that supports the level"
     if role is Role.ACTIVE:
         return "run a release that supports the level on the controllers"
     if role in (Role.BROKER, Role.FENCED_BROKER):
-        return f"{upgrade}, or if it is gone: {remedies.unregister_broker(refusal.node_id)}"
+        return f"{upgrade}, or if it is gone: {remedies.unregister_broker(node_id, at)}"
     if role is Role.STATIC:
         return _static_remedy(situation, refusal)
-    retire = _retire(situation, refusal, around)
+    retire = remedies.retire(around.behaviour, situation.level(METADATA_VERSION), node_id, at)
     if role is Role.OBSERVER:
         return f"{upgrade}, or stop it and then: {retire}"
     if role in (Role.VOTER, Role.GONE_VOTER):
-        retire = f"{_remove_voter(situation, refusal)}, then: {retire}"
-        return retire if role is Role.GONE_VOTER else f"{upgrade}, or if it is gone: {retire}"
+        remove = "remove its id from controller.quorum.voters on every node and restart them"
+        if quorum.kraft_version > 0:
+            remove = remedies.remove_voter(quorum, node_id, at)
+        return f"{upgrade}, or if it is gone: {remove}, then: {retire}"
     return retire if role is Role.STALE else f"if it is gone: {retire}; if it runs, {upgrade}"
 
 
-def _config_remedy(image: Image, finding: Finding) -> str:
-    """What to do about a config: change the file of a broker, or run a command."""
-    (kind, name), config, broker_id = finding.resource, finding.violation.config, finding.broker_id
+def _config_remedy(image: Image, finding: Finding, at: remedies.Connection) -> str:
+    resource, config, broker_id = finding.resource, finding.violation.config, finding.broker_id
     if finding.static:
         return (
             f"change it in server.properties of broker {broker_id} and restart the broker, or if it is gone: "
-            f"{remedies.unregister_broker(broker_id)}"
+            f"{remedies.unregister_broker(broker_id, at)}"
         )
-    entity = f"--entity-type {'topics' if kind == ConfigResourceType.TOPIC else 'brokers'}"
-    command = f"kafka-configs --alter {entity} {f'--entity-name {name}' if name else '--entity-default'}"
-    if not name and config == MIN_INSYNC_REPLICAS and image.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0:
-        # The controllers must know this config then, so it can't be taken away.
-        return f"{command} --add-config {config}=VALUE"
-    delete = f"{command} --delete-config {config}"
+    if not resource.name and config == MIN_INSYNC_REPLICAS and image.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION):
+        # The cluster-wide value cannot be deleted while the feature is enabled.
+        return remedies.alter_configs(resource, {config: "VALUE"}, at)
+    delete = remedies.alter_configs(resource, {config: None}, at)
     if broker_id is not None and broker_id not in image.brokers and broker_id not in image.registrations:
-        # Configs stay when a registration goes, but can be altered only while the node is registered.
+        # Configs outlive a registration, but can be altered only while the node is registered.
         return f"start a broker with the id {broker_id}, as no such node is registered, then: {delete}"
     return f"give it another value, or: {delete}"
-
-
-def _rule_remedy(refusal: Rejection) -> str:
-    if refusal.needs is not None:
-        return f"first, or with it: {remedies.upgrade_feature(*refusal.needs)}"
-    return ""
 
 
 def _static_remedy(situation: FeatureContext, refusal: Rejection) -> str:
@@ -349,19 +335,4 @@ def _static_remedy(situation: FeatureContext, refusal: Rejection) -> str:
     return (
         "start it, so that it registers, or remove its id from controller.quorum.voters on every node and restart "
         f"them{marked}"
-    )
-
-
-def _remove_voter(situation: FeatureContext, refusal: Rejection) -> str:
-    if situation.image.quorum.kraft_version > 0:
-        return remedies.remove_voter(situation.image.quorum, refusal.node_id)
-    return "remove its id from controller.quorum.voters on every node and restart them"
-
-
-def _retire(situation: FeatureContext, refusal: Rejection, around: UpgradeContext) -> str:
-    """The command that takes a registration out of decisions, at this level and with these controllers."""
-    level = situation.image.features.metadata_version or 0
-    return remedies.retire(around.behaviour, level, refusal.node_id) or (
-        f"no command can take it out below metadata.version {CONTROLLER_UNREGISTRATION_LEVEL}; "
-        "a controller with its id that supports the level must start and register"
     )

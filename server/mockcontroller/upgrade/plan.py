@@ -1,60 +1,48 @@
-"""The way from what is finalized to the wanted levels, command by command.
+"""Plans an upgrade: prepare, restart with new binaries, remove stale nodes, finalize features, clean up.
 
-Each step raises one feature by one level. If a controller that is gone blocks it, the commands that retire this
-controller are steps before it. The steps are tried one after the other on a copy of the image: what stands against a
-step is found as for a request, and the records of a step that passes are replayed. So a later step meets the cluster
-that the earlier ones leave.
+Each step is applied to a copy of the metadata image, so the feature update is validated against the cluster that the
+earlier steps leave behind, by the same code that the mock uses.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import pairwise
 from typing import Any
 
-from kafkaproto.protocol.releases import METADATA_VERSION, ReleaseFacts
-from mockcontroller.decisions.features.records import update_batches
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.messages import ConfigRecord, FeatureLevelRecord, UnregisterControllerRecord
+from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
+from kafkaproto.protocol.releases import (
+    ELIGIBLE_LEADER_REPLICAS_VERSION,
+    KRAFT_VERSION,
+    METADATA_VERSION,
+    format_level,
+    is_since,
+)
 from mockcontroller.decisions.features.validation import FeatureContext, Update, can_downgrade
-from mockcontroller.decisions.quorum.decommission import build_removal_record
-from mockcontroller.decisions.quorum.voter_changes import voters_batch
-from mockcontroller.metadata.log import Batch, PendingBatch
-from mockcontroller.metadata.quorum import Voter
+from mockcontroller.decisions.release_changes import FEATURE_EFFECTS, KRAFT_VERSION_UPGRADE, MINIMUM_LEVEL
+from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
+from mockcontroller.metadata.brokers import Brokers
+from mockcontroller.metadata.configs import ALL_BROKERS, Resource
+from mockcontroller.metadata.registrations import FeatureRange
 from mockcontroller.upgrade import remedies
-from mockcontroller.upgrade.blockers import Blocker, Report, Role, UpgradeContext, escape_markdown, find_blockers
+from mockcontroller.upgrade.blockers import Report, UpgradeContext, find_blockers
+from mockcontroller.upgrade.cluster import Upgrade, format_names
+from mockcontroller.upgrade.document import render_markdown, render_text
+from mockcontroller.upgrade.hazards import Hazard, find_hazards, needs_floor, needs_migration
+from mockcontroller.upgrade.min_isr import check_min_isr
+from mockcontroller.upgrade.restarts import plan_migration, plan_rolling_restart, plan_snapshots
+from mockcontroller.upgrade.steps import Phase, Step, format_steps
 
-
-@dataclass(frozen=True, slots=True)
-class Step:
-    """One command, and what blocked it when it was tried.
-
-    ``about`` is the name of the metadata.version that it leads to, or says what the controller is that it retires.
-    ``update`` and ``before`` are the levels to which and from which it raises a feature, if it does. ``can_downgrade``
-    tells whether its effect could be taken back.
-    """
-
-    command: str
-    about: str
-    update: Update | None = None
-    before: int | None = None
-    obstacles: tuple[Blocker, ...] = ()
-    has_way_back: bool = True
-
-    def as_json(self) -> dict[str, object]:
-        update = self.update
-        return {
-            "command": self.command, "about": self.about or None, "feature": None if update is None else update.feature,
-            "from": self.before, "to": None if update is None else update.level, "done": not self.obstacles,
-            "wayBack": self.has_way_back, "obstacles": [obstacle.as_json() for obstacle in self.obstacles],
-        }  # fmt: skip
+_MAX_SEPARATE_TOPICS = 3
 
 
 @dataclass(frozen=True, slots=True)
 class UpgradePlan:
-    """``whole`` is the report on all updates at once, on the cluster as it is.
+    """The commands of an upgrade, as they would go without any manual step. ``whole`` has today's blockers.
 
-    From the step ``loses_metadata`` on, metadata.version can't go back to ``present``, its level now. It is ``None`` if
-    it always can.
+    From the step ``loses_metadata`` on, metadata.version cannot be downgraded to its ``present`` level.
     """
 
     whole: Report
@@ -62,165 +50,199 @@ class UpgradePlan:
     present: int
     loses_metadata: Step | None
 
+    @classmethod
+    def of(cls, upgrade: Upgrade, whole: Report, hazards: Sequence[Hazard]) -> UpgradePlan:
+        steps = tuple(Planner(upgrade, hazards, manual=False).steps())
+        losing = (
+            step
+            for step in steps
+            if step.update is not None
+            and step.update.feature == METADATA_VERSION
+            and not can_downgrade(upgrade.features.facts, METADATA_VERSION, step.update.level, upgrade.level)
+        )
+        return cls(whole, steps, upgrade.level, next(losing, None))
+
     @property
     def blocked(self) -> bool:
         return self.whole.blocked
 
     def lines(self) -> Iterator[str]:
-        """The lines of the report, then one for each step."""
         yield from self.whole.lines()
-        yield self._summary()
-        for number, step in enumerate(self.steps, 1):
-            about = f" ({step.about})" if step.about else ""
-            back = "" if step.has_way_back else "; there is no way back"
-            yield f"step {number} of {len(self.steps)}: {step.command}{about}: {self._outcome(step)}{back}"
-        yield from self._warning()
+        yield from render_text([format_steps(self.steps)])
 
     def markdown(self) -> Iterator[str]:
-        """The same as Markdown, with the steps as a table."""
         yield from self.whole.markdown()
-        yield ""
-        yield self._summary()
-        yield ""
-        yield "| step | command | about | result | way back |"
-        yield "| ---: | --- | --- | --- | --- |"
-        for number, step in enumerate(self.steps, 1):
-            back = "yes" if step.has_way_back else "**no**"
-            yield f"| {number} | `{step.command}` | {step.about} | {escape_markdown(self._outcome(step))} | {back} |"
-        for warning in self._warning():
-            yield ""
-            yield warning
+        yield from render_markdown([format_steps(self.steps)])
 
     def as_json(self) -> dict[str, Any]:
         return {
             **self.whole.as_json(),
             "steps": [step.as_json() for step in self.steps],
-            "losesMetadataFromStep": self._first_loss,
+            "losesMetadataFromStep": self.loses_metadata and self.steps.index(self.loses_metadata) + 1,
         }
-
-    @property
-    def _first_loss(self) -> int | None:
-        return None if self.loses_metadata is None else self.steps.index(self.loses_metadata) + 1
-
-    def _summary(self) -> str:
-        if not self.steps:
-            return "there is no step to take: all features have these levels"
-        done = sum(not step.obstacles for step in self.steps)
-        return f"tried one after the other on a copy in memory: {done} of {len(self.steps)} steps can be taken"
-
-    def _outcome(self, step: Step) -> str:
-        """``done``, or what blocks: an obstacle to the whole by its number, any other in full."""
-        if not step.obstacles:
-            return "done"
-        numbers = {_what(obstacle): number for number, alike in enumerate(self.whole.groups(), 1) for obstacle in alike}
-        known = sorted({numbers[_what(obstacle)] for obstacle in step.obstacles if _what(obstacle) in numbers})
-        found = [f"obstacle {', '.join(map(str, known))}"] if known else []
-        found += [obstacle.text for obstacle in step.obstacles if _what(obstacle) not in numbers]
-        return f"blocked by {'; '.join(found)}"
-
-    def _warning(self) -> Iterator[str]:
-        if self._first_loss is not None:
-            yield (
-                f"from step {self._first_loss} on metadata.version can't go back to level {self.present}: metadata "
-                "would get lost"
-            )
-
-
-def _what(obstacle: Blocker) -> object:
-    """What is in the way, whichever step it blocks: a node, a config or a rule."""
-    if obstacle.is_config or obstacle.node_id is None:
-        return obstacle.found.reason
-    return obstacle.role, obstacle.node_id
 
 
 def plan_upgrade(situation: FeatureContext, updates: Sequence[Update], around: UpgradeContext) -> UpgradePlan:
-    """Find the steps to these updates, and try them. The situation's image stays as it is."""
-    present = situation.level(METADATA_VERSION)
-    trial = _Trial(situation, around)
-    steps: list[Step] = []
-    loses_metadata = None
-    for update, before in _levels_to(situation, updates):
-        steps += trial.take(update, before)
-        if loses_metadata is None and update.feature == METADATA_VERSION:
-            back = can_downgrade(situation.facts, METADATA_VERSION, update.level, present)
-            loses_metadata = None if back else steps[-1]
-    return UpgradePlan(find_blockers(situation, updates, around), tuple(steps), present, loses_metadata)
+    """Plan the commands that lead to these updates. The image is not modified."""
+    upgrade = Upgrade(situation, around, tuple(updates))
+    return UpgradePlan.of(upgrade, find_blockers(situation, updates, around), find_hazards(upgrade))
 
 
-def _levels_to(situation: FeatureContext, updates: Sequence[Update]) -> Iterator[tuple[Update, int]]:
-    """Each level from the finalized one to the wanted one, with the level before it.
+class Planner:
+    """Makes one plan. Unless ``manual`` is set, it has only commands and assumes that no node restarts."""
 
-    metadata.version comes first, as other features need it.
-    """
-    for update in sorted(updates, key=lambda change: change.feature != METADATA_VERSION):
-        current = situation.level(update.feature)
-        if current != update.level:
-            between = [
-                step_level
-                for step_level in _levels(situation.facts, update.feature)
-                if current < step_level < update.level
-            ]
-            for before, level in pairwise([current, *between, update.level]):
-                yield Update(update.feature, level), before
-
-
-def _levels(facts: ReleaseFacts, feature: str) -> Iterator[int]:
-    """The levels that a feature can have, in ascending order."""
-    if feature == METADATA_VERSION:
-        return (version.level for version in facts.metadata_versions if version.production)
-    return (known.level for known in facts.features[feature].levels)
-
-
-class _Trial:
-    """A copy of a cluster, on which commands are carried out."""
-
-    def __init__(self, situation: FeatureContext, around: UpgradeContext) -> None:
-        self._image = situation.image.clone()
+    def __init__(self, upgrade: Upgrade, hazards: Sequence[Hazard], *, manual: bool = True) -> None:
+        self._upgrade, self._hazards, self._manual = upgrade, hazards, manual
+        self._at = upgrade.context.connection
+        self._image = upgrade.image.clone()
         self._image.abort_transaction()
-        self._situation = replace(situation, image=self._image)
-        self._around = around
-
-    def take(self, update: Update, before: int) -> Iterator[Step]:
-        """Raise the feature if nothing blocks it any more once the controllers that are gone are retired."""
-        situation, feature = self._situation, update.feature
-        for obstacle in find_blockers(situation, [update], self._around).obstacles:
-            yield from self._retire(obstacle)
-        report = find_blockers(situation, [update], self._around)
-        if not report.blocked:
-            self._write(*update_batches(situation, [update], [Voter(voter) for voter in sorted(self._around.voters)]))
-        names = {
-            version.level: version.version
-            for version in situation.facts.metadata_versions
-            if feature == METADATA_VERSION
-        }
-        yield Step(
-            remedies.upgrade_feature(feature, update.level),
-            names.get(update.level, ""),
-            update,
-            before,
-            report.obstacles,
-            can_downgrade(situation.facts, feature, update.level, before),
+        self._features = replace(upgrade.features, image=self._image)
+        self._listed = set(upgrade.features.static_voters).union(
+            *(upgrade.listed_voters.get(voter, ()) for voter in upgrade.context.voters - upgrade.gone)
         )
+        self._marked: list[int] = []
 
-    def _retire(self, obstacle: Blocker) -> Iterator[Step]:
-        """Take a controller away that is known to be gone, if commands can do it."""
-        role, controller_id, quorum = obstacle.role, obstacle.node_id, self._image.quorum
-        level, behaviour = self._image.features.metadata_version or 0, self._around.behaviour
-        command = remedies.retire(behaviour, level, controller_id)
-        if role not in (Role.STALE, Role.GONE_VOTER) or controller_id is None or not command:
+    def steps(self) -> Iterator[Step]:
+        upgrade = self._upgrade
+        if upgrade.target_level < upgrade.level:
+            yield self._raise([Update(METADATA_VERSION, upgrade.target_level)])
             return
-        if controller_id in self._situation.static_voters:
-            # Only an edit of controller.quorum.voters takes it out.
-            return
-        if role is Role.GONE_VOTER:
-            yield Step(remedies.remove_voter(quorum, controller_id), str(role))
-            self._write(voters_batch(voter for voter in quorum.recorded_voters if voter.voter_id != controller_id))
-            self._around = replace(self._around, voters=self._around.voters - {controller_id})
-        yield Step(command, str(role))
-        record = build_removal_record(self._image.registrations[controller_id], behaviour, level, self._situation.facts)
-        if record is not None:
-            self._write(PendingBatch.data(record))
+        if self._manual and needs_migration(upgrade):
+            yield (step := plan_migration(upgrade))
+            if not step.restarts:
+                return
+            self._image.features.migration_state = 0
+        yield from self._prepare()
+        if self._manual and (restart := plan_rolling_restart(upgrade, self._hazards)):
+            self._restart(restart)
+            yield restart
+        yield from self._remove_brokers()
+        yield from self._remove_controllers()
+        yield from self._finalize()
+        if self._image.features.at_least(CONTROLLER_UNREGISTRATION_LEVEL):
+            for node_id in self._marked:
+                command = remedies.unregister_controller(node_id, self._at)
+                yield Step(command, f"Delete the registration of controller {node_id}.", phase=Phase.CLEANUP)
 
-    def _write(self, *drafts: PendingBatch) -> None:
-        for draft in drafts:
-            self._image.replay(Batch(self._image.end_offset, 0, 0, draft.control, draft.records))
+    def _prepare(self) -> Iterator[Step]:
+        if needs_floor(self._upgrade):
+            if self._upgrade.level < MINIMUM_LEVEL:
+                step = self._raise([Update(METADATA_VERSION, MINIMUM_LEVEL)])
+                yield replace(step, about="Raise metadata.version with the current binaries.", phase=Phase.PREPARE)
+            if self._manual:
+                yield plan_snapshots(self._upgrade)
+        # Kafka validates all of a topic's configs together, so one command must fix them all.
+        fixes: dict[Resource, dict[str, str | None]] = {}
+        for hazard in self._hazards:
+            if hazard.fix and not hazard.finding.static:
+                fixes.setdefault(hazard.finding.resource, {}).update(hazard.fix)
+            elif hazard.fatal and not hazard.fix and self._manual:
+                finding = hazard.finding
+                yield Step("", f"Set {finding.violation.config} in server.properties of node {finding.broker_id}.")
+        groups: dict[object, list[Resource]] = {}
+        for resource, fix in fixes.items():
+            groups.setdefault((resource.type, *fix.items()), []).append(resource)
+            self._set_configs(resource, fix)
+        for resources in groups.values():
+            yield from self._alter(resources, fixes[resources[0]])
+
+    def _alter(self, resources: Sequence[Resource], fix: Mapping[str, str | None]) -> Iterator[Step]:
+        kind = "topic" if resources[0].type == ConfigResourceType.TOPIC else "broker"
+        if kind == "topic" and len(resources) > _MAX_SEPARATE_TOPICS:
+            names = [resource.name for resource in resources]
+            yield Step(remedies.alter_topics(names, fix, self._at), f"Fix the configs of {format_names(kind, names)}.")
+            return
+        for resource in resources:
+            owner = f"{kind} {resource.name}" if resource.name else "all brokers"
+            yield Step(remedies.alter_configs(resource, fix, self._at), f"Fix the configs of {owner}.")
+
+    def _set_configs(self, resource: Resource, values: Mapping[str, str | None]) -> None:
+        for name, value in values.items():
+            record = ConfigRecord(resource_type=resource.type, resource_name=resource.name, name=name, value=value)
+            self._image.configs.set_value(record)
+
+    def _restart(self, step: Step) -> None:
+        upgrade, features = self._upgrade, self._features
+        ranges = {update.feature: (0, update.level) for update in upgrade.updates}
+        brokers, advertised = dict(self._image.brokers), dict(features.advertised)
+        for member in upgrade.outdated:
+            if member.is_broker:
+                supported = tuple(FeatureRange(name, *limits) for name, limits in ranges.items())
+                brokers[member.node_id] = brokers[member.node_id]._replace(features=supported)
+            else:
+                advertised[member.node_id] = ranges
+        self._image.brokers = Brokers(brokers)
+        self._listed -= {voter for restart in step.restarts for voter in restart.drop_voters}
+        self._features = replace(
+            features, advertised=advertised, release=upgrade.final_release, silent_voters=frozenset(),
+            static_voters=tuple(voter for voter in features.static_voters if voter in self._listed),
+        )  # fmt: skip
+
+    def _remove_brokers(self) -> Iterator[Step]:
+        brokers = dict(self._image.brokers)
+        for member in self._upgrade.members:
+            if member.is_broker and self._upgrade.is_gone(member):
+                del brokers[member.node_id]
+                command = remedies.unregister_broker(member.node_id, self._at)
+                yield Step(command, f"Unregister broker {member.node_id}.", phase=Phase.STALE_NODES)
+        self._image.brokers = Brokers(brokers)
+
+    def _remove_controllers(self) -> Iterator[Step]:
+        upgrade, image = self._upgrade, self._image
+        for member in upgrade.members:
+            node_id, gone = member.node_id, upgrade.is_gone(member)
+            if member.is_broker or node_id in self._listed or not (gone or member.is_stale):
+                continue
+            if member.is_voter and image.quorum.kraft_version > 0:
+                command = remedies.remove_voter(image.quorum, node_id, self._at)
+                yield Step(command, f"Remove voter {node_id} from the quorum.", phase=Phase.STALE_NODES)
+            if node_id not in image.registrations:
+                continue
+            blocks = upgrade.features.counts(node_id) and not member.supports(upgrade.updates)
+            if blocks or (gone and not member.decommissioned):
+                about = f"Decommission controller {node_id}. The command first verifies that it is not running."
+                yield Step(remedies.decommission(node_id, self._at), about, phase=Phase.STALE_NODES)
+                image.registrations.unregister(UnregisterControllerRecord(controller_id=node_id))
+                if upgrade.level < CONTROLLER_UNREGISTRATION_LEVEL:
+                    self._marked.append(node_id)
+            elif member.decommissioned:
+                self._marked.append(node_id)
+
+    def _finalize(self) -> Iterator[Step]:
+        upgrade, level = self._upgrade, self._features.level
+        omitted = {update.feature for update in upgrade.updates if update.level < level(update.feature)}
+        if upgrade.raises(KRAFT_VERSION) and not is_since(upgrade.final_release, KRAFT_VERSION_UPGRADE):
+            omitted.add(KRAFT_VERSION)
+        min_isr = check_min_isr(upgrade)
+        if not min_isr.safe:
+            omitted.add(ELIGIBLE_LEADER_REPLICAS_VERSION)
+        elif min_isr.pin is not None:
+            self._set_configs(ALL_BROKERS, pinned := {MIN_INSYNC_REPLICAS: str(min_isr.pin)})
+            about = f"Keep {MIN_INSYNC_REPLICAS} at {min_isr.pin} by setting it cluster-wide."
+            yield Step(remedies.alter_configs(ALL_BROKERS, pinned, self._at), about, phase=Phase.FINALIZE)
+        raised = [update for update in upgrade.updates if update.level > level(update.feature)]
+        if updates := [update for update in raised if update.feature not in omitted]:
+            step = self._raise(updates)
+            if upgrade.version is not None and not omitted:
+                step = replace(step, command=remedies.upgrade_release(upgrade.version, self._at))
+            yield step
+
+    def _raise(self, updates: Sequence[Update]) -> Step:
+        features = self._features
+        updates = sorted(updates, key=lambda update: update.feature != METADATA_VERSION)
+        before = features.level(updates[0].feature)
+        parts, reversible = [], True
+        for update in updates:
+            name, old = update.feature, features.level(update.feature)
+            effect = "" if old else FEATURE_EFFECTS.get(name, "")
+            if not can_downgrade(features.facts, name, update.level, old) or name == ELIGIBLE_LEADER_REPLICAS_VERSION:
+                reversible, effect = False, effect or f"cannot be downgraded to {format_level(name, old)}"
+            parts.append(f"{name}={format_level(name, update.level)} {effect}".strip())
+        obstacles = find_blockers(features, updates, self._upgrade.context).obstacles
+        for update in () if obstacles else updates:
+            self._image.features.set_level(FeatureLevelRecord(name=update.feature, feature_level=update.level), 0)
+        command = remedies.upgrade_features({update.feature: update.level for update in updates}, self._at)
+        return Step(
+            command, "Finalize the features.", updates[0], before, obstacles, reversible, Phase.FINALIZE,
+            tuple(updates), effects=tuple(parts),
+        )  # fmt: skip

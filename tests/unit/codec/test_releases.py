@@ -16,6 +16,7 @@ from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, load_fac
 from kafkaproto.schema.directories import data_directory
 
 LATEST = {
+    "3.9": (21, "3.9-IV0"),
     "4.0": (25, "4.0-IV3"),
     "4.1": (27, "4.1-IV1"),
     "4.2": (29, "4.2-IV1"),
@@ -24,13 +25,20 @@ LATEST = {
 }
 
 
-def test_there_are_five() -> None:
-    assert RELEASES == ("4.0", "4.1", "4.2", "4.3", "4.4")
-    assert [release_facts(release).full for release in RELEASES] == ["4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0"]
+def test_there_are_six() -> None:
+    assert RELEASES == ("3.9", "4.0", "4.1", "4.2", "4.3", "4.4")
+    assert [release_facts(release).full for release in RELEASES] == [
+        "3.9.1",
+        "4.0.2",
+        "4.1.2",
+        "4.2.1",
+        "4.3.1",
+        "4.4.0",
+    ]
     assert release_facts("4.4") is release_facts("4.4")
     assert release_facts("4.4.0").release == "4.4"
-    for other in ("3.9", "4.4.1", "4", "", "4.5"):
-        with pytest.raises(ValueError, match=r"there are 4\.0, 4\.1, 4\.2, 4\.3, 4\.4"):
+    for other in ("3.8", "4.4.1", "4", "", "4.5"):
+        with pytest.raises(ValueError, match=r"there are 3\.9, 4\.0, 4\.1, 4\.2, 4\.3, 4\.4"):
             release_facts(other)
 
 
@@ -67,7 +75,7 @@ def test_what_a_node_registers_and_advertises() -> None:
     """metadata.version first, from 7 on; then the other features in the order of the release."""
     for release in RELEASES:
         ranges = release_facts(release).feature_ranges()
-        assert next(iter(ranges.items())) == ("metadata.version", (7, LATEST[release][0]))
+        assert next(iter(ranges.items())) == ("metadata.version", (1 if release == "3.9" else 7, LATEST[release][0]))
         assert list(ranges)[1:] == [one.name for one in release_facts(release).features.values() if one.max > 0]
     known = {
         "metadata.version",

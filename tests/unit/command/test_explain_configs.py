@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -44,16 +45,16 @@ def test_every_config_that_would_be_against_the_rules(directory: Path, rules: tu
     before = fingerprints(directory)
     assert explain(directory, *rules, version="4.4-IV0") == 1
     out, err = capsys.readouterr()
-    lines = out.splitlines()
-    assert (err, lines[0].partition(": ")[2]) == ("", "blocked by 4 obstacles")
+    lines = out.replace(":\n", ": ").lower().splitlines()
+    assert (err, lines[0].partition(": ")[2].partition(";")[0]) == ("", "blocked by 4 obstacles")
     for facts in (
-        (BAD[0], "must be at least 8", "[fenced broker]", "server.properties of broker 1", "unregister --id 1"),
+        (BAD[0], "must be at least 8", "server.properties of broker 1", "--id 1"),
         (BAD[1], "must be at least 8", "--entity-type brokers --entity-default --delete-config num.io.threads"),
         (BAD[2], "must be at least 1000", "--entity-type topics --entity-name t --delete-config retention.ms"),
         (f"broker 1, dynamic {PASSWORD}=[hidden]", f"--entity-name 1 --delete-config {PASSWORD}"),
     ):
         assert any(all(fact in line for fact in facts) for line in lines), facts
-    assert lines[-2:] == [f"{NOT_TOLD} 31", f"{SILENT} 31"]
+    assert f"  - {NOT_TOLD} 31\n  - {SILENT} 31\n" in out
     assert CANARY not in out
     assert fingerprints(directory) == before
 
@@ -118,7 +119,9 @@ def test_a_rehearsal_says_the_same(directory: Path, rules: tuple[str, str], caps
     with running(from_=directory, static_configs=True, config_constraints=rules[1]) as mock:
         _, text = upgrade(mock, 31, dry_run=True)
     assert len(reasons) == 4
-    assert all(reason in text and remedy in text for reason, remedy in reasons)
+    assert all(
+        reason in text and re.sub(r" --bootstrap-controller \S+", "", remedy) in text for reason, remedy in reasons
+    )
 
 
 @pytest.mark.parametrize(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import signal
 import socket
 import subprocess
@@ -12,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.client import decommission
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType
 from kafkaproto.messages import (
     AccessControlEntryRecord,
@@ -29,6 +31,7 @@ from mockcontroller import running, running_cluster
 from mockcontroller.command.main import main
 from mockcontroller.metadata.quorum import Voter as RecordedVoter
 from tests.unit.decisions.features.test_validation import OF_4_0, OF_4_4, broker, controller
+from tests.unit.upgrade.test_blockers import config
 
 Capture = pytest.CaptureFixture[str]
 
@@ -57,11 +60,17 @@ def explain(root: Path | str, *arguments: str, version: str = "4.2") -> int:
         return int(str(end.code))
 
 
+def report_of(capsys, root, *arguments, version="4.2"):
+    code = explain(root, "--plan", "--format", "json", *arguments, version=version)
+    report = json.loads(capsys.readouterr().out)
+    assert code == report["blocked"]
+    return report
+
+
 def test_nothing_blocks(tmp_path: Path, capsys: Capture) -> None:
     assert explain(directory(tmp_path)) == 0
     out, err = capsys.readouterr()
-    assert (out.count("\n"), err) == (1, "")
-    assert out.endswith(": not blocked\n")
+    assert (out.splitlines()[0], err) == ("Upgrade from 21 (3.9-IV0) to 29 (4.2-IV1): not blocked", "")
 
 
 def test_every_node_that_blocks(tmp_path: Path, capsys: Capture) -> None:
@@ -71,12 +80,12 @@ def test_every_node_that_blocks(tmp_path: Path, capsys: Capture) -> None:
     assert explain(root) == 1
     lines = capsys.readouterr().out.splitlines()
     for facts in (
-        ("metadata.version", "broker 5", "7 to 25", "fenced broker", "kafka-cluster unregister --id 5"),
-        ("metadata.version", "controller 3001", "[voter]", "remove-controller --controller-id 3001"),
-        ("metadata.version", "controller 9990", "if it is gone", "decommission-controller --controller-id 9990"),
+        ("Broker 5", "metadata.version 7 (3.3-IV3) to 25 (4.0-IV3)", "--gone 5"),
+        ("Controller 3001", "--gone 3001"),
+        ("decommission-controller --bootstrap-controller", "--controller-id 9990 --reregister"),
+        ("9992  non-voter  decommissioned",),
     ):
         assert any(all(fact in line for fact in facts) for line in lines), facts
-    assert "9992" in lines[-1]
     assert sorted((one, one.stat().st_mtime_ns) for one in root.rglob("*")) == before
 
 
@@ -100,23 +109,60 @@ def test_the_static_list(tmp_path: Path, capsys: Capture) -> None:
 def test_a_static_list_is_the_voter_set_of_a_static_quorum(tmp_path: Path, capsys: Capture) -> None:
     """An id that is out of the list is no voter, though the last election named it."""
     root = directory(tmp_path, controller(3001, OF_4_0), dynamic=False)
-    assert explain(root) == 1
-    assert "[voter]" in capsys.readouterr().out
-    assert explain(root, "--static-voters", "3000") == 1
-    out = capsys.readouterr().out
-    assert "[voter]" not in out
-    assert "[registration without a voter]; if it is gone: kafka-cluster decommission-controller" in out
+    assert report_of(capsys, root)["obstacles"][0]["role"] == "voter"
+    assert report_of(capsys, root, "--static-voters", "3000")["obstacles"][0]["role"] == "registration without a voter"
     # In a dynamic quorum the log says who the voters are.
     root = directory(tmp_path / "dynamic", controller(3001, OF_4_0))
-    assert explain(root, "--static-voters", "3000") == 1
-    assert "[voter]" in capsys.readouterr().out
+    assert report_of(capsys, root, "--static-voters", "3000")["obstacles"][0]["role"] == "voter"
 
 
-def test_d16_unpatched_controllers_ignore_the_marker(tmp_path: Path, capsys: Capture) -> None:
+def test_d16_a_marker_does_not_imply_the_fork(tmp_path: Path) -> None:
     root = directory(tmp_path, controller(9990, OF_4_0, marker=True))
-    assert explain(root) == 0
-    assert explain(root, "--behaviour", "vanilla") == 1
-    assert "no command can take it out below metadata.version 33" in capsys.readouterr().out
+    assert explain(root) == 1
+    assert explain(root, "--behaviour", "patched") == 0
+
+
+@pytest.mark.parametrize(("behaviour", "code"), [("patched", 0), ("vanilla", 1)])
+def test_api_versions_reveal_the_fork(tmp_path, behaviour, code):
+    root = directory(tmp_path, controller(9990, OF_4_0, marker=True))
+    with running(from_=root, release="4.2", behaviour=behaviour) as mock:
+        assert explain(mock.bootstrap) == code
+
+
+def test_unregistered_controllers_are_asked_or_reported_as_unchecked(tmp_path, capsys):
+    with running(data_dir=tmp_path, release="4.2", metadata_version="3.6") as mock:
+        assert report_of(capsys, mock.bootstrap, version="4.4")["obstacles"][0]["supported"] == {"min": 7, "max": 29}
+    report = report_of(capsys, tmp_path, version="4.4")
+    assert "the check is incomplete" in report["verdict"]
+    assert "The release of controller 3000" in report["notChecked"][0]
+
+
+def test_a_truncated_copy_is_no_all_clear(tmp_path, capsys):
+    with LogWriter(directory(tmp_path) / "__cluster_metadata-0") as log:
+        log.append(metadata_batch([(controller(9990, OF_4_0), 0)], base_offset=0, leader_epoch=1, timestamp=0), 1)
+    (segment,) = tmp_path.rglob("*.log")
+    segment.write_bytes(segment.read_bytes()[:-9])
+    report = report_of(capsys, tmp_path)
+    assert (report["complete"], "not blocked" in report["verdict"]) == (False, False)
+    assert "truncated" in report["notChecked"][0]
+
+
+def test_a_log_without_metadata_version_gets_no_verdict(tmp_path, capsys):
+    assert explain(directory(tmp_path, metadata_version=0)) == 2
+    assert "has a metadata.version" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("killed", "code"), [("at the start", 1), ("before an election", 1), ("after reporting", 0)])
+def test_a_dead_static_voter_blocks_kraft_version_until_it_has_reported(killed, code):
+    options = {"killed": [3002]} if killed == "at the start" else {}
+    with running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", quorum="static", **options) as cluster:
+        if not options:
+            cluster.kill(3002)
+        if killed == "before an election":
+            cluster.elect(3001)
+        assert explain(cluster.bootstrap, version="4.4") == code
+        upgrade = ["--bootstrap-controller", cluster.bootstrap, "upgrade", "--release-version", "4.4"]
+        assert kafka_features.main(upgrade) == code
 
 
 def test_n6_a_running_cluster(tmp_path: Path, capsys: Capture) -> None:
@@ -139,13 +185,13 @@ def test_n6_a_running_cluster(tmp_path: Path, capsys: Capture) -> None:
     for one in (on_disk, live):
         for obstacle in one["obstacles"]:
             del obstacle["role"], obstacle["remedy"]
-    assert on_disk == live
+    assert on_disk["obstacles"] == live["obstacles"]
 
 
 def test_n6_an_observer_that_runs(capsys: Capture) -> None:
     with running_cluster(nodes="3000=4.4,3001=4.0", voters="3000", metadata_version="3.9") as cluster:
         assert explain(cluster.bootstrap) == 1
-    assert "[observer]; start it with a release that supports the level, or stop it" in capsys.readouterr().out
+    assert "to 25 (4.0-IV3). Restart with Kafka 4.2." in capsys.readouterr().out
 
 
 def test_n6_interrupted_while_it_tries_again() -> None:
@@ -166,39 +212,33 @@ def test_n6_interrupted_while_it_tries_again() -> None:
             assert (tool.wait(), tool.stderr.read()) == (130, "")
 
 
-def test_each_step_and_a_ticket(tmp_path: Path, capsys: Capture) -> None:
-    root = directory(tmp_path, controller(9990, OF_4_0))
-    assert explain(root, "--plan", version="4.0") == 0
-    assert "metadata.version=23 (4.0-IV1): done; there is no way back\n" in capsys.readouterr().out
-    assert explain(root, "--plan", "--format", "markdown") == 1
-    ticket = capsys.readouterr().out
-    assert explain(root, "--format", "markdown") == 1
-    short = capsys.readouterr().out
-    assert "\n\n1. metadata.version can't be set to level 29: controller 9990 supports" in short
-    assert ticket.startswith(short)
-    assert "\n| 5 | `kafka-features upgrade --feature metadata.version=26` | 4.1-IV0 | blocked by" in ticket
+def test_users_text_stays_text(tmp_path, capsys):
+    name = "listener.name.a$(echo  hi);b.max.connections"
+    root = directory(tmp_path, config(4, "", name, "[link](x) ![i](y.png) &amp; http://z\n# title"))
+    assert explain(root, "--config-validation", "on", "--format", "markdown") == 1
+    out = capsys.readouterr().out
+    assert r"\[link\](x) !\[i\](y.png) \&amp; http\://z\n# title" in out
+    assert shlex.split(out.split("```sh")[1].split("```")[0])[-2:] == ["--delete-config", name]
 
 
-def test_the_commands_of_a_plan_do_what_it_says(capsys: Capture) -> None:
-    """On the cluster that it was made for. 3001 runs, and blocks until it has another release."""
+def test_the_commands_of_a_plan_run_as_printed(capsys, monkeypatch):
+    monkeypatch.setattr(decommission, "SILENCE_S", 0.01)
+    monkeypatch.setattr(decommission, "READ_BACK_S", 0)
     mains = {
         "kafka-cluster": kafka_cluster.main,
         "kafka-features": kafka_features.main,
         "kafka-metadata-quorum": kafka_metadata_quorum.main,
     }
     with running_cluster(
-        nodes="3000=4.4,3001=4.2", voters="3000,9991", register=["9990=4.0", "9991=4.1"], metadata_version="3.9"
+        nodes="3000=4.4/vanilla", voters="3000,9991", register=["9990=4.0", "9991=4.1"], metadata_version="3.9"
     ) as cluster:
-        at = ["--bootstrap-controller", cluster.bootstrap]
-        assert explain(cluster.bootstrap, "--plan", "--format", "json", version="4.4") == 1
-        steps = json.loads(capsys.readouterr().out)["steps"]
-        assert {one["command"].split()[0] for one in steps} == mains.keys()
-        for step in steps:
-            program, *words = step["command"].split()
-            behind = int(program == "kafka-cluster")
-            code = mains[program]([*words[:behind], *at, *words[behind:]])
-            assert (code == 0) == step["done"], (step, capsys.readouterr())
-        assert [one["done"] for one in steps].count(False) == 5
+        assert explain(cluster.bootstrap, "--gone", "3000") == 2
+        report = report_of(capsys, cluster.bootstrap, "--gone", "9991", version="4.4")
+        assert report["steps"] == report["plan"]
+        for step in report["plan"]:
+            program, *arguments = shlex.split(step["command"])
+            assert mains[program](arguments) == 0, step
+        assert cluster.active.registrations.keys() == {3000}
 
 
 def test_n6_a_rehearsal_that_may_not_read() -> None:
@@ -208,7 +248,7 @@ def test_n6_a_rehearsal_that_may_not_read() -> None:
             [*command, "--from-controller", closed.bootstrap], capture_output=True, text=True, timeout=60, check=False
         )
     assert (done.returncode, done.stdout, done.stderr.count("\n")) == (1, "", 1)
-    assert "needs the right CLUSTER_ACTION on the cluster" in done.stderr
+    assert "needs the permission CLUSTER_ACTION on the cluster" in done.stderr
 
 
 def test_n6_rights(tmp_path: Path, capsys: Capture) -> None:
@@ -222,12 +262,11 @@ def test_n6_rights(tmp_path: Path, capsys: Capture) -> None:
         assert explain(closed.bootstrap) == 2
         out, err = capsys.readouterr()
         assert (out, err.count("\n")) == ("", 1)
-        assert "needs the right CLUSTER_ACTION on the cluster" in err
+        assert "needs the permission CLUSTER_ACTION on the cluster" in err
     with running(from_=directory(tmp_path, controller(9990, OF_4_0), acl), authorizer="standard") as mock:
         assert explain(mock.bootstrap) == 1
         out, err = capsys.readouterr()
-        assert "[registration without a voter]" in out
-        assert "the right DESCRIBE on the cluster is missing" in err
+        assert "Which nodes are running: that needs DESCRIBE permission" in out
 
 
 @pytest.mark.parametrize(
@@ -239,6 +278,11 @@ def test_n6_rights(tmp_path: Path, capsys: Capture) -> None:
         ["--format", "yaml"],
         ["--from", "/nowhere/at/all"],
         ["surplus"],
+        ["--gone", "77"],
+        ["--gone", "3001"],
+        ["--server-properties", "/nowhere"],
+        ["--server-properties", "/dev/null"],
+        ["--schemas", "/nowhere"],
     ],
 )
 def test_wrong_usage(tmp_path: Path, capsys: Capture, arguments: list[str]) -> None:

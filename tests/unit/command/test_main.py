@@ -109,7 +109,7 @@ def test_a_signal_before_it_is_ready_is_exit_0_too() -> None:
         (["--node-id", "x"], "--node-id"),
         (["--node-id", "-1"], "--node-id"),
         (["--cluster-id", ""], "--cluster-id"),
-        (["--release", "3.9"], "--release"),
+        (["--release", "3.8"], "--release"),
         (["--behaviour", "odd"], "--behaviour"),
         (["--encoding", "G"], "--encoding"),
         (["--guards", "all"], "--guards"),

@@ -69,7 +69,7 @@ def test_what_blocks_an_upgrade_is_told(port: Port) -> None:
     path = f"/clusters/{port.make(metadata_version='4.0', register=['9990=4.0'])['id']}/upgrade"
     found = port.ask("GET", path).body
     assert (found["blocked"], [one["nodeId"] for one in found["obstacles"]][:1]) == (True, [9990])
-    assert "9990" in found["lines"][1]
+    assert "--controller-id 9990 --reregister" in "".join(found["lines"])
     assert port.ask("GET", f"{path}?release_version=4.0").body["blocked"] is False
     assert port.ask("GET", f"{path}?release_version=5.0").status == 400
 

@@ -30,8 +30,8 @@ PAGES = {
         "kafka-cluster decommission-controller",
         "kafka-cluster unregister-controller",
         "mock-controller explain-upgrade",
-        "mock-controller --from",
     ),
+    "docs/upgrading.md": ("mock-controller explain-upgrade",),
     # P3
     "docs/every-fault.md": ("mock-controller every-fault",),
     # P1

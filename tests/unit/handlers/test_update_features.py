@@ -238,3 +238,18 @@ async def test_without_rights_and_without_leadership() -> None:
         response = await ask(peer, update(("group.version", 1)))
         assert response.error_code == 41
         assert "3001" in (response.error_message or "")
+
+
+async def test_3_9_decides_on_each_feature_separately() -> None:
+    async with running(release="3.9", metadata_version=19) as peer:
+        response = await ask(peer, update(("metadata.version", 21), ("group.version", 1)), 1)
+        assert (response.error_code, [result.error_code for result in response.results]) == (0, [95, 0])
+        assert (await finalized(peer))[1]["metadata.version"] == 21
+
+
+@pytest.mark.parametrize(("release", "reported", "effective"), [("3.9", 1, 0), ("4.0", None, 0), ("4.1", 1, 1)])
+async def test_a_static_quorum_becomes_dynamic_from_4_1_on(release, reported, effective) -> None:
+    async with running(release=release, quorum="static", voters="3000,3001", register=[f"3001={release}"]) as peer:
+        assert (await ask(peer, update(("kraft.version", 1)), 1)).results[0].error_code == 0
+        assert (await finalized(peer))[1].get("kraft.version") == reported
+        assert peer.controller.state.committed.quorum.kraft_version == effective

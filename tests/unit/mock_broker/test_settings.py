@@ -155,7 +155,7 @@ def test_every_start_is_another_incarnation() -> None:
         ({"broker_id": 1, "bootstrap_controller": "x"}, "--bootstrap-controller: 'x' has no port"),
         (C | {"broker_id": 1, "listener": ["x"]}, "--listener: 'x' has no port"),
         (C | {"broker_id": 1, "max_version": 7}, "--max-version: from 0 to 6, not 7"),
-        (C | {"broker_id": 1, "release": "3.9"}, "--release: '3.9' is not one of 4.0"),
+        (C | {"broker_id": 1, "release": "3.8"}, "--release: '3.8' is not one of 3.9"),
         (C | {"broker_id": 1, "config": "/none/there"}, "--config: /none/there: No such file"),
         (C | {"override": [f"node.id={CANARY}"]}, "node.id: expected an integer from 0"),
         (C | {"broker_id": 1, "override": [CANARY]}, "--override: expected NAME=VALUE"),

@@ -94,7 +94,7 @@ def test_guards_none() -> None:
 @pytest.mark.parametrize(
     ("options", "named"),
     [
-        ({"release": "3.9"}, "--release"),
+        ({"release": "3.8"}, "--release"),
         ({"node_id": -1}, "--node-id"),
         ({"node_id": "three"}, "--node-id"),
         ({"behaviour": "mended"}, "--behaviour"),

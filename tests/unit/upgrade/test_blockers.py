@@ -58,7 +58,7 @@ def test_every_node_is_named_with_its_role_range_and_remedy() -> None:
     assert found.skipped == (9992,)
     remedies = {one.node_id: one.remedy for one in found.obstacles}
     assert "kafka-cluster unregister --id 2" in remedies[2]
-    assert remedies[3001] == f"{REMOVE_3001}, then: kafka-cluster decommission-controller --controller-id 3001"
+    assert remedies[3001].endswith(f"if it is gone: {REMOVE_3001}, then: {remedies[9990].replace('9990', '3001')}")
     assert remedies[9990] == "kafka-cluster decommission-controller --controller-id 9990"
     assert "stop it" in remedies[9991]
     assert "controller.quorum.voters" in remedies[7]
@@ -117,7 +117,7 @@ def test_as_json() -> None:
         (Behaviour(escalate=True), 29, "decommission-controller --controller-id 9990"),
         (Behaviour(escalate=True), 33, "unregister-controller --id 9990"),
         (VANILLA, 33, "unregister-controller --id 9990"),
-        (VANILLA, 29, "no command"),
+        (VANILLA, 29, "--controller-id 9990 --reregister"),
     ],
 )
 def test_the_command_is_one_that_works_there(behaviour: Behaviour, metadata_version: int, command: str) -> None:

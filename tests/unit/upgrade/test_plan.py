@@ -1,98 +1,119 @@
-"""``explain-upgrade --plan``: each command, what blocks it, how it went on a copy, and where there is no way back."""
+"""Upgrade plans: their order, what they never remove unasked, and min.insync.replicas."""
 
-from __future__ import annotations
+import shlex
+from dataclasses import replace
 
 import pytest
 
 from kafkaproto.messages import KRaftVersionRecord, VotersRecord
+from kafkaproto.protocol.releases import registered_features
+from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from mockcontroller.decisions.features.validation import Update
-from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.quorum import Voter
-from mockcontroller.options.behaviour import VANILLA, Behaviour
+from mockcontroller.options.behaviour import VANILLA
 from mockcontroller.upgrade.blockers import UpgradeContext
-from mockcontroller.upgrade.plan import UpgradePlan, plan_upgrade
-from tests.unit.decisions.features.test_validation import ELR, OF_4_0, OF_4_4, controller, image_of, situation
+from mockcontroller.upgrade.cluster import Upgrade
+from mockcontroller.upgrade.plan import plan_upgrade
+from mockcontroller.upgrade.report import UpgradeReport
+from tests.unit.decisions.features.test_validation import ELR, OF_4_0, OF_4_4, broker, controller, image_of, situation
+from tests.unit.upgrade.test_blockers import config
 
-AROUND = UpgradeContext(frozenset({3000, 3001}))
+MIN_ISR = "min.insync.replicas"
+OF_3_9 = registered_features("3.9")
 
 
-def planned(image: Image, around: UpgradeContext = AROUND, **levels: int) -> UpgradePlan:
-    updates = [Update(f"{name.replace('_', '.')}.version", level) for name, level in levels.items()]
+def report(*records, voters=(3000,), static=(), dynamic=True, version="4.4", **facts):
+    image = image_of(*records)
+    if dynamic:
+        image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
+        image.quorum.set_voters(VotersRecord(voters=[Voter(voter).entry() for voter in voters]))
     before = image.clone()
-    found = plan_upgrade(situation(image), updates, around)
+    context = UpgradeContext(frozenset(voters), VANILLA, {3000, 3001}.__contains__)
+    updates = tuple(Update(*level) for level in upgrade_levels(version).items())
+    upgrade = Upgrade(situation(image, static_voters=static, patched=False), context, updates, version, 3000)
+    result = UpgradeReport(replace(upgrade, **facts), plan=True)
     assert image == before
-    return found
+    assert not any(step.obstacles for step in result.steps)
+    return result
 
 
-def test_every_level_is_a_step() -> None:
-    found = planned(image_of(controller(3001, OF_4_4)), transaction=2, kraft=1, metadata=25)
-    assert not found.blocked
-    steps = found.as_json()["steps"]
-    assert [(step["feature"], step["from"], step["to"], step["wayBack"]) for step in steps] == [
-        ("metadata.version", 21, 22, True),
-        ("metadata.version", 22, 23, False),
-        ("metadata.version", 23, 24, True),
-        ("metadata.version", 24, 25, True),
-        ("transaction.version", 0, 1, True),
-        ("transaction.version", 1, 2, True),
-        ("kraft.version", 0, 1, False),
-    ]
-    assert found.loses_metadata is found.steps[1]
-    *_, last = found.lines()
-    assert last == "from step 2 on metadata.version can't go back to level 21: metadata would get lost"
+def actions(result):
+    return [step.command or [restart.node_id for restart in step.restarts] for step in result.steps]
 
 
-def test_a_step_that_is_blocked_holds_back_what_needs_it() -> None:
-    """9990 can't go beyond 22, and eligible leader replicas need 23."""
-    old = controller(9990, {**OF_4_4, "metadata.version": (7, 22)})
-    found = planned(image_of(old), metadata=24, eligible_leader_replicas=1)
-    lines = list(found.lines())
-    assert lines[0].endswith("blocked by 1 obstacle")
-    assert lines[2].endswith("1 of 4 steps can be taken")
-    assert lines[3].endswith("metadata.version=22 (4.0-IV0): done")
-    assert lines[4].endswith("metadata.version=23 (4.0-IV1): blocked by obstacle 1; there is no way back")
-    assert lines[5].endswith("metadata.version=24 (4.0-IV2): blocked by obstacle 1")
-    assert lines[6].endswith(
-        f"{ELR}=1: blocked by {ELR} can't be set to level 1: it needs metadata.version at level 23 (4.0-IV1); "
-        "first, or with it: kafka-features upgrade --feature metadata.version=23"
-    )
-    assert [step["done"] for step in found.as_json()["steps"]] == [True, False, False, False]
-    assert found.as_json()["steps"][1]["obstacles"][0]["nodeId"] == 9990
+def test_a_healthy_cluster_needs_one_step():
+    assert actions(report()) == ["kafka-features upgrade --release-version 4.4"]
 
 
-@pytest.mark.parametrize("behaviour", [Behaviour(), VANILLA])
-def test_controllers_that_are_gone_are_retired_on_the_way(behaviour: Behaviour) -> None:
-    """As late as they block, and only if commands can do it. One that runs stays."""
-    image = image_of(*(controller(one, OF_4_0) for one in (3001, 9990, 9991)), metadata_version=24)
-    image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
-    image.quorum.set_voters(VotersRecord(voters=[Voter(one).entry() for one in (3000, 3001)]))
-    found = planned(image, UpgradeContext(frozenset({3000, 3001}), behaviour, {9991}.__contains__), metadata=26)
-    assert found.blocked
-    retired = [step.command.split()[:4] for step in found.steps if step.update is None]
-    if behaviour.patched:
-        assert [step.update is None for step in found.steps] == [False, True, True, True, False]
-        assert retired == [
-            ["kafka-metadata-quorum", "remove-controller", "--controller-id", "3001"],
-            ["kafka-cluster", "decommission-controller", "--controller-id", "3001"],
-            ["kafka-cluster", "decommission-controller", "--controller-id", "9990"],
-        ]
-    else:
-        assert retired == []
-    left = {one.node_id for one in found.steps[-1].obstacles}
-    assert left == ({9991} if behaviour.patched else {3001, 9990, 9991})
+def test_silent_voters_and_brokers_are_removed_only_when_named():
+    nodes = controller(3001, OF_4_0), controller(3002, OF_4_0), broker(1, OF_4_0)
+    restart, finalize = actions(report(*nodes, voters=(3000, 3001, 3002)))
+    assert (restart, finalize.split()[0]) == ([3002, 1, 3001], "kafka-features")
+    restart, *commands = actions(report(*nodes, voters=(3000, 3001, 3002), gone=frozenset({1, 3002})))
+    assert restart == [3001]
+    assert [command.split()[1] for command in commands] == [
+        "unregister", "remove-controller", "decommission-controller", "upgrade", "unregister-controller",
+    ]  # fmt: skip
 
 
-def test_where_there_is_nothing_to_do_and_where_the_way_leads_back() -> None:
-    found = planned(image_of(), metadata=21)
-    assert (found.blocked, found.steps) == (False, ())
-    assert "there is no step to take" in list(found.lines())[-1]
-    found = planned(image_of(metadata_version=25), metadata=21)
-    assert (found.blocked, len(found.steps)) == (True, 1)
+@pytest.mark.parametrize("dynamic", [False, True])
+def test_an_id_leaves_the_static_list_before_it_is_decommissioned(dynamic):
+    ids = (3000, 3001, 3002)
+    result = report(
+        controller(3001, OF_4_4), controller(3002, OF_4_0), voters=ids, static=ids, dynamic=dynamic,
+        gone=frozenset({3002}),
+    )  # fmt: skip
+    assert [(each.node_id, each.drop_voters) for each in result.steps[0].restarts] == [(3001, (3002,)), (3000, (3002,))]
+    assert not any("3002" in step["command"] or step["done"] for step in result.as_json()["steps"])
 
 
-def test_as_markdown() -> None:
-    found = planned(image_of(controller(9990, OF_4_0)), metadata=26)
-    text = "\n".join(found.markdown())
-    assert "\n\n1. metadata.version can't be set to level 26: controller 9990 supports" in text
-    assert "\n| 2 | `kafka-features upgrade --feature metadata.version=23` | 4.0-IV1 | done | **no** |\n" in text
-    assert text.count("\n| ") == 2 + len(found.steps)
+@pytest.mark.parametrize(
+    ("dynamic", "static", "pin", "enabled"),
+    [
+        ({}, {1: "1", 2: "1", 3000: "1"}, None, True),
+        ({}, {1: "2", 2: "2", 3000: "1"}, 2, True),
+        ({}, {1: "1", 2: "1", 3000: "2"}, 1, True),
+        ({}, {1: "2", 2: "2"}, 2, True),
+        ({"": "2"}, {}, None, True),
+        ({"": "2", "1": "3", "2": "3"}, {}, 3, True),
+        ({"": "2", "1": "3"}, {}, None, False),
+        ({}, {1: "2", 3000: "2"}, None, False),
+        ({}, {1: None, 2: "1", 3000: "1"}, None, False),
+    ],
+)
+def test_min_insync_replicas_is_preserved_or_the_feature_left_out(dynamic, static, pin, enabled):
+    brokers = (broker(node, OF_4_4, fenced=False) for node in (1, 2))
+    configs = (config(4, owner, MIN_ISR, value) for owner, value in dynamic.items())
+    result = report(*brokers, *configs, properties={node: {MIN_ISR: value} for node, value in static.items()})
+    *first, last = result.steps
+    assert [shlex.split(step.command)[-1] for step in first] == [f"{MIN_ISR}={pin}"] * bool(pin)
+    assert (Update(ELR, 1) in last.updates) == ("--release-version" in last.command) == enabled
+    assert bool(result.warnings) == (bool(pin) or not enabled)
+
+
+@pytest.mark.parametrize(("version", "steps"), [("4.0", 2), ("4.1", 3)])
+def test_thousands_of_topics_are_one_step(version, steps):
+    topics = (config(2, f"t{number}", "segment.bytes", "100") for number in range(2000))
+    result = report(broker(1, OF_3_9, fenced=False), *topics, version=version)
+    assert len(result.steps) == steps
+    assert len(list(result.lines())) < 50
+
+
+def test_static_hazards_are_fixed_with_the_restart_and_secrets_stay_hidden():
+    values = {"num.replica.fetchers": "0", "delegation.token.master.key": "12345"}
+    result = report(broker(1, OF_3_9, fenced=False), properties={1: values})
+    assert result.steps[0].restarts[0].properties == {"num.replica.fetchers": "1"}
+    assert "use delegation.token.secret.key" in str(result.warnings)
+    assert "12345" not in str(result.as_json())
+
+
+def test_plan_upgrade_lists_only_commands():
+    def plan(level, *records):
+        context = UpgradeContext(frozenset({3000, 3001}))
+        return plan_upgrade(situation(image_of(*records)), [Update("metadata.version", level)], context)
+
+    assert plan(21).steps == ()
+    assert plan(22).loses_metadata is None
+    assert plan(25).as_json()["losesMetadataFromStep"] == 1
+    assert plan(20).steps[0].obstacles
+    assert "STILL BLOCKED: controller 3001" in "".join(plan(26, controller(3001, OF_4_0)).markdown())

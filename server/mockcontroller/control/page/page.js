@@ -87,9 +87,20 @@ async function refresh() {
     `${one.hits}`,
     button("Remove", () => ask("DELETE", `${path}/faults/${one.id}`)),
   )));
-  replace(byId("upgrade"), upgrade.lines.map((line, index) => (
-    element("li", line, { className: index ? "" : upgrade.blocked ? "bad" : "good" })
-  )));
+  Object.assign(byId("verdict"), { textContent: upgrade.lines[0], className: upgrade.blocked ? "bad" : "good" });
+  replace(byId("upgrade"), upgrade.sections.flatMap(reportSection));
+}
+
+// A section of the upgrade report: a table, or a list of items with their details and commands.
+function reportSection({ title, items, rows: [header, ...rows], numbered }) {
+  const item = ({ text, details, commands }) => element("li", [
+    text,
+    ...details.length ? [element("ul", details.map((detail) => element("li", detail)))] : [],
+    ...commands.map((command) => element("pre", element("code", command))),
+  ]);
+  return [element("h3", title), header
+    ? element("table", [element("tr", header.map((name) => element("th", name))), ...rows.map((cells) => row(...cells))])
+    : element(numbered ? "ol" : "ul", items.map(item))];
 }
 
 // A request as a line, which opens to its bytes.

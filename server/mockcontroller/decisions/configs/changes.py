@@ -16,6 +16,7 @@ These are the checks of one resource, in the order that was measured on real 4.4
    and then together. For a config that no subscription has, and for an interval that is out of range, it is
    INVALID_REQUEST (42).
 10. BROKER_ID_NOT_REGISTERED (102) or UNKNOWN_TOPIC_OR_PARTITION (3) for a broker or topic that doesn't exist.
+11. POLICY_VIOLATION (44) for the whole request, if it would write more than 10,000 records.
 
 With validation on, the values of brokers are checked as well, and only values that change are checked (C4).
 """
@@ -31,8 +32,10 @@ from kafkaproto.constants import AclOperation, AclResourceType, ConfigResourceTy
 from kafkaproto.messages import ClearElrRecord, ConfigRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, is_since
 from kafkaproto.schema.config_facts import PARTS
+from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
+from mockcontroller.decisions.release_changes import IGNORES_REMOVED_CONFIGS, REMOVED_TOPIC_CONFIGS
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError, Refusal
 from mockcontroller.exchange.requests import RequestContext
@@ -133,6 +136,8 @@ def decide(
             records += found
         except ApiError as error:
             refusals[place] = error.refusal
+    if len(records) > RECORDS_MAX:
+        return Decision([TOO_MANY_RECORDS] * len(resources))
     batches = (
         (PendingBatch.data(*records, *build_clear_elr_records(node, records)),) if records and not validate_only else ()
     )
@@ -209,6 +214,8 @@ def _check_result(node: NodeState, resource: Resource, records: Sequence[ConfigR
         if record.value is not None and current.get(record.name) != record.value
     }
     result = {**current, **{record.name: record.value for record in records}}
+    if resource.type == ConfigResourceType.TOPIC and is_since(node.config.release, IGNORES_REMOVED_CONFIGS):
+        result |= dict.fromkeys(REMOVED_TOPIC_CONFIGS.keys() - changed.keys())
     check_values(node, resource, {name: value for name, value in result.items() if value is not None}, changed)
     _check_exists(node, resource)
 

@@ -5,15 +5,18 @@ The module is imported when the first value is checked.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import lru_cache
 from typing import NamedTuple
 
 from kafkaproto.config.builtin import NEW_TOPIC_CONFIGS, broker_configs, topic_configs
 from kafkaproto.config.constraints import Constraints
 from kafkaproto.config.definitions import ConfigDef, ConfigKey, Violation
+from kafkaproto.config.validators import at_least, regex
 from kafkaproto.config.values import ConfigType
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.releases import is_since
+from mockcontroller.decisions.release_changes import BOUNDS, KRAFT_ONLY
 from mockcontroller.options.configs import ConfigSettings
 
 
@@ -51,8 +54,23 @@ def rules_of(settings: ConfigSettings) -> ConfigRules:
 # In one process, few nodes at a time have rules of their own.
 @lru_cache(maxsize=16)
 def _rules(constraints: Constraints | None, release: str) -> ConfigRules:
-    broker, topic = broker_configs(), topic_configs()
+    broker, topic = broker_configs(), _topic_configs(release)
     if constraints is not None:
         broker, topic = constraints.broker(broker), constraints.topic(topic)
     later = {name for since, names in NEW_TOPIC_CONFIGS.items() if not is_since(release, since) for name in names}
-    return ConfigRules(broker, ConfigDef({name: key for name, key in topic.keys.items() if name not in later}))
+    topic = ConfigDef({name: key for name, key in topic.keys.items() if name not in later})
+    return ConfigRules(broker, topic)
+
+
+def _topic_configs(release: str) -> ConfigDef:
+    """The newest definitions, with the bounds and the since removed configs of that release."""
+    keys = dict(topic_configs().keys)
+    for name, bound in BOUNDS.items():
+        if bound.old_lowest is not None and not is_since(release, bound.release):
+            keys[name] = replace(keys[name], validator=at_least(bound.old_lowest))
+    configs = ConfigDef(keys)
+    if not is_since(release, KRAFT_ONLY):
+        configs.define("message.format.version", ConfigType.STRING, "3.0-IV1", regex(r"\d\.\d+(\.\d+)*(-IV\d)?"))
+        configs.define("message.downconversion.enable", ConfigType.BOOLEAN, "true")
+        configs.define("message.timestamp.difference.max.ms", ConfigType.LONG, 2**63 - 1, at_least(0))
+    return configs

@@ -1,10 +1,8 @@
-"""The records of a feature update that was accepted, as real controllers of 4.2 and 4.4 write them.
+"""The records of an accepted feature update.
 
-They make one batch. If eligible leader replicas are turned on, it begins with the configs that make that safe. Then
-comes a FeatureLevelRecord for each update, in the order of the updates.
-
-A change of kraft.version is written in a control batch of its own, before the others. In their batch a NoOpRecord
-stands for it, so that there is an offset to wait for.
+They form one batch: the config changes that enabling eligible leader replicas implies, then a FeatureLevelRecord for
+each update. From 4.1 on, kraft.version is written in a control batch before it, and a NoOpRecord takes its place so
+that there is an offset to wait for.
 """
 
 from __future__ import annotations
@@ -35,7 +33,7 @@ def update_batches(
                 KRaftVersionRecord(kraft_version=level), VotersRecord(voters=[voter.entry() for voter in voters])
             )
         )
-    records = [*_safety_records(situation.image.configs, wanted), *_level_records(wanted)]
+    records = [*_safety_records(situation.image.configs, wanted), *_level_records(situation, wanted)]
     if records:
         batches.append(PendingBatch.data(*records))
     return tuple(batches)
@@ -43,12 +41,15 @@ def update_batches(
 
 def raises_kraft_version(situation: FeatureContext, updates: Sequence[Update]) -> bool:
     """Whether a static quorum becomes dynamic."""
-    return any(update.feature == KRAFT_VERSION and update.level > situation.level(KRAFT_VERSION) for update in updates)
+    return any(
+        situation.is_raft_feature(update.feature) and update.level > situation.level(KRAFT_VERSION)
+        for update in updates
+    )
 
 
-def _level_records(updates: Sequence[Update]) -> Iterator[Message]:
+def _level_records(situation: FeatureContext, updates: Sequence[Update]) -> Iterator[Message]:
     for update in updates:
-        if update.feature != KRAFT_VERSION:
+        if not situation.is_raft_feature(update.feature):
             yield FeatureLevelRecord(name=update.feature, feature_level=update.level)
         elif update.upgrade_type == UpgradeType.UPGRADE:
             yield NoOpRecord()

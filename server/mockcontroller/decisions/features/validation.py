@@ -1,31 +1,32 @@
-"""Decides whether features can be finalized at the wanted levels, and what stands against it (requirements D2, F1, F2).
+"""Validates feature updates.
 
-``refusals`` finds everything that stands against an update, in the order in which real controllers of 4.0 to 4.4 check
-it. A request is refused for the first reason, and a report names all. These are the checks for each feature:
+``find_rejections`` returns every reason to reject an update, in the order in which real controllers check. A response
+names the first reason, and a report names all. The checks for each feature are:
 
-1. The upgrade type is known, and the level is not below 0.
-2. The deciding node supports the level.
+1. The upgrade type is known, and the level is not negative.
+2. The active controller supports the level.
 3. Every registered broker supports it, fenced or not.
-4. From metadata.version 15 on, every other registered controller supports it, and every id in the node's own
+4. From metadata.version 15 on, every other registered controller supports it, and every id in the active controller's
    ``controller.quorum.voters`` is registered.
-5. The level goes in the direction that the upgrade type says.
-6. metadata.version and kraft.version don't go back in a way that could lose something. Any other feature is known to
-   the release, and what it depends on is finalized or among the updates.
+5. The direction of the change matches the upgrade type.
+6. metadata.version: no metadata is lost, and before 4.0 no ZooKeeper migration is in progress. kraft.version, from 4.1
+   on: it is not lowered, and each voter has reported its support to the leader. Any other feature, from 4.0 on: it is
+   known, and its dependencies are finalized or among the updates.
 
-A patched node skips registered controllers that don't count, as if they were absent. Only
-``registrations.counts_for_upgrades`` decides which ones count. A node without a feature supports level 0 of it.
+A patched controller skips decommissioned registrations. A node without a feature supports only level 0 of it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import NamedTuple
 
 from kafkaproto.constants import UpgradeType
-from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
-from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, ReleaseFacts
+from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL, FEATURE_RECORDS_LEVEL
+from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, ReleaseFacts, is_since
+from mockcontroller.decisions.release_changes import ATOMIC_FEATURE_UPDATES, KRAFT_ONLY, KRAFT_VERSION_UPGRADE
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.registrations import FeatureRange
 
@@ -37,7 +38,7 @@ _UPGRADE_TYPES = frozenset(int(upgrade_type) for upgrade_type in UpgradeType)
 
 
 class Cause(StrEnum):
-    """The kinds of things that can stand against an update."""
+    """Why an update is rejected."""
 
     UPGRADE_TYPE = "upgrade-type"
     LEVEL = "level"
@@ -49,18 +50,22 @@ class Cause(StrEnum):
     WAY_BACK = "way-back"
     UNKNOWN_FEATURE = "unknown-feature"
     DEPENDENCY = "dependency"
+    MIGRATION = "migration"
+    SILENT_VOTER = "silent-voter"
+    TOO_OLD = "too-old"
+    LEVEL_FLOOR = "level-floor"
 
 
 @dataclass(frozen=True, slots=True)
 class Update:
-    """A wanted level. ``upgrade_type`` is the number that was sent, which may be none of Kafka's."""
+    """A requested level. ``upgrade_type`` is the number that was sent, which may be none of Kafka's."""
 
     feature: str
     level: int
     upgrade_type: int = UpgradeType.UPGRADE
 
     def refused(self, reason: str) -> str:
-        """One line, with the feature, the level, and what stands against it."""
+        """One line, with the feature, the level, and the reason."""
         return f"{self.feature} can't be set to level {self.level}: {reason}"
 
 
@@ -73,9 +78,23 @@ class FeatureContext:
     node_id: int
     static_voters: tuple[int, ...] = ()
     patched: bool = True
+    silent_voters: frozenset[int] = frozenset()
+    """Voters that have not reported their kraft.version range to the current leader."""
+    release: str | None = None
+    """The release whose rules apply, if not that of ``facts``."""
+    advertised: Mapping[int, Mapping[str, tuple[int, int]]] = field(default_factory=dict)
+    """Ranges from the ApiVersions responses of controllers. They take precedence over registrations."""
+
+    def is_since(self, release: str) -> bool:
+        """Whether the rules of that release, or of a later one, apply."""
+        return is_since(self.release or self.facts.release, release)
+
+    def is_raft_feature(self, feature: str) -> bool:
+        """Whether the raft layer finalizes the feature, rather than a FeatureLevelRecord."""
+        return feature == KRAFT_VERSION and self.is_since(KRAFT_VERSION_UPGRADE)
 
     def level(self, feature: str) -> int:
-        """The finalized level, or 0 if there is none. That of kraft.version is recorded with the quorum."""
+        """The level in effect, or 0 if there is none. That of kraft.version is recorded with the quorum."""
         if feature == KRAFT_VERSION:
             return self.image.quorum.kraft_version
         return self.image.features.get(feature, 0)
@@ -102,7 +121,7 @@ class FeatureContext:
 
 @dataclass(frozen=True, slots=True)
 class Rejection:
-    """One thing that stands against one update.
+    """One reason to reject one update.
 
     If it is a node, ``node_id`` and ``supported`` are set. ``supported`` has the lowest and highest level, or is
     ``None`` if nothing is known. If it is a dependency, ``needs`` has the feature and the level that are needed, and
@@ -124,7 +143,7 @@ class Rejection:
 
     @property
     def reason(self) -> str:
-        """What stands against the update. If it is a node, the text has its range."""
+        """The reason as text, with the range if a node is the cause."""
         return _REASONS[self.cause].format(
             level=self.update.level,
             type=self.update.upgrade_type,
@@ -138,17 +157,21 @@ class Rejection:
 
 
 _REASONS: Mapping[Cause, str] = {
-    Cause.UPGRADE_TYPE: "there is no upgrade type {type}",
+    Cause.UPGRADE_TYPE: "invalid upgrade type {type}",
     Cause.LEVEL: "levels begin at 0",
     Cause.LOCAL: "the active controller {node} {support}",
     Cause.BROKER: "broker {node} {support}",
     Cause.CONTROLLER: "controller {node} {support}",
-    Cause.NOT_REGISTERED: "controller {node} is in controller.quorum.voters and has not registered, so nobody knows "
-    "what it supports",
+    Cause.NOT_REGISTERED: "controller {node} is in controller.quorum.voters and has not registered, so its supported "
+    "levels are unknown",
     Cause.DIRECTION: "it is at level {current}, which an update of type {type} does not go from to {level}",
-    Cause.WAY_BACK: "there is no way back from level {current}{safe}",
+    Cause.WAY_BACK: "it cannot be downgraded from level {current}{safe}",
     Cause.UNKNOWN_FEATURE: "the active controller {node} knows no such feature",
     Cause.DEPENDENCY: "it needs {needs}{version}",
+    Cause.MIGRATION: "the migration from ZooKeeper is not finalized",
+    Cause.SILENT_VOTER: "voter {node} has not reported support for it to the current leader",
+    Cause.LEVEL_FLOOR: "Kafka 4.0 and later fail to start on a log that has a metadata.version below 7 (3.3-IV3)",
+    Cause.TOO_OLD: f"the lowest level that can be finalized is {FEATURE_RECORDS_LEVEL}",
 }
 
 
@@ -159,7 +182,7 @@ def _support(supported: tuple[int, int] | None) -> str:
 
 
 def find_rejections(situation: FeatureContext, updates: Sequence[Update]) -> Iterator[Rejection]:
-    """Everything that stands against these updates, in the order of the checks. If there is nothing, they can be made.
+    """Every reason to reject these updates, in the order of the checks.
 
     A check is made only if the feature has passed those before it. But every node that doesn't support the level is
     named.
@@ -179,7 +202,7 @@ def find_rejections(situation: FeatureContext, updates: Sequence[Update]) -> Ite
 def sort_updates(updates: Iterable[Update]) -> list[Update]:
     """The updates in the order in which a real controller goes through them, which is that of a Java hash map.
 
-    The order decides which refusal is the first, and in which order the records are written. If a feature is there
+    The order decides which rejection is the first, and in which order the records are written. If a feature is there
     twice, the last update counts.
     """
     last = {update.feature: update for update in updates}
@@ -210,7 +233,7 @@ def _unsupported(asked: Sequence[_Asked], update: Update) -> Iterator[Rejection]
 
 
 class _Asked(NamedTuple):
-    """A node with a say: the cause that it is where it refuses, and what it supports, ``None`` where nobody knows."""
+    """A node whose ranges are checked. ``supported`` is ``None`` if they are unknown."""
 
     cause: Cause
     node_id: int
@@ -221,34 +244,50 @@ def _asked(situation: FeatureContext) -> Iterator[_Asked]:
     """In the order of the checks."""
     yield _Asked(Cause.LOCAL, situation.node_id, situation.facts.feature_ranges())
     for broker_id, broker in situation.image.brokers.items():
-        yield _Asked(Cause.BROKER, broker_id, _supported(broker.features))
+        yield _Asked(Cause.BROKER, broker_id, range_map(broker.features))
+    for controller_id, ranges in situation.advertised.items():
+        yield _Asked(Cause.CONTROLLER, controller_id, ranges)
     if not situation.asks_controllers:
         return
-    seen = {situation.node_id}
+    seen = {situation.node_id, *situation.advertised}
     for controller_id, controller in situation.image.registrations.items():
-        if controller_id != situation.node_id and situation.counts(controller_id):
+        if controller_id not in seen and situation.counts(controller_id):
             seen.add(controller_id)
-            yield _Asked(Cause.CONTROLLER, controller_id, _supported(controller.features))
+            yield _Asked(Cause.CONTROLLER, controller_id, range_map(controller.features))
     for voter_id in sorted(situation.static_voters):
         if voter_id not in seen:
             yield _Asked(Cause.NOT_REGISTERED, voter_id, None)
 
 
-def _supported(features: Iterable[FeatureRange]) -> Mapping[str, tuple[int, int]]:
-    """What a registration says by feature; of a repeated name the last entry counts, as in Kafka's map."""
+def range_map(features: Iterable[FeatureRange]) -> Mapping[str, tuple[int, int]]:
+    """The ranges by feature. For a repeated name the last entry counts, as in Kafka's map."""
     return {feature.name: (feature.lowest, feature.highest) for feature in features}
 
 
 def _against_rules(situation: FeatureContext, update: Update, proposed: Mapping[str, int]) -> Iterator[Rejection]:
-    current = situation.level(update.feature)
+    of_raft = situation.is_raft_feature(update.feature)
+    current = situation.level(KRAFT_VERSION) if of_raft else situation.image.features.get(update.feature, 0)
     upgrade = update.upgrade_type == UpgradeType.UPGRADE
     if (update.level < current and upgrade) or (update.level > current and not upgrade):
         yield Rejection(update, Cause.DIRECTION, current=current)
-    elif update.level < current and not can_downgrade(situation.facts, update.feature, current, update.level):
-        yield Rejection(update, Cause.WAY_BACK, current=current)
-    elif update.feature in (METADATA_VERSION, KRAFT_VERSION):
-        return
-    elif update.feature not in situation.facts.features:
+    elif update.feature == METADATA_VERSION:
+        if situation.image.features.is_migrating and not situation.is_since(KRAFT_ONLY):
+            yield Rejection(update, Cause.MIGRATION)
+        elif update.level < FEATURE_RECORDS_LEVEL:
+            yield Rejection(update, Cause.TOO_OLD)
+        elif not can_downgrade(situation.facts, update.feature, current, update.level):
+            yield Rejection(update, Cause.WAY_BACK, current=current)
+    elif of_raft:
+        if update.level < current:
+            yield Rejection(update, Cause.WAY_BACK, current=current)
+        elif update.level > current:
+            yield from (Rejection(update, Cause.SILENT_VOTER, voter) for voter in sorted(situation.silent_voters))
+    elif situation.is_since(ATOMIC_FEATURE_UPDATES):
+        yield from _check_dependencies(situation, update, proposed)
+
+
+def _check_dependencies(situation: FeatureContext, update: Update, proposed: Mapping[str, int]) -> Iterator[Rejection]:
+    if update.feature not in situation.facts.features:
         yield Rejection(update, Cause.UNKNOWN_FEATURE, situation.node_id)
     else:
         lowest = situation.facts.metadata_versions[0].level

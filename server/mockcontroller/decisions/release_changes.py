@@ -1,0 +1,130 @@
+"""What each Kafka release changed that matters to an upgrade. ``explain-upgrade`` and the mock both read it here.
+
+The sources are Kafka's upgrade notes and a comparison of the config definitions of 3.6 to 4.4. ``make upgrade-test``
+confirms on real nodes that each rejected value stops the release that is named.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+KRAFT_ONLY = "4.0"
+"""No ZooKeeper migration, and no metadata.version below `MINIMUM_LEVEL`."""
+MINIMUM_LEVEL = 7
+ATOMIC_FEATURE_UPDATES = "4.0"
+"""Earlier releases decide on each feature of a request separately, and ignore dependencies."""
+KRAFT_VERSION_UPGRADE = "4.1"
+"""Earlier releases store kraft.version like any other feature, and the quorum stays static."""
+STATIC_VOTER_EDITS = "3.8"
+"""Earlier releases do not start if controller.quorum.voters differs from their quorum-state file."""
+IGNORES_REMOVED_CONFIGS = "4.2"
+"""From 4.0 until this release, a topic that has a removed config rejects every other config change (4.2.1 does not)."""
+UNREGISTERS_CONTROLLERS = "4.4"
+TIMESTAMP_BOUNDS = "3.6"
+"""Introduced the configs that replace message.timestamp.difference.max.ms."""
+
+
+class Bound(NamedTuple):
+    """A range that is enforced from ``release`` on. ``old_lowest`` is the minimum before that."""
+
+    release: str
+    lowest: int
+    highest: int = 2**63 - 1
+    old_lowest: int | None = None
+    replacement: int | None = None
+    """What to use instead of an invalid value, if not the nearest valid one."""
+
+
+BOUNDS: Mapping[str, Bound] = {
+    "log.segment.bytes": Bound("4.0", 1 << 20),
+    "remote.log.manager.copier.thread.pool.size": Bound("4.0", 1, replacement=10),
+    "remote.log.manager.expiration.thread.pool.size": Bound("4.0", 1, replacement=10),
+    "segment.bytes": Bound("4.1", 1 << 20, old_lowest=14),
+    "num.replica.fetchers": Bound("4.2", 1),
+    "share.coordinator.snapshot.update.records.per.snapshot": Bound("4.3", 0, 500),
+}
+
+
+class Removal(NamedTuple):
+    """A config that has no effect from ``release`` on. Its value belongs in each of ``successors``."""
+
+    release: str
+    successors: tuple[str, ...] = ()
+
+
+_TIMESTAMPS = ("message.timestamp.before.max.ms", "message.timestamp.after.max.ms")
+
+REMOVED_TOPIC_CONFIGS: Mapping[str, Removal] = {
+    "message.format.version": Removal("4.0"),
+    "message.downconversion.enable": Removal("4.0"),
+    "message.timestamp.difference.max.ms": Removal("4.0", _TIMESTAMPS),
+}
+REMOVED_BROKER_CONFIGS: Mapping[str, Removal] = {
+    "log.message.format.version": Removal("4.0"),
+    "log.message.downconversion.enable": Removal("4.0"),
+    "log.message.timestamp.difference.max.ms": Removal("4.0", tuple(f"log.{name}" for name in _TIMESTAMPS)),
+    "delegation.token.master.key": Removal("4.0", ("delegation.token.secret.key",)),
+    "metrics.jmx.blacklist": Removal("4.0", ("metrics.jmx.exclude",)),
+    "metrics.jmx.whitelist": Removal("4.0", ("metrics.jmx.include",)),
+    "auto.include.jmx.reporter": Removal("4.0"),
+    "inter.broker.protocol.version": Removal("4.0"),
+    "offsets.commit.required.acks": Removal("4.0"),
+    "zookeeper.connect": Removal("4.0"),
+    "group.coordinator.new.enable": Removal("4.1"),
+    "group.share.enable": Removal("4.3"),
+}
+
+_OAUTH = "org.apache.kafka.common.security.oauthbearer"
+REMOVED_CLASSES: Mapping[str, Removal] = {
+    f"{_OAUTH}.secured.{name}": Removal("4.0", (f"{_OAUTH}.{name}",))
+    for name in ("OAuthBearerLoginCallbackHandler", "OAuthBearerValidatorCallbackHandler")
+}
+
+
+class Notice(NamedTuple):
+    """A change that the operator must check. With ``config`` it concerns only nodes that set it, for any listener."""
+
+    release: str
+    text: str
+    config: str = ""
+
+
+_ALLOW_URL = "the URL must be listed in the system property org.apache.kafka.sasl.oauthbearer.allowed.urls"
+JWKS_URL = "sasl.oauthbearer.jwks.endpoint.url"
+
+NOTICES = (
+    Notice("4.0", "nodes need Java 17 and a Log4j 2 configuration, and clients older than 2.1 cannot connect"),
+    Notice("4.0", "records over an hour in the future are rejected, unless message.timestamp.after.max.ms is set"),
+    Notice("4.0", _ALLOW_URL, JWKS_URL),
+    Notice("4.0", _ALLOW_URL, "sasl.oauthbearer.token.endpoint.url"),
+    Notice("4.0", "JMX metrics need org.apache.kafka.common.metrics.JmxReporter in the list", "metric.reporters"),
+    Notice("4.2", "the class must implement KafkaPrincipalSerde", "principal.builder.class"),
+    Notice("4.4", "a custom assignor must not have the name of a built-in one", "group.consumer.assignors"),
+)
+
+
+class Requirement(NamedTuple):
+    """From ``release`` on, a node that sets ``config`` starts only with ``needs`` set or ``waiver`` true."""
+
+    release: str
+    config: str
+    needs: str
+    waiver: str
+
+
+REQUIREMENTS = tuple(
+    Requirement("4.4", JWKS_URL, f"sasl.oauthbearer.expected.{claim}", f"sasl.oauthbearer.allow.unverified.{claim}")
+    for claim in ("audience", "issuer")
+)
+
+FEATURE_EFFECTS: Mapping[str, str] = {
+    "kraft.version": "makes the quorum dynamic for good; only after that may controller.quorum.bootstrap.servers "
+    "replace controller.quorum.voters",
+    "transaction.version": "bumps the producer epoch with each transaction",
+    "group.version": "enables the new consumer rebalance protocol",
+    "eligible.leader.replicas.version": "makes min.insync.replicas cluster-wide and deletes per-broker values; "
+    "disabling it restores nothing",
+    "share.version": "enables share groups, whose state topic needs 3 brokers by default",
+    "streams.version": "enables the streams rebalance protocol",
+}
