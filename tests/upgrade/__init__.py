@@ -1,0 +1,1 @@
+"""Upgrades of real clusters by the plan of ``explain-upgrade``: ``make upgrade-test``."""
