@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 from kafkaproto.errors import DecodeError
@@ -12,6 +13,7 @@ from kafkaproto.layout.text import text_in
 from kafkaproto.records.batch import HEADER, RecordBatch, decode_batch
 from kafkaproto.records.compression import Compression
 from kafkaproto.records.fields import LONG_VARINT, FieldReader
+from kafkaproto.records.legacy import LegacyBatch
 
 _HEADER = (
     ("base_offset", "int64", "q"),
@@ -27,7 +29,17 @@ _HEADER = (
     ("producer_epoch", "int16", "h"),
     ("base_sequence", "int32", "i"),
 )
-"""The fields of a batch in front of the number of its records."""
+"""The fields of a batch before its record count."""
+
+_LEGACY_HEADER = (
+    ("offset", "int64", "q"),
+    ("length", "int32", "i"),
+    ("crc", "uint32", "I"),
+    ("magic", "int8", "b"),
+    ("attributes", "int8", "b"),
+)
+_HEADERS = (_LEGACY_HEADER, (*_LEGACY_HEADER, ("timestamp", "int64", "q")), _HEADER)
+"""By message format."""
 
 
 class BatchReader:
@@ -50,15 +62,35 @@ class BatchReader:
         position = number = 0
         try:
             while position < len(data):
-                batch = decode_batch(data, position, verify=False)
+                batch = decode_batch(data, position, verify=False, legacy=True)
                 path = f"[{number}]"
-                self.rows.append(Row(position, b"", 0, path, path, 0, Kind.STRUCT, "RecordBatch", None))
-                self.rows += _header(batch, path)
-                self._read_records(batch, path)
+                if isinstance(batch, LegacyBatch):
+                    self.rows.extend(self._legacy_message(batch, path))
+                else:
+                    self.rows.append(Row(position, b"", 0, path, path, 0, Kind.STRUCT, "RecordBatch", None))
+                    self.rows += _header(batch, path)
+                    self._read_records(batch, path)
                 position += batch.size
                 number += 1
         except DecodeError as error:
             self.fault = str(error)
+
+    def _legacy_message(self, message: LegacyBatch, path: str) -> Iterator[Row]:
+        yield Row(message.position, b"", 0, path, path, 0, Kind.STRUCT, "Message", None)
+        rows = list(_header(message, path))
+        yield from rows
+        for name, content in zip(("key", "value"), message.key_and_value(), strict=True):
+            start = rows[-1].end
+            raw = message.data[start : start + 4 + len(content or b"")]
+            rows.append(replace(self._content_row(start, raw, path, name, content), depth=1))
+        key, value = rows[-2:]
+        if message.compression is Compression.NONE:
+            yield from self._opened(key, value, is_control=False)
+            return
+        yield key
+        wrapped = enumerate(message.messages())
+        inside = tuple(row for number, inner in wrapped for row in self._legacy_message(inner, f"[{number}]"))
+        yield replace(value, kind=Kind.COMPRESSED, note="the next offsets count decompressed bytes").holding(inside)
 
     def _read_records(self, batch: RecordBatch, path: str) -> None:
         data, position, end = batch.record_bytes()
@@ -102,7 +134,9 @@ class BatchReader:
         """A value behind its length."""
         start = fields.pos
         value = fields.sized(name)
-        raw = fields.data[start : fields.pos]
+        return self._content_row(start, fields.data[start : fields.pos], path, name, value)
+
+    def _content_row(self, start: int, raw: bytes, path: str, name: str, value: bytes | None) -> Row:
         text = None if value is None else text_in(value)
         return Row(
             start, raw, len(raw) - len(value or b""), f"{path}.{name}", name.rpartition(".")[2], 2, Kind.FIELD,
@@ -138,15 +172,17 @@ def _header(batch: RecordBatch, path: str) -> Iterator[Row]:
         "attributes": _attributes(batch),
         "base_timestamp": _date(batch.base_timestamp),
         "max_timestamp": _date(batch.max_timestamp),
+        "timestamp": _date(batch.base_timestamp),
     }
     at = batch.position
-    for name, kind, code in _HEADER:
+    for name, kind, code in _HEADERS[batch.magic]:
         raw = batch.data[at : at + struct.calcsize(f">{code}")]
         (value,) = struct.unpack(f">{code}", raw)
         yield Row(at, raw, 0, f"{path}.{name}", name, 1, Kind.FIELD, kind, value, notes.get(name, ""))
         at += len(raw)
-    raw = batch.data[at : batch.position + HEADER.size]
-    yield Row(at, raw, 0, f"{path}.records", "records", 1, Kind.COUNT, "[]Record", batch.count)
+    if not isinstance(batch, LegacyBatch):
+        raw = batch.data[at : batch.position + HEADER.size]
+        yield Row(at, raw, 0, f"{path}.records", "records", 1, Kind.COUNT, "[]Record", batch.count)
 
 
 def _attributes(batch: RecordBatch) -> str:

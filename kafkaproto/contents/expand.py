@@ -13,6 +13,7 @@ from kafkaproto.contents.batches import BatchReader
 from kafkaproto.errors import DecodeError, KafkaProtoError
 from kafkaproto.explanation.rows import Explanation, Kind, Row, Rows, Value, shift_rows
 from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, peek, with_length
+from kafkaproto.removed_versions import explain_request, explain_response
 from kafkaproto.sets import SchemaSet
 
 _SUBSCRIPTION, _ASSIGNMENT = "ConsumerProtocolSubscription", "ConsumerProtocolAssignment"
@@ -103,7 +104,7 @@ class _Opener:
             if (struct, field) in _OF_CONSUMERS and self._nearest(row.path, "protocol_type") in (None, "", "consumer"):
                 return messages.versioned(self._context.schemas.schema(_OF_CONSUMERS[struct, field]), data)
             if (struct, field) == ("EnvelopeRequest", "request_data"):
-                return _without_length(self._context.schemas.explain_request(with_length(data)))
+                return _without_length(explain_request(self._context.schemas, with_length(data)))
             if (struct, field) == ("EnvelopeRequest", "request_principal"):
                 return messages.versioned(self._context.schemas.schema("DefaultPrincipalData"), data)
             if (struct, field) == ("EnvelopeResponse", "response_data") and self._context.request is not None:
@@ -119,7 +120,7 @@ class _Opener:
         assert isinstance(asked, bytes)
         key, version = peek(with_length(asked))
         return _without_length(
-            self._context.schemas.explain_response(frame, key, detect_response_version(frame, key, version))
+            explain_response(self._context.schemas, frame, key, detect_response_version(frame, key, version))
         )
 
     def _nearest(self, path: str, name: str) -> Value:

@@ -6,8 +6,9 @@ Each function reads all of the bytes, or raises ``DecodeError``. Offsets of rows
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
+from functools import lru_cache
 
 from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.errors import DecodeError
@@ -59,7 +60,7 @@ def record(schemas: SchemaSet, topic: str | None, key: bytes | None, value: byte
         return (), () if value is None else _metadata(schemas, value)
     if key is None or len(key) < _INT16 or topic not in (None, *_COORDINATORS):
         return (), ()
-    for schema in _coordinator_keys(schemas, topic, coordinator_key_type(key)):
+    for schema in coordinator_keys(schemas, topic, coordinator_key_type(key)):
         try:
             opened = message(schema, 0, key, _INT16)
             return opened, () if value is None else versioned(schemas.schema(f"{schema.name[:-3]}Value"), value)
@@ -76,11 +77,12 @@ def _metadata(schemas: SchemaSet, value: bytes) -> Rows:
     return message(found.message.schema(), found.version, value, prefix.end())
 
 
-def _coordinator_keys(schemas: SchemaSet, topic: str | None, key_type: int) -> Iterator[MessageSchema]:
+@lru_cache(maxsize=256)
+def coordinator_keys(schemas: SchemaSet, topic: str | None, key_type: int) -> list[MessageSchema]:
+    """The key definitions of this type in a coordinator's topic, or in any of them."""
     of_topic = re.compile("") if topic is None else _COORDINATORS[topic]
-    for schema in schemas.definitions.values():
-        if schema.kind is MessageKind.COORDINATOR_KEY and schema.api_key == key_type and of_topic.match(schema.name):
-            yield schema
+    keys = (schemas.schema(name) for name in schemas.definitions if name.endswith("Key") and of_topic.match(name))
+    return [schema for schema in keys if schema.kind is MessageKind.COORDINATOR_KEY and schema.api_key == key_type]
 
 
 def control_record(schemas: SchemaSet, key: bytes | None, value: bytes | None) -> tuple[Rows, Rows]:

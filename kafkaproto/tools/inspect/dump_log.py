@@ -25,6 +25,7 @@ from kafkaproto.records.batch import RecordBatch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT
 from kafkaproto.records.errors import BatchCutShortError, BatchError, FileError, LogError
 from kafkaproto.records.indexes import read_index, read_time_index
+from kafkaproto.records.legacy import LegacyBatch
 from kafkaproto.records.segment import (
     INDEX_SUFFIX,
     SEGMENT_SUFFIX,
@@ -42,6 +43,11 @@ from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidd
 from kafkaproto.tools.runner import print_error, run_printing
 
 _NAME = "dump-log"
+_TOPIC_DECODERS = {
+    "--offsets-decoder": "__consumer_offsets",
+    "--transaction-log-decoder": "__transaction_state",
+    "--share-group-state-decoder": "__share_group_state",
+}
 
 
 def build_parser() -> argparse.ArgumentParser:
@@ -54,7 +60,10 @@ def build_parser() -> argparse.ArgumentParser:
         "--files", action="append", default=[], metavar="FILE,...", help="the same, as kafka-dump-log takes them"
     )
     add_format(parser, "one object a line")
-    parser.add_argument(
+    decoders = parser.add_mutually_exclusive_group()
+    for flag, topic in _TOPIC_DECODERS.items():
+        decoders.add_argument(flag, dest="topic", action="store_const", const=topic, help=f"decode records of {topic}")
+    decoders.add_argument(
         "--cluster-metadata-decoder",
         action="store_true",
         help=f"records are cluster metadata; assumed for snapshots and in folders named {METADATA_PARTITION}",
@@ -142,17 +151,18 @@ def _dump_batches(path: Path, options: argparse.Namespace, codec: SchemaSet, out
         or path.suffix == SNAPSHOT_SUFFIX
         or path.absolute().parent.name == METADATA_PARTITION
     )
-    renderer = Renderer(codec if is_metadata else None, show_secrets=options.show_secrets)
-    contents = is_metadata or options.print_data_log
+    decodes = is_metadata or options.topic is not None
+    renderer = Renderer(codec if decodes else None, show_secrets=options.show_secrets, topic=options.topic)
+    contents = decodes or options.print_data_log
     broken: list[str] = []
 
-    def tell(position: int, reason: str) -> None:
+    def report(position: int, reason: str) -> None:
         broken.append(reason)
         # If both go to one terminal, this comes after what stdout has shown so far.
         sys.stdout.flush()
         print_error(_NAME, f"{path}: at byte {position}: {reason}")
 
-    with BatchFile(path, verify=False, limit=options.max_decompressed_bytes) as file:
+    with BatchFile(path, verify=False, limit=options.max_decompressed_bytes, legacy=True) as file:
         output.file(path)
         if options.max_bytes is not None:
             file.size = min(file.size, options.max_bytes)
@@ -163,32 +173,32 @@ def _dump_batches(path: Path, options: argparse.Namespace, codec: SchemaSet, out
             except BatchCutShortError as error:
                 # If only a part of the file is read, its last batch may be cut short.
                 if options.max_bytes is None:
-                    tell(position, str(error))
+                    report(position, str(error))
                 break
             except BatchError as error:
-                tell(position, str(error))
+                report(position, str(error))
                 break
             if batch is None:
                 break
             output.batch(position, batch)
             if not batch.is_valid:
-                tell(position, f"the checksum is {batch.checksum}, the header says {batch.crc}")
+                report(position, f"the checksum is {batch.checksum}, the header says {batch.crc}")
             if contents or options.deep_iteration:
                 for reason in _dump_records(batch, renderer, contents, output):
-                    tell(position, reason)
+                    report(position, reason)
         invalid = 0 if options.max_bytes is not None else file.size - file.position
         output.end(path, file.position, invalid, broken)
     sys.stdout.flush()
     if broken and options.max_bytes is None and segment_base_offset(path) is not None:
-        _tell_of_recovery(path)
+        _report_recovery(path)
     report_hidden(_NAME, renderer.hidden)
     return bool(broken)
 
 
-def _tell_of_recovery(path: Path) -> None:
+def _report_recovery(path: Path) -> None:
     """Say whether a crash can leave the segment like that. A node that starts drops what a crash leaves."""
     try:
-        found = recover_segment(path, truncate=False)
+        found = recover_segment(path, truncate=False, legacy=True)
     except LogError as error:
         print_error(_NAME, f"{error}; no crash leaves this")
     else:
@@ -200,10 +210,12 @@ def _tell_of_recovery(path: Path) -> None:
 def _dump_records(batch: RecordBatch, renderer: Renderer, contents: bool, output: Output) -> Iterator[str]:
     """Show the records of a batch. Yields what is wrong with them."""
     try:
-        for number, record in enumerate(batch):
-            shown = renderer.render(batch, number, record, contents=contents)
-            output.record(batch, shown)
-            if shown.error:
-                yield f"the record with offset {record.offset}: {shown.error}"
+        for message in batch.messages() if isinstance(batch, LegacyBatch) else (None,):
+            for number, record in enumerate(message or batch):
+                shown = renderer.render(batch, number, record, contents=contents)
+                shown.message = message
+                output.record(batch, shown)
+                if shown.error:
+                    yield f"the record with offset {record.offset}: {shown.error}"
     except BatchError as error:
         yield str(error)

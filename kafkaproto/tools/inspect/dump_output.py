@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Protocol
 
-from kafkaproto.records.batch import RecordBatch
-from kafkaproto.records.errors import BatchError
+from kafkaproto.records.batch import COMPRESSION_MASK, LOG_APPEND_TIME, MAGIC, RecordBatch
+from kafkaproto.records.compression import Compression
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
 from kafkaproto.tools.inspect.dump_records import RenderedRecord
@@ -26,15 +26,16 @@ class Output(Protocol):
     def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None: ...
 
 
+_CODEC_NAMES = {codec.value: codec.name.lower() for codec in Compression}
+_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
+
+
 def _codec_name(batch: RecordBatch) -> str:
-    try:
-        return batch.compression.name.lower()
-    except BatchError:
-        return "unknown"
+    return _CODEC_NAMES.get(batch.attributes & COMPRESSION_MASK, "unknown")
 
 
 def _time_kind(batch: RecordBatch) -> str:
-    return "LogAppendTime" if batch.has_log_append_time else "CreateTime"
+    return "LogAppendTime" if batch.attributes & LOG_APPEND_TIME else "CreateTime" if batch.magic else "NoTimestampType"
 
 
 def _size(data: bytes | None) -> int:
@@ -67,31 +68,40 @@ class TextOutput:
 
     def batch(self, position: int, batch: RecordBatch) -> None:
         horizon = batch.delete_horizon_ms
-        self._print(
+        start = f"offset: {batch.last_offset} " if batch.magic != MAGIC else (
             f"baseOffset: {batch.base_offset} lastOffset: {batch.last_offset} count: {batch.count} "
             f"baseSequence: {batch.base_sequence} lastSequence: {batch.last_sequence} "
             f"producerId: {batch.producer_id} producerEpoch: {batch.producer_epoch} "
             f"partitionLeaderEpoch: {batch.leader_epoch} isTransactional: {_bool(batch.is_transactional)} "
             f"isControl: {_bool(batch.is_control)} "
             f"deleteHorizonMs: {'OptionalLong.empty' if horizon is None else f'OptionalLong[{horizon}]'} "
-            f"position: {position} {_time_kind(batch)}: {batch.max_timestamp} size: {batch.size} magic: 2 "
-            f"compresscodec: {_codec_name(batch)} crc: {batch.crc} isvalid: {_bool(batch.is_valid)}"
+        )  # fmt: skip
+        sys.stdout.write(
+            f"{start}position: {position} {_time_kind(batch)}: {batch.max_timestamp} size: {batch.size} "
+            f"magic: {batch.magic} compresscodec: {_codec_name(batch)} crc: {batch.crc} "
+            f"isvalid: {_bool(batch.is_valid)}\n"
         )
 
     def record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
-        record = shown.record
-        parts = []
+        record, start, content = shown.record, "", ""
         if self._with_metadata:
-            keys = ",".join(header.key for header in record.headers)
-            parts.append(
-                f"offset: {record.offset} {_time_kind(batch)}: {record.timestamp} keySize: {_size(record.key)} "
-                f"valueSize: {_size(record.value)} sequence: {shown.sequence} headerKeys: [{keys}]"
+            if shown.message is None:
+                keys = visible(",".join(header.key for header in record.headers)) if record.headers else ""
+                end = f"sequence: {shown.sequence} headerKeys: [{keys}]"
+            else:
+                end = f"isValid: {_bool(shown.message.is_valid)} crc: {shown.message.crc}"
+            start = (
+                f" offset: {record.offset} {_time_kind(batch)}: {record.timestamp} keySize: {_size(record.key)} "
+                f"valueSize: {_size(record.value)} {end}"
             )
-            parts += [shown.control] if shown.control else []
-        parts += [f"key: {shown.key}"] if shown.key is not None else []
-        parts += [f"payload: {shown.payload}"] if shown.payload is not None else []
-        parts += [shown.marker] if shown.marker else []
-        self._print(f"| {' '.join(parts)}" if parts else "")
+            content = shown.control and f" {shown.control}"
+        if shown.key is not None:
+            content += f" key: {shown.key}"
+        if shown.payload is not None:
+            content += f" payload: {shown.payload}"
+        if shown.marker:
+            content += f" {shown.marker}"
+        sys.stdout.write(f"|{start}{visible(content)}\n" if start or content else "\n")
 
     def index_entry(self, entry: Mapping[str, int]) -> None:
         self._print(" ".join(f"{key}: {value}" for key, value in entry.items()))
@@ -107,7 +117,7 @@ class JsonOutput:
     """
 
     def _print(self, kind: str, value: object) -> None:
-        sys.stdout.write(f"{json.dumps({kind: value}, separators=(',', ':'))}\n")
+        sys.stdout.write(f"{_json({kind: value})}\n")
 
     def file(self, path: Path) -> None:
         found = snapshot_id(path)
@@ -133,11 +143,13 @@ class JsonOutput:
             "size": batch.size,
             "timestampType": _time_kind(batch),
             "maxTimestamp": batch.max_timestamp,
-            "magic": 2,
+            "magic": batch.magic,
             "compression": _codec_name(batch),
             "crc": batch.crc,
             "isValid": batch.is_valid,
         }
+        if batch.magic != MAGIC and batch.attributes & COMPRESSION_MASK:
+            shown |= {"baseOffset": None, "count": None}  # not in the header of a compressed legacy message
         self._print("batch", shown)
 
     def record(self, batch: RecordBatch, shown: RenderedRecord) -> None:

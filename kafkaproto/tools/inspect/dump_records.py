@@ -4,19 +4,28 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
+from typing import NamedTuple
 
+from kafkaproto.codec import Codec
 from kafkaproto.config.secrets import HIDDEN, hide_in_form
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.layout.text import read_text
+from kafkaproto.message_codec import codec_of
 from kafkaproto.messages import EndTxnMarker, RegisterControllerRecord
 from kafkaproto.messages.base import Message
-from kafkaproto.protocol.prefixes import METADATA_FRAME_VERSION, ControlRecordType, decode_metadata_record
+from kafkaproto.protocol.prefixes import (
+    METADATA_FRAME_VERSION,
+    ControlRecordType,
+    coordinator_key_type,
+    decode_metadata_record,
+)
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from kafkaproto.records.batch import RecordBatch
+from kafkaproto.records.batch import CONTROL, RecordBatch
 from kafkaproto.records.entries import decode_control_record
 from kafkaproto.records.record import Record
 from kafkaproto.schema.names import snake_case
+from kafkaproto.secrets import may_hold_secrets
 from kafkaproto.sets import SchemaSet
 
 _CONTROL_NAMES = {
@@ -30,9 +39,23 @@ _CONTROL_NAMES = {
 
 
 _METADATA_FRAME = bytes([METADATA_FRAME_VERSION])
+_PREFIX_BYTES = 3
+"""Frame version, type and version of a metadata record, if each is below 128."""
+
+_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
 
 
-@dataclass(frozen=True, slots=True)
+class _RecordType(NamedTuple):
+    """What is looked up once for each type and version of metadata record."""
+
+    codec: Codec
+    name: str
+    version: int
+    text: str
+    may_hold_secrets: bool
+
+
+@dataclass(slots=True)
 class RenderedRecord:
     """A record, and what to show of it.
 
@@ -51,13 +74,16 @@ class RenderedRecord:
     data: JsonValue = None
     marker: str = ""
     error: str = ""
+    message: RecordBatch | None = None
+    """The message of format 0 or 1 that holds the record, with its own checksum."""
 
 
 class Renderer:
-    """Renders the records of one file. With a ``codec`` they are cluster metadata, and without one just bytes."""
+    """Renders the records of one file: bytes, or with a ``codec`` metadata or the records of an internal ``topic``."""
 
-    def __init__(self, codec: SchemaSet | None, *, show_secrets: bool = False) -> None:
-        self._codec = codec
+    def __init__(self, codec: SchemaSet | None, *, show_secrets: bool = False, topic: str | None = None) -> None:
+        self._codec, self._topic = codec, topic
+        self._types: dict[bytes, _RecordType] = {}
         self._show_secrets = show_secrets
         self.hidden = 0
         """How many values were hidden so far."""
@@ -70,11 +96,13 @@ class Renderer:
         sequence = -1
         if batch.base_sequence >= 0:
             sequence = (batch.base_sequence + record.offset - batch.base_offset) & 0x7FFFFFFF
-        if batch.is_control:
+        if batch.attributes & CONTROL:
             return self._control(record, sequence)
         if not contents:
             return RenderedRecord(record, sequence)
         if self._codec is not None:
+            if self._topic is not None:
+                return self._coordinator(self._codec, self._topic, record, sequence)
             return self._metadata(self._codec, record, sequence)
         key, value = _text(record.key), _text(record.value)
         if self._is_secret(record.value):
@@ -99,19 +127,47 @@ class Renderer:
 
     def _metadata(self, codec: SchemaSet, record: Record, sequence: int) -> RenderedRecord:
         try:
-            found = decode_metadata_record(codec, record.value or b"")
-            shown = codec.to_json(found.message, found.version)
-            self._hide(found.message, shown)
-            data: JsonValue = {
-                "type": snake_case(found.message.NAME).upper(),
-                "version": found.version,
-                "data": shown,
-            }
+            (_, name, version, text, has_secrets), message, form = self._decode(codec, record.value or b"")
         except KafkaProtoError as error:
             text = f"Error at {record.offset}, skipping. {error}"
             return RenderedRecord(record, sequence, payload=text, error=str(error))
-        marker = decommission_marker(found.message)
-        return RenderedRecord(record, sequence, payload=_json(data), data=data, marker=marker)
+        if has_secrets:
+            self._hide(message, form)
+        data: JsonValue = {"type": name, "version": version, "data": form}
+        payload = f"{text}{_json(form) if form else '{}'}}}"
+        return RenderedRecord(record, sequence, "", None, payload, data, decommission_marker(message))
+
+    def _decode(self, schemas: SchemaSet, value: bytes) -> tuple[_RecordType, Message, dict[str, JsonValue]]:
+        prefix = value[:_PREFIX_BYTES]
+        try:
+            kind = self._types[prefix]
+            message, end = kind.codec.read(value, _PREFIX_BYTES)
+            if end == len(value):
+                return kind, message, kind.codec.to_json(message)
+        except Exception:  # a new type, or an unusual or invalid record
+            pass
+        found = decode_metadata_record(schemas, value)
+        message, version, name = found.message, found.version, snake_case(found.message.NAME).upper()
+        text = f'{{"type":"{name}","version":{version},"data":'
+        kind = _RecordType(codec_of(message.schema(), version), name, version, text, may_hold_secrets(message.NAME))
+        if prefix.isascii():
+            self._types[prefix] = kind
+        return kind, message, schemas.to_json(message, version)
+
+    def _coordinator(self, schemas: SchemaSet, topic: str, record: Record, sequence: int) -> RenderedRecord:
+        from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record
+
+        try:
+            forms = decode_coordinator_record(schemas, topic, record, self._hide)
+        except KafkaProtoError as error:
+            text = f"Error at offset {record.offset}, skipping. {error}"
+            return RenderedRecord(record, sequence, key=text, error=str(error))
+        if forms is None:
+            text = f"Unknown record type {coordinator_key_type(record.key or b'')} at offset {record.offset}, skipping."
+            return RenderedRecord(record, sequence, key=text, data={"key": text, "value": None})
+        key, value = forms
+        payload = "<DELETE>" if value is None else _json(value)
+        return RenderedRecord(record, sequence, key=_json(key), payload=payload, data={"key": key, "value": value})
 
     def _hide(self, message: Message, form: dict[str, JsonValue]) -> int:
         hidden = 0 if self._show_secrets else hide_in_form(message, form)
@@ -142,10 +198,6 @@ def decommission_marker(message: Message) -> str:
             if feature.name == DECOMMISSION_MARKER:
                 return f"{feature.name}: {feature.min_supported_version}-{feature.max_supported_version}"
     return ""
-
-
-def _json(value: JsonValue) -> str:
-    return json.dumps(value, ensure_ascii=False, separators=(",", ":"))
 
 
 def _text(data: bytes | None) -> str | None:

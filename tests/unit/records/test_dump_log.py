@@ -244,7 +244,7 @@ def test_a_wrong_checksum_is_told_and_the_rest_is_shown(tmp_path: Path, dump: Du
 @pytest.mark.parametrize(
     ("change", "reason"),
     [
-        (lambda data: b"\0" * 100 + data, "message format 0 is older than Kafka 0.11"),
+        (lambda data: b"\0" * 100 + data, "a length of 0 bytes"),
         (lambda data: data[:8] + b"\xff" * 4 + data[12:], "less than a header's"),
         (lambda data: data[:57] + b"\xff" * 4 + data[61:], "-1 records"),
         (lambda data: data[:57] + b"\x7f" * 4 + data[61:], "records, but there are"),
