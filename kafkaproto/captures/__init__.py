@@ -1,14 +1,14 @@
-"""What people captured, put together again: dumps and packets become streams, and these requests with their answers.
+"""Turns dumps and packet captures into requests with their responses.
 
-The modules, in the order of the bytes' way:
+In pipeline order:
 
-* ``dumps`` turns text into bytes, in the forms that programs print.
-* ``files`` reads pcap and pcapng, ``writing`` writes pcap.
-* ``packets`` takes off the headers of link, IP and TCP.
-* ``streams`` puts the bytes of each connection into their order.
-* ``frames`` cuts these into frames, and ``conversations`` finds the answer of each request.
+* ``dumps`` parses the text forms in which programs print bytes.
+* ``pcap_reader`` reads pcap and pcapng; ``pcap_writer`` writes pcap.
+* ``packets`` strips the link, IP and TCP headers, and ``tcp_reassembly`` orders each connection's bytes.
+* ``frames`` splits them into frames, and ``conversations`` matches responses to requests.
+* ``flows`` applies that to one captured connection, and ``capture`` to all, in bounded memory.
+* ``summary`` and ``formatter`` present the result.
 
-There are libraries for the first half. Those that are kept well are either large and slow or under another licence, and
-what is needed here is small. Nothing here uses sockets. Input may be anything: what can't be read is told, and the rest
-is shown.
+The maintained libraries for the first half are large and slow, or under another licence. Nothing here uses sockets.
+Any input is accepted: what cannot be read is reported, and the rest is shown.
 """

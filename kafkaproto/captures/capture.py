@@ -1,31 +1,46 @@
-"""Reads whatever people captured: each request in it with its answer, and what couldn't be read."""
+"""Reads a capture of any size in bounded memory: each request with its response, and notes on what is unreadable.
+
+Packets are read in windows. Requests are parsed one window late and responses two, so that packets captured out of
+order find their place.
+"""
 
 from __future__ import annotations
 
-from collections import Counter
+import math
+from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from kafkaproto.captures.conversations import Conversation, Exchange, is_request, may_be_request
-from kafkaproto.captures.frames import Frame
-from kafkaproto.captures.packets import PacketError, Segment, guess_link, segment_of
+from kafkaproto.captures.flows import TLS as TLS  # noqa: PLC0414 - a re-export
+from kafkaproto.captures.flows import Flow
+from kafkaproto.captures.packets import FIN, RST, SYN, PacketError, guess_link, segment_of
 from kafkaproto.captures.pcap_reader import CaptureError, Packet, is_capture, read_packets
 from kafkaproto.captures.response_detection import detect_responses
-from kafkaproto.captures.tcp_reassembly import Connection, Piece, reassemble
+from kafkaproto.captures.tcp_reassembly import ConnectionTable, Piece
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.sets import SchemaSet
 
-TLS = b"\x16\x03"
-"""What a connection with TLS begins with."""
+WINDOW_BYTES = 4 * 2**20
+
+BACKLOG_BYTES = 32 * 2**20
+"""After this much later traffic, a request that awaits its response is listed out of order instead of blocking the
+rest. Such requests may take this much memory together; beyond that the oldest count as unanswered."""
+
+INCOMPLETE_FRAME_BYTES = 101 * 2**20
+"""Memory for all incomplete frames. Kafka's default limit for a request is 100 MiB."""
+
+MAX_CONNECTIONS = 20_000
+"""Beyond this many open connections, the longest idle ones are ended; they continue as new ones."""
+
+_OVERHEAD = 700
+"""The approximate memory of the objects around one packet or frame."""
 
 
 @dataclass(frozen=True, slots=True)
 class CapturedConnection:
-    """A connection with requests or answers. ``number`` counts from 1.
-
-    The addresses are ``None`` where only the bytes are known that were sent.
-    """
+    """A connection with requests or responses, numbered from 1. Bare frames have no addresses."""
 
     number: int
     client: Address | None = None
@@ -34,153 +49,198 @@ class CapturedConnection:
 
 @dataclass(slots=True)
 class Capture:
-    """What is in a capture. The exchanges are in the order of their time, and ``notes`` say what couldn't be read."""
+    """A capture, or the next part of one: new connections, exchanges in time order, and what could not be read."""
 
     dialogues: list[CapturedConnection] = field(default_factory=list)
     exchanges: list[tuple[CapturedConnection, Exchange]] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
 
     def add(self, exchanges: Iterable[Exchange], client: Address | None = None, server: Address | None = None) -> int:
-        """Add what was exchanged on one connection. Returns its number."""
-        dialogue = CapturedConnection(len(self.dialogues) + 1, client, server)
-        self.dialogues.append(dialogue)
-        self.exchanges += [(dialogue, exchange) for exchange in exchanges]
-        return dialogue.number
+        """Add the exchanges of one connection. Returns its number."""
+        connection = CapturedConnection(len(self.dialogues) + 1, client, server)
+        self.dialogues.append(connection)
+        for exchange in exchanges:
+            self.exchanges.append((connection, exchange))
+            exchange.number = len(self.exchanges)
+        return connection.number
+
+    def extend(self, part: Capture) -> None:
+        self.dialogues += part.dialogues
+        self.exchanges += part.exchanges
+        self.notes += part.notes
 
 
 def read_input(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
-    """Find out what was captured. Each block is a file, a packet, or what one side of a connection sent.
-
-    Whatever the bytes are, this raises no error.
-    """
+    """Read blocks that are a capture file, packets, or the bytes of one side of a connection each. Never raises."""
     if not any(blocks):
         return Capture(notes=["there are no bytes"])
     if len(blocks) == 1 and is_capture(blocks[0]):
         return read_capture(schemas, read_packets(blocks[0]))
-    links = [guess_link(block) for block in blocks]
     packets = [
         Packet(number, 0.0, link, block, len(block))
-        for number, (link, block) in enumerate(zip(links, blocks, strict=True), 1)
-        if link is not None
+        for number, block in enumerate(blocks, 1)
+        if (link := guess_link(block)) is not None
     ]
     return read_capture(schemas, packets, is_whole=False) if packets else _read_frames(schemas, blocks)
 
 
-# -- Frames without their packets
-
-
 def _read_frames(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
-    found, conversation = Capture(), Conversation(schemas, from_begin=True)
-    asked: list[Piece] = []
-    answered: list[Piece] = []
+    capture, conversation = Capture(), Conversation(schemas, from_begin=True)
+    requests: list[Piece] = []
+    responses: list[Piece] = []
     for number, block in enumerate(blocks, 1):
-        data, is_from_client = _framed(schemas, block)
-        (asked if is_from_client else answered).append(Piece(number, 0.0, data))
+        data, is_from_client = _as_frames(schemas, block)
+        (requests if is_from_client else responses).append(Piece(number, 0.0, data))
         if data != block:
-            found.notes.append("there is no length in front, so it was worked out")
-    exchanges = [exchange for piece in asked for exchange in conversation.asked(piece)]
-    exchanges += [
-        exchange for piece in answered for exchange in conversation.answered(piece) if exchange.request is None
-    ]
-    found.add([*exchanges, *conversation.end()])
-    return found
+            capture.notes.append("added the missing length prefix")
+    exchanges = [exchange for piece in requests for exchange in conversation.asked(piece)]
+    exchanges += [exchange for piece in responses for exchange in conversation.answered(piece) if not exchange.request]
+    capture.add([*exchanges, *conversation.end()])
+    return capture
 
 
-def _framed(schemas: SchemaSet, data: bytes) -> tuple[bytes, bool]:
-    """The bytes with a length in front, and whether they are requests. Programs that log a frame often leave it out."""
+def _as_frames(schemas: SchemaSet, data: bytes) -> tuple[bytes, bool]:
+    """The bytes with their length prefix, which logs often omit, and whether they are requests."""
     forms = (data, with_length(data))
     for form in forms:
         if is_request(schemas, form):
             return form, True
     for form in forms:
-        first = form[: LENGTH_BYTES + int.from_bytes(form[:LENGTH_BYTES], "big")]
-        if any(detect_responses(schemas, first)):
+        if any(detect_responses(schemas, form[: LENGTH_BYTES + int.from_bytes(form[:LENGTH_BYTES])])):
             return form, False
     return data, may_be_request(schemas, data)
 
 
-# -- Packets
-
-
 def read_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: bool = True) -> Capture:
-    """Put together what the packets say. Whatever they are, this raises no error.
+    """All parts of `stream_capture` at once."""
+    capture = Capture()
+    for part in stream_capture(schemas, packets, is_whole=is_whole):
+        capture.extend(part)
+    capture.exchanges.sort(key=lambda entry: entry[1].number)
+    return capture
 
-    Unless the capture ``is_whole``, somebody chose the packets, so that nothing is said of a connection's begin.
+
+def stream_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: bool = True) -> Iterator[Capture]:
+    """The capture in consecutive parts. Never raises.
+
+    Unless ``is_whole``, the user selected the packets, so a missing TCP handshake is not worth a note.
     """
-    found = Capture()
-    for connection in reassemble(_segments(found, packets)):
-        _read_connection(schemas, connection, found, is_whole)
-    found.exchanges.sort(key=lambda entry: entry[1].begin)
-    return found
-
-
-def _segments(found: Capture, packets: Iterable[Packet]) -> Iterator[Segment]:
-    unread: Counter[str] = Counter()
+    table, notes = ConnectionTable(), []
+    timeline = _Timeline(table, is_whole)
+    unreadable: Counter[str] = Counter()
+    size = previous = before_previous = 0
     try:
         for packet in packets:
             try:
                 segment = segment_of(packet)
             except PacketError as error:
-                unread[str(error)] += 1
-            else:
-                if segment is not None:
-                    yield segment
+                unreadable[str(error)] += 1
+                continue
+            if segment is None or not (segment.size or segment.flags & (SYN | FIN | RST)):
+                continue
+            if (connection := table.add(segment)) is not None:
+                timeline.flows.append(_NumberedFlow(schemas, connection))
+            size += len(segment.data) + _OVERHEAD
+            if size >= WINDOW_BYTES:
+                if before_previous:
+                    yield timeline.advance(previous, before_previous)
+                size, previous, before_previous = 0, packet.number, previous
     except CaptureError as error:
-        found.notes.append(str(error))
-    found.notes += [f"packets that can't be read, {reason}: {number}" for reason, number in unread.items()]
+        notes.append(str(error))
+    last = timeline.advance(math.inf, math.inf)
+    last.notes[:0] = notes + [f"unreadable packets ({reason}): {count}" for reason, count in unreadable.items()]
+    yield last
 
 
-def _read_connection(schemas: SchemaSet, connection: Connection, found: Capture, is_whole: bool) -> None:
-    sent = {address: list(stream.pieces()) for address, stream in connection.streams.items()}
-    if not any(sent.values()):
-        return
-    between = " and ".join(map(str, connection.streams))
-    if any(pieces and pieces[0].data.startswith(TLS) for pieces in sent.values()):
-        found.notes.append(f"encrypted by TLS, so that it can't be read: {between}")
-        return
-    client = connection.client or _asking(schemas, sent)
-    if client is None or not sent[client]:
-        _read_answers(sent, found, between)
-        return
-    server = next((address for address in sent if address != client), client)
-    conversation = Conversation(schemas, from_begin=connection.client is not None)
-    # All requests are read before the answers, since packets may be captured in another order than they came.
-    exchanges = [exchange for piece in sent[client] for exchange in conversation.asked(piece)]
-    exchanges += [
-        exchange for piece in sent[server] for exchange in conversation.answered(piece) if exchange.request is None
-    ]
-    exchanges += conversation.end()
-    if not any(exchange.request for exchange in exchanges):
-        found.notes.append(f"no requests between {between}")
-        return
-    number = found.add(exchanges, client, server)
-    missing = sum(piece.missing for pieces in sent.values() for piece in pieces)
-    notes = {
-        "begins before the capture": is_whole and connection.client is None,
-        f"{missing} bytes weren't captured": missing,
-        f"{conversation.skipped} bytes belong to no request or answer that could be found": conversation.skipped,
-        "some packets were sent again": any(stream.repeated for stream in connection.streams.values()),
-    }
-    found.notes += [f"connection {number}: {note}" for note, is_so in notes.items() if is_so]
+class _NumberedFlow(Flow):
+    label = CapturedConnection(0)
+    """Replaced at the flow's first exchange."""
 
 
-def _asking(schemas: SchemaSet, sent: dict[Address, list[Piece]]) -> Address | None:
-    """The address that sent requests."""
-    return next(
-        (address for address, pieces in sent.items() if any(is_request(schemas, piece.data) for piece in pieces)), None
-    )
+_Entry = tuple[_NumberedFlow, Exchange]
 
 
-def _read_answers(sent: dict[Address, list[Piece]], found: Capture, between: str) -> None:
-    """Read the answers of a connection of which no request was captured, as far as they have packets of their own."""
-    for server, pieces in sent.items():
-        whole = [
-            piece for piece in pieces if not piece.missing and piece.data == with_length(piece.data[LENGTH_BYTES:])
-        ]
-        if whole:
-            client = next((address for address in sent if address != server), server)
-            frames = [Frame(piece.packet, piece.time, piece.data, len(piece.data)) for piece in whole]
-            number = found.add([Exchange(None, frame) for frame in frames], client, server)
-            found.notes.append(f"connection {number}: the requests weren't captured, which say what answers are")
-            return
-    found.notes.append(f"no requests between {between}")
+class _Timeline:
+    """Numbers the exchanges of all connections by time, and releases them when they are complete."""
+
+    def __init__(self, table: ConnectionTable, is_whole: bool) -> None:
+        self.flows: list[_NumberedFlow] = []
+        self._table, self._is_whole = table, is_whole
+        self._connections = self._exchanges = 0
+        self._unnumbered: list[_Entry] = []
+        self._windows: deque[deque[_Entry]] = deque()
+        self._overdue: list[_Entry] = []
+
+    def advance(self, request_horizon: float, response_horizon: float) -> Capture:
+        part = Capture()
+        self._read_flows(part, request_horizon, response_horizon)
+        self._limit_incomplete_frames(part)
+        self._number(response_horizon)
+        for flow, exchange in self._release():
+            if exchange.answer is None and flow.conversation is not None:
+                flow.conversation.forget(exchange)
+            part.exchanges.append((flow.label, exchange))
+        return part
+
+    def _read_flows(self, part: Capture, request_horizon: float, response_horizon: float) -> None:
+        flows, self.flows = self.flows, []
+        idle = max(sorted(flow.connection.last_packet for flow in flows)[:-MAX_CONNECTIONS], default=0)
+        for flow in flows:
+            connection = flow.connection
+            has_data = any(stream.parts for stream in connection.streams.values())
+            exchanges = flow.read(request_horizon, response_horizon) if has_data else []
+            is_over = connection.is_closed or connection.last_packet <= idle or response_horizon == math.inf
+            ends = is_over and connection.last_packet <= response_horizon
+            if ends:
+                exchanges += flow.end()
+            if exchanges and flow.label.client != flow.addresses[0]:
+                self._connections += 1
+                flow.label = CapturedConnection(self._connections, *flow.addresses)
+                part.dialogues.append(flow.label)
+            self._unnumbered += [(flow, exchange) for exchange in exchanges]
+            if ends:
+                part.notes += flow.notes(flow.label.number or None, is_whole=self._is_whole)
+                self._table.remove(connection)
+            else:
+                self.flows.append(flow)
+
+    def _limit_incomplete_frames(self, part: Capture) -> None:
+        conversations = (flow.conversation for flow in self.flows if flow.conversation is not None)
+        cutters = [cutter for sides in conversations for cutter in (sides.requests, sides.responses) if cutter.buffered]
+        total = 0
+        for cutter in sorted(cutters, key=lambda cutter: cutter.buffered):
+            total += cutter.buffered
+            if total > INCOMPLETE_FRAME_BYTES:
+                part.notes.append(f"skipped the body of a frame of more than {cutter.buffered} bytes to save memory")
+                cutter.truncate()
+
+    def _number(self, horizon: float) -> None:
+        entries = sorted(self._unnumbered, key=lambda entry: entry[1].begin)
+        count = len(entries)
+        while count and entries[count - 1][1].begin[1] > horizon:
+            count -= 1
+        self._unnumbered = entries[count:]
+        self._windows.append(deque(entries[:count]))
+        for _, exchange in self._windows[-1]:
+            self._exchanges += 1
+            exchange.number = self._exchanges
+
+    def _release(self) -> Iterator[_Entry]:
+        if len(self._windows) * WINDOW_BYTES > BACKLOG_BYTES:
+            self._overdue += self._windows.popleft()
+        size, waiting, done = 0, list[_Entry](), list[_Entry]()
+        for flow, exchange in reversed(self._overdue):
+            waits = size < BACKLOG_BYTES and flow.awaits_response(exchange)
+            if waits and exchange.request is not None:
+                size += len(exchange.request.data) + 2 * _OVERHEAD
+            (waiting if waits else done).append((flow, exchange))
+        self._overdue = waiting[::-1]
+        yield from reversed(done)
+        while self._windows:
+            window = self._windows[0]
+            while window:
+                flow, exchange = window[0]
+                if flow.awaits_response(exchange):
+                    return
+                yield window.popleft()
+            self._windows.popleft()

@@ -1,7 +1,4 @@
-"""Finds requests and their answers in what the two sides of a connection sent.
-
-Frames of answers don't say what they are. That follows from the request with the same correlation id.
-"""
+"""Matches the responses on a connection to its requests by correlation id, since a response does not name its API."""
 
 from __future__ import annotations
 
@@ -9,31 +6,33 @@ import struct
 from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 
 from kafkaproto.captures.frames import Frame, FrameCutter
 from kafkaproto.captures.tcp_reassembly import Piece
-from kafkaproto.errors import KafkaProtoError, UnknownMessageError
+from kafkaproto.errors import KafkaProtoError
 from kafkaproto.layout.text import text_in
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, peek
+from kafkaproto.removed_versions import api_versions, is_removed, schemas_for
 from kafkaproto.sets import SchemaSet
 
 _HEAD = struct.Struct(">ihhih")
-"""Length, api key, version, correlation id, and the length of the client id. All versions of the header have these."""
+"""Length, API key, version, correlation id, and the length of the client id."""
 
-_MOST = 1000
-"""No api key and no version is as high as this, not even in releases to come. Other protocols seem to have such."""
+_IMPLAUSIBLE = 1000
+"""A version or unknown API key this high indicates another protocol."""
 
 _LATER_VERSIONS = 5
-"""A request may have a version that is so much higher than those known here. Its sender is newer."""
+"""How far a newer client's version may exceed the known ones."""
 
 
 @dataclass(slots=True)
 class Exchange:
-    """A request and its answer. One of them is ``None`` if it isn't there.
+    """A request and its response; either may be ``None``. ``number`` is its position in a capture, from 1.
 
-    ``api_key`` and ``version`` are those of the request, and ``None`` for what is none: an answer to a request that was
-    not captured, or a token of SASL, which comes without a header after version 0 of SaslHandshake.
+    ``api_key`` and ``version`` are ``None`` for a response whose request was not captured, and for the headerless SASL
+    tokens that follow SaslHandshake version 0.
     """
 
     request: Frame | None
@@ -41,146 +40,161 @@ class Exchange:
     api_key: int | None = None
     version: int | None = None
     correlation_id: int | None = None
+    number: int = 0
 
     @property
     def begin(self) -> tuple[float, int]:
-        """The time and the packet of the request, or else of the answer. Exchanges are in this order."""
+        """The time and packet of the request, or else of the response. Exchanges are sorted by this."""
         frame = self.request or self.answer
         return (0.0, 0) if frame is None else (frame.time, frame.packet)
 
     @property
     def answered_version(self) -> int | None:
-        """The version of the answer, which differs from the request's if the server doesn't know that one."""
+        """The version of the response, which differs from the request's for an unsupported ApiVersions version."""
         if self.answer is None or self.api_key is None or self.version is None:
             return None
         return detect_response_version(self.answer.data, self.api_key, self.version)
 
+    @property
+    def client_id(self) -> str | None:
+        return None if self.request is None or self.api_key is None else _client_id(self.request.data)
+
 
 class Conversation:
-    """One connection, read as it goes on. What is captured as a whole may also be read one side after the other.
-
-    ``from_begin`` says whether the first bytes of each side are known. If not, the first frame is looked for.
-    """
+    """One connection, read incrementally. Unless ``from_begin``, the first frame of each side is searched for."""
 
     def __init__(self, schemas: SchemaSet, *, from_begin: bool) -> None:
         self._schemas = schemas
-        self._requests = FrameCutter(self._is_request, in_step=from_begin)
-        self._answers = FrameCutter(self._is_answer, in_step=from_begin)
-        self._open: dict[int, deque[Exchange]] = {}
-        self._tokens: deque[Exchange] = deque()
+        self._pending: dict[int | None, deque[Exchange]] = {}
+        """The requests that await a response, by correlation id; SASL tokens under ``None``."""
         self._expects_tokens = False
+        self.requests = FrameCutter(partial(is_request, schemas, from_client=True), in_step=from_begin)
+        self.responses = FrameCutter(partial(_is_response, self._pending), in_step=from_begin)
 
     @property
     def skipped(self) -> int:
-        """How many bytes belong to no frame."""
-        return self._requests.skipped + self._answers.skipped
+        """The number of bytes that belong to no frame."""
+        return self.requests.skipped + self.responses.skipped
 
     def asked(self, piece: Piece) -> Iterator[Exchange]:
-        """The requests that end in this piece of what the client sent."""
-        for frame in self._requests.add(piece):
-            exchange = self._request(frame)
+        """The requests that end in this piece from the client."""
+        for frame in self.requests.add(piece):
+            exchange = self._add_request(frame)
             if exchange is None:
-                self._requests.lose_step()
+                self.requests.lose_step()
             else:
                 yield exchange
 
     def answered(self, piece: Piece) -> Iterator[Exchange]:
-        """The exchanges whose answers end in this piece of what the server sent."""
-        for frame in self._answers.add(piece):
-            yield self._answer(frame)
+        """The exchanges whose responses end in this piece from the server."""
+        return map(self._add_response, self.responses.add(piece))
 
     def end(self) -> Iterator[Exchange]:
-        """The exchanges that begin with a frame which the last pieces cut short."""
-        request, answer = self._requests.rest(), self._answers.rest()
-        asked = None if request is None else self._request(request)
-        if asked is not None:
-            yield asked
-        answered = None if answer is None else self._answer(answer)
-        if answered is not None and answered.request is None:
-            yield answered
+        """The exchanges that start with a frame which the last pieces left incomplete."""
+        request, response = self.requests.rest(), self.responses.rest()
+        if request is not None and (exchange := self._add_request(request)) is not None:
+            yield exchange
+        if response is not None and (exchange := self._add_response(response)).request is None:
+            yield exchange
 
-    def _request(self, frame: Frame) -> Exchange | None:
-        head = _head(frame.data)
-        if head is None or (self._expects_tokens and not is_request(self._schemas, frame.data)):
-            if not self._expects_tokens:
-                return None
+    def expects_response(self, exchange: Exchange) -> bool:
+        """False for Produce with acks=0."""
+        if exchange.api_key != ApiKey.PRODUCE or exchange.request is None:
+            return True
+        try:
+            request = schemas_for(self._schemas, exchange.api_key, exchange.version).decode_request(
+                exchange.request.data
+            )
+        except KafkaProtoError:
+            return True
+        return getattr(request.body, "acks", None) != 0
+
+    def forget(self, exchange: Exchange) -> None:
+        """Stop waiting for a response."""
+        waiting = self._pending.get(exchange.correlation_id)
+        if waiting and exchange in waiting:
+            waiting.remove(exchange)
+            if not waiting:
+                del self._pending[exchange.correlation_id]
+
+    def _add_request(self, frame: Frame) -> Exchange | None:
+        head = _head(self._schemas, frame.data)
+        if self._expects_tokens and not is_request(self._schemas, frame.data):
             exchange = Exchange(frame)
-            self._tokens.append(exchange)
-            return exchange
-        key, version, correlation_id = head
-        if key == ApiKey.SASL_HANDSHAKE and version == 0:
-            self._expects_tokens = True
-        exchange = Exchange(frame, None, key, version, correlation_id)
-        self._open.setdefault(correlation_id, deque()).append(exchange)
+        elif head is None:
+            return None
+        else:
+            exchange = Exchange(frame, None, *head)
+            self._expects_tokens |= head[1] == 0 and head[0] == ApiKey.SASL_HANDSHAKE
+        self._pending.setdefault(exchange.correlation_id, deque()).append(exchange)
         return exchange
 
-    def _answer(self, frame: Frame) -> Exchange:
+    def _add_response(self, frame: Frame) -> Exchange:
         correlation_id = _correlation_id(frame.data)
-        waiting = self._open.get(correlation_id) if correlation_id is not None else None
+        waiting = self._pending.get(correlation_id) or self._pending.get(None)
         if not waiting:
-            if self._tokens:
-                exchange = self._tokens.popleft()
-                exchange.answer = frame
-                return exchange
             return Exchange(None, frame, correlation_id=correlation_id)
         exchange = waiting.popleft()
+        if not waiting:
+            del self._pending[exchange.correlation_id]
         exchange.answer = frame
         return exchange
 
-    def _is_request(self, data: bytes) -> bool:
-        return is_request(self._schemas, data)
 
-    def _is_answer(self, data: bytes) -> bool:
-        correlation_id = _correlation_id(data)
-        return correlation_id is not None and bool(self._open.get(correlation_id))
+def _is_response(pending: dict[int | None, deque[Exchange]], data: bytes) -> bool:
+    correlation_id = _correlation_id(data)
+    return correlation_id is not None and correlation_id in pending
 
 
-def _head(data: bytes) -> tuple[int, int, int] | None:
-    """Api key, version and correlation id, if the header of a request can begin like this."""
+def _head(schemas: SchemaSet, data: bytes) -> tuple[int, int, int] | None:
+    """API key, version and correlation id, if the bytes can start a request."""
     if len(data) < _HEAD.size:
         return None
     size, key, version, correlation_id, id_size = _HEAD.unpack_from(data)
-    possible = (
-        max(key, version) < _MOST and min(key, version) >= 0 and -1 <= id_size <= size - _HEAD.size + LENGTH_BYTES
-    )
-    return (key, version, correlation_id) if possible else None
+    if not (0 <= version < _IMPLAUSIBLE and -1 <= id_size <= size - _HEAD.size + LENGTH_BYTES):
+        return None
+    return (key, version, correlation_id) if 0 <= key < _IMPLAUSIBLE or api_versions(schemas, key) else None
 
 
 def _correlation_id(data: bytes) -> int | None:
     return struct.unpack_from(">i", data, LENGTH_BYTES)[0] if len(data) >= 2 * LENGTH_BYTES else None
 
 
-def is_request(schemas: SchemaSet, data: bytes) -> bool:
-    """Whether the bytes are a request, or begin with one, as far as it can be told."""
+def is_request(schemas: SchemaSet, data: bytes, *, from_client: bool = False) -> bool:
+    """Whether the bytes appear to start with a request.
+
+    Kafka ignores trailing bytes, but many responses also decode as a request with some. So such a request must have a
+    client id, or else be all of the bytes and known to come ``from_client``.
+    """
     if not _has_known_head(schemas, data):
         return False
-    size = LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES], "big")
+    size = LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES])
     key, version = peek(data)
-    if size <= len(data) and version in schemas.request(key).schema().valid_versions:
+    schemas = schemas_for(schemas, key, version)
+    if size <= len(data) and version in api_versions(schemas, key):
         try:
-            return schemas.decode_request(data[:size]).trailing == 0
+            if not schemas.decode_request(data[:size]).trailing or (from_client and size == len(data)):
+                return True
         except KafkaProtoError:
             return False
     return bool(_client_id(data))
 
 
 def may_be_request(schemas: SchemaSet, data: bytes) -> bool:
-    """Whether the bytes begin like a request, which may be broken behind its header."""
+    """Whether the bytes start with a request header; the body may be invalid."""
     return _has_known_head(schemas, data) and _client_id(data) is not None
 
 
 def _has_known_head(schemas: SchemaSet, data: bytes) -> bool:
-    head = _head(data)
+    head = _head(schemas, data)
     if head is None:
         return False
-    try:
-        known = schemas.request(head[0]).schema().valid_versions
-    except UnknownMessageError:
-        return False
-    return bool(known) and head[1] <= known.highest + _LATER_VERSIONS
+    key, version, _ = head
+    known = api_versions(schemas, key)
+    return version <= known.highest + _LATER_VERSIONS if known else is_removed(key, version)
 
 
 def _client_id(data: bytes) -> str | None:
-    """The client id of a request, as far as it is there. ``None`` if it is no text, which is unusual."""
+    """The captured part of a request's client id; ``None`` if it is not text."""
     id_size = _HEAD.unpack_from(data)[-1]
-    return text_in(data[_HEAD.size :][: max(0, id_size)])
+    return text_in(data[_HEAD.size : _HEAD.size + max(0, id_size)])

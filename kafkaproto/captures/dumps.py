@@ -1,7 +1,7 @@
 """Turns text into the bytes that it shows, in the forms in which programs print bytes.
 
-Dumps in rows, such as those of ``xxd``, ``hexdump``, ``od``, ``tcpdump`` and Wireshark, are told by their offsets.
-Other text is a list of numbers, a text with escapes, hexadecimal digits or base64, and tried in this order.
+Row dumps (``xxd``, ``hexdump``, ``od``, ``tcpdump``, Wireshark, Netty) are recognized by their offsets. Other text is
+tried as a Node.js buffer, an Erlang binary, a list of numbers, an escaped string, hex with comments, and base64.
 """
 
 from __future__ import annotations
@@ -32,11 +32,15 @@ def read_dump(text: str) -> list[bytes]:
     if _are_rows(rows):
         return _read_rows(rows)
     stripped = text.strip()
-    if (numbers := _numbers(stripped)) is not None:
+    if not re.match(r"b?[\"']|\\", stripped) and (buffers := _BUFFER.findall(stripped)):
+        return [_read_buffer(*groups) for groups in buffers]
+    # Base64 may start a line with two slashes, but has no spaces within lines.
+    plain = stripped if re.fullmatch(r"[\w+/=\r\n-]+", stripped) else _COMMENT.sub("", stripped).strip()
+    if (numbers := _numbers(plain)) is not None:
         return [numbers]
-    if "\\" in stripped or re.match("b[\"']", stripped):
+    if "\\" in plain or re.match("b[\"']", plain):
         return [_unescaped(stripped)]
-    return [_hex_or_base64(stripped)]
+    return [_hex_or_base64(plain)]
 
 
 # -- Rows
@@ -55,6 +59,7 @@ class _Row(NamedTuple):
 
 
 _ROW = re.compile(r"(\s*)(?:0x)?([0-9a-fA-F]{4,16})(?:(?:(:[ \t]*|[ \t]{2,}|\t)|[ \t])((?:[0-9a-fA-F]{2})+(?: .*)?))?")
+_NETTY_ROW = re.compile(r"^\s*\|([0-9a-f]{8})\| ([0-9a-f ]+)\|.*")
 _GROUP = re.compile(r"(?:[0-9a-fA-F]{2})+(?= |\t|$)")
 _GAP = re.compile(r"[ \t]*")
 _OCTAL_OFFSET = 7
@@ -66,7 +71,7 @@ _BINARY = re.compile(r"(?:[01]{8} ){5,}")
 def _row(line: str) -> _Row | None:
     if line.strip() == "*":
         return _Row(0, "", False, "")
-    found = _ROW.fullmatch(line.rstrip())
+    found = _ROW.fullmatch(_NETTY_ROW.sub(r"\1: \2", line).rstrip())
     return None if found is None else _Row(len(found[1].expandtabs()), found[2], bool(found[3]), found[4] or "")
 
 
@@ -169,6 +174,24 @@ _LIST = re.compile(r"\[\s*-?\d{1,3}(?:[\s,]+-?\d{1,3})*[\s,]*\]")
 _C_NUMBER = re.compile(r"\b0x([0-9a-fA-F]{1,2})\b")
 
 
+_COMMENT = re.compile(r"(?:#|(?<![^\s,])//|// |(?<!\S)--(?= )|(?<!\S);(?= ))[^\n]*|/\*(?s:.*?)(?:\*/|\Z)")
+_BUFFER = re.compile(
+    r"<Buffer ([^<>]*+)>|<<(\s*\d[\d\s,.]*+)>>"
+    r"""|(?:Buffer["'],\s*"?data"?:|(?:Uint8Array|Buffer)\(\d+\)(?: \[Uint8Array\])?)\s*\[([^\[\]]*+)\]"""
+)
+"""A Node.js buffer in hex, an Erlang or Elixir binary, or a Node.js buffer in decimal. A log line may surround it."""
+
+
+def _read_buffer(hexadecimal: str, erlang: str, decimal: str) -> bytes:
+    if "..." in hexadecimal + erlang + decimal:
+        advice = "binary:encode_hex/1" if erlang else "toString('hex')"
+        raise DumpError(f"the printed value is truncated at '...'; print all of it with {advice}")
+    data = _numbers(f"[{erlang}{decimal}]") if erlang or decimal else from_hex(hexadecimal)
+    if data is None:
+        raise DumpError("expected a list of numbers from 0 to 255")
+    return data
+
+
 def _numbers(text: str) -> bytes | None:
     """The bytes of a list: decimal as Java and Go print it, or hexadecimal as in a program in C."""
     if _LIST.fullmatch(text):
@@ -180,7 +203,7 @@ def _numbers(text: str) -> bytes | None:
     return bytes(int(digits, 16) for digits in found) if len(found) > 1 else None
 
 
-_LITERAL = re.compile(r"""b?(["'])((?:\\.|(?!\1).)*)\1""", re.DOTALL)
+_LITERAL = re.compile(r"""b?(["'])((?:\\.|(?!\1).)*+)\1""", re.DOTALL)
 _ESCAPE = re.compile(rb"\\(?:x([0-9a-fA-F]{1,2})|([0-7]{1,3})|(.))", re.DOTALL)
 _SIGNS = dict(zip(b"abfnrtve0", b"\a\b\f\n\r\t\v\x1b\0", strict=True))
 
@@ -196,12 +219,12 @@ def _unescaped(text: str) -> bytes:
             return bytes([int(found[2], 8) & 0xFF])
         return b"" if found[3] == b"\n" else bytes([_SIGNS.get(found[3][0], found[3][0])])
 
-    return _ESCAPE.sub(sign, "".join(pieces).encode("utf-8"))
+    return _ESCAPE.sub(sign, "".join(pieces).encode("utf-8", "surrogateescape"))
 
 
 _BETWEEN = re.compile(r"""[\s:,;_|\-"']+|0x(?=[0-9a-fA-F])""")
 _ODD = re.compile(r"[^0-9A-Fa-f]")
-_BASE64 = re.compile(r"[\w+/\s-]+=*\s*", re.ASCII)
+_BASE64 = re.compile(r"[\w+/\s-]++=*\s*", re.ASCII)
 
 
 def _hex_or_base64(text: str) -> bytes:
@@ -213,7 +236,7 @@ def _hex_or_base64(text: str) -> bytes:
 
 def from_hex(text: str) -> bytes:
     """The bytes of hexadecimal digits, with anything between them that people write there. Raises ``DumpError``."""
-    digits = _BETWEEN.sub("", text)
+    digits = _BETWEEN.sub("", _COMMENT.sub("", text))
     odd = _ODD.search(digits)
     if odd is not None:
         raise DumpError(f"{odd[0]!r} is no hexadecimal digit (after {odd.start()} digits)")

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+from typing import TypeGuard
+
 from kafkaproto.captures.conversations import Exchange
 from kafkaproto.captures.frames import Frame
 from kafkaproto.captures.summary import Summarizer
@@ -12,10 +15,15 @@ from kafkaproto.explanation.rows import Explanation, Kind, Row
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.messages import EnvelopeRequest, EnvelopeResponse
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import LENGTH_BYTES, peek, with_length
+from kafkaproto.removed_versions import RELEASE, explain_request, explain_response, is_removed, schemas_for
 from kafkaproto.sets import SchemaSet
 
+_MIN_HEADER = 8
 
+
+@lru_cache(maxsize=1024)
 def api_name(schemas: SchemaSet, api_key: int) -> str:
     """The name that the request and the answer have in common."""
     try:
@@ -45,16 +53,18 @@ class ExchangeFormatter:
     def asked(self, exchange: Exchange) -> str:
         """What the request asks for, or why that isn't known."""
         request = self._request(exchange)
-        if isinstance(request, EnvelopeRequest):
+        if _wraps_request(request):
             within = _enveloped(request, None)
             return f"{self.api(within)} {within.version}: {self.asked(within)}"
         return request if isinstance(request, str) else self._digester.digest(request)
 
     def came(self, exchange: Exchange) -> str:
         """What came of it, or why that isn't known."""
-        request, answer = self._request(exchange), self._answer(exchange)
-        if isinstance(request, EnvelopeRequest) and isinstance(answer, EnvelopeResponse) and answer.response_data:
-            return self.came(_enveloped(request, answer))
+        answer = self._answer(exchange)
+        if isinstance(answer, EnvelopeResponse) and answer.response_data:
+            request = self._request(exchange)
+            if _wraps_request(request):
+                return self.came(_enveloped(request, answer))
         return answer if isinstance(answer, str) else self._digester.outcome(answer)
 
     def explain(self, exchange: Exchange) -> tuple[Explanation | None, Explanation | None]:
@@ -63,14 +73,14 @@ class ExchangeFormatter:
         topics = self._digester.topics
         if exchange.request is not None:
             data = exchange.request.data
-            asked = _token(exchange.request) if exchange.api_key is None else self._schemas.explain_request(data)
+            asked = _token(exchange.request) if exchange.api_key is None else explain_request(self._schemas, data)
             asked = expand_nested(self._schemas, asked, topics=topics)
         if exchange.answer is not None:
             key, version = exchange.api_key, exchange.answered_version
             if key is None or version is None:
                 answered = _token(exchange.answer)
             else:
-                answered = self._schemas.explain_response(exchange.answer.data, key, version)
+                answered = explain_response(self._schemas, exchange.answer.data, key, version)
             answered = expand_nested(self._schemas, answered, topics=topics, request=asked)
         return asked, answered
 
@@ -81,6 +91,7 @@ class ExchangeFormatter:
         return {
             "api": self.api(exchange),
             "version": version,
+            **({"removedIn": RELEASE} if is_removed(exchange.api_key, version) else {}),
             "correlationId": exchange.correlation_id,
             "request": request if isinstance(request, str) else self._form(request, version or 0),
             "answer": answer if isinstance(answer, str) else self._form(answer, exchange.answered_version or 0),
@@ -99,7 +110,7 @@ class ExchangeFormatter:
         if exchange.api_key is None or frame.missing:
             return _size(frame)
         try:
-            return self._schemas.decode_request(frame.data).body
+            return schemas_for(self._schemas, exchange.api_key, exchange.version).decode_request(frame.data).body
         except KafkaProtoError as error:
             return f"broken: {error}"
 
@@ -110,9 +121,15 @@ class ExchangeFormatter:
         if key is None or version is None or frame.missing:
             return _size(frame)
         try:
-            return self._schemas.decode_response(frame.data, key, version).body
+            return schemas_for(self._schemas, key, version).decode_response(frame.data, key, version).body
         except KafkaProtoError as error:
             return f"broken: {error}"
+
+
+def _wraps_request(message: Message | str) -> TypeGuard[EnvelopeRequest]:
+    if not isinstance(message, EnvelopeRequest):
+        return False
+    return len(message.request_data) >= _MIN_HEADER and int.from_bytes(message.request_data[:2]) != ApiKey.ENVELOPE
 
 
 def _enveloped(request: EnvelopeRequest, answer: EnvelopeResponse | None) -> Exchange:

@@ -1,4 +1,4 @@
-"""Cuts a stream into frames, and finds its way back where bytes are missing."""
+"""Splits a stream into frames, and resynchronizes after missing bytes."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from kafkaproto.protocol.frames import LENGTH_BYTES
 
 
 class Frame(NamedTuple):
-    """A frame with its length in front. ``data`` ends at the first byte that wasn't captured, ``size`` is the whole."""
+    """A frame, including its length prefix. ``data`` ends at the first missing byte; ``size`` is the full size."""
 
     packet: int
     time: float
@@ -19,73 +19,83 @@ class Frame(NamedTuple):
 
     @property
     def missing(self) -> int:
-        """How many bytes aren't there."""
+        """The number of bytes that ``data`` lacks."""
         return self.size - len(self.data)
 
 
 class FrameCutter:
-    """Cuts pieces into frames as they come.
+    """Splits pieces into frames as they arrive.
 
-    ``is_frame`` says whether a frame can begin with these bytes. It is asked only where the last one didn't end, since
-    bytes are missing or were no frame: the next frame is then looked for at the begin of each piece.
+    After a gap or an invalid frame, it skips pieces until ``is_frame`` accepts the start of one.
     """
 
     def __init__(self, is_frame: Callable[[bytes], bool], *, in_step: bool) -> None:
         self._is_frame = is_frame
         self._in_step = in_step
-        self._held = bytearray()
-        self._seen = 0
-        self._size = 0
+        self._chunks: list[bytes] = []
+        self._seen = self._size = 0
+        self._latest = 0, 0.0
+        self.buffered = 0
+        """The number of bytes held for an incomplete frame."""
         self.skipped = 0
-        """How many bytes belong to no frame."""
+        """The number of bytes that belong to no frame."""
 
     def add(self, piece: Piece) -> Iterator[Frame]:
         """The frames that end in this piece."""
-        data, at = piece.data, 0
+        packet, time, data, missing = piece
+        at, end = 0, len(data)
+        self._latest = packet, time
         if not self._in_step:
             self._in_step = self._is_frame(data)
-        while self._in_step and at < len(data):
-            taken = min((self._size or LENGTH_BYTES) - self._seen, len(data) - at)
-            if self._seen == len(self._held):
-                self._held += data[at : at + taken]
-            self._seen += taken
-            at += taken
+        while self._in_step and at < end:
+            if not self._seen:
+                size = LENGTH_BYTES + int.from_bytes(data[at : at + LENGTH_BYTES])
+                if at + size <= end:
+                    at += size
+                    yield Frame(packet, time, data[at - size : at], size)
+                    continue
+            chunk = data[at : at + (self._size or LENGTH_BYTES) - self._seen]
+            if self._seen == self.buffered:
+                self._chunks.append(chunk)
+                self.buffered += len(chunk)
+            self._seen += len(chunk)
+            at += len(chunk)
             if self._seen == LENGTH_BYTES and not self._size:
-                self._size = LENGTH_BYTES + int.from_bytes(self._held, "big", signed=True)
-            if 0 < self._size < LENGTH_BYTES or self._size < 0:
-                self.lose_step()
-            elif self._seen == self._size:
-                yield self._end(piece)
-        self.skipped += len(data) - at
-        yield from self._skip(piece)
-
-    def _skip(self, piece: Piece) -> Iterator[Frame]:
-        """Go on behind the missing bytes, if these are all of one frame."""
-        missing = piece.missing
-        if not missing or not self._in_step:
-            return
-        if self._size and self._seen + missing <= self._size:
-            self._seen += missing
+                self._size = LENGTH_BYTES + int.from_bytes(b"".join(self._chunks), signed=True)
+                if self._size < LENGTH_BYTES:
+                    self.lose_step()
+                    break
             if self._seen == self._size:
-                yield self._end(piece)
-            return
-        if self._size:
-            yield self._end(piece)
-        self.lose_step()
+                yield self._finish()
+        self.skipped += end - at
+        if missing and self._in_step:
+            self._seen += missing
+            overshoots = self._seen > self._size
+            if 0 < self._size <= self._seen:
+                yield self._finish()
+            if overshoots:
+                self.lose_step()
 
-    def _end(self, piece: Piece) -> Frame:
-        frame = Frame(piece.packet, piece.time, bytes(self._held), self._size)
-        self._held.clear()
-        self._seen = self._size = 0
+    def _finish(self) -> Frame:
+        frame = Frame(*self._latest, b"".join(self._chunks), self._size)
+        self._reset()
         return frame
 
+    def _reset(self) -> None:
+        self._chunks.clear()
+        self._seen = self._size = self.buffered = 0
+
     def lose_step(self) -> None:
-        """Look for the next frame, since what was cut last was none."""
-        self.skipped += len(self._held)
-        self._held.clear()
-        self._seen = self._size = 0
+        """Resynchronize, because the last frame was invalid."""
+        self.skipped += self.buffered
+        self._reset()
         self._in_step = False
 
+    def truncate(self) -> None:
+        """Keep only the start of the incomplete frame, to free memory."""
+        del self._chunks[LENGTH_BYTES + 1 :]
+        self.buffered = sum(map(len, self._chunks))
+
     def rest(self) -> Frame | None:
-        """The frame that was not at its end with the last piece."""
-        return Frame(0, 0.0, bytes(self._held), self._size) if self._size else None
+        """The frame that the last piece left incomplete."""
+        return Frame(*self._latest, b"".join(self._chunks), self._size) if self._size else None

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cache
 from typing import Protocol, cast
 
 from kafkaproto.messages.base import Struct
+from kafkaproto.schema.model import MessageSchema
 
 _IDS = frozenset({"broker_id", "leader_id", "node_id"})
 
@@ -15,6 +17,13 @@ class NamedNode(Protocol):
 
     host: str
     port: int
+
+
+@cache
+def may_name_nodes(schema: MessageSchema, version: int) -> bool:
+    """Whether this version of a response has a field for a host."""
+    structs = (schema.root, *schema.structs.values())
+    return any(field.name == "Host" and version in field.versions for struct in structs for field in struct.fields)
 
 
 def named_nodes(answer: Struct, within_node: bool = False) -> Iterator[NamedNode]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import struct
+from functools import lru_cache
 from ipaddress import ip_address
 from typing import NamedTuple
 
@@ -18,6 +19,9 @@ FIN, SYN, RST, PSH, ACK = 0x01, 0x02, 0x04, 0x08, 0x10
 _RAW_NUMBERS = {12, 14, RAW, IPV4, IPV6}
 _TYPE_OF_VLAN = {0x8100, 0x88A8, 0x9100}
 _TYPE_OF_IP = {0x0800, 0x86DD}
+_TYPE_AT = {ETHERNET: 12, LINUX: 14, LINUX_2: 0}
+_IPV4_HEADER = struct.Struct(">2xH2xHxB2x8s")
+_TCP_HEADER = struct.Struct(">4sI4xBB")
 _TCP = 6
 _FRAGMENT = 44
 _EXTENSIONS = {0, 43, 60, 135, _FRAGMENT}
@@ -50,7 +54,7 @@ def segment_of(packet: Packet) -> Segment | None:
         start = _ip_at(packet.link, packet.data)
         return None if start is None else _from_ip(packet, start)
     except (struct.error, IndexError):
-        raise PacketError("cut off within their headers") from None
+        raise PacketError("truncated headers") from None
 
 
 def _ip_at(link: int, data: bytes) -> int | None:
@@ -60,9 +64,9 @@ def _ip_at(link: int, data: bytes) -> int | None:
     if link in (NULL, LOOP):
         # The number of the address family differs between systems, and the header of IP says the same.
         return 4
-    if link not in (ETHERNET, LINUX, LINUX_2):
-        raise PacketError(f"of link type {link}, which isn't known here")
-    at = {ETHERNET: 12, LINUX: 14, LINUX_2: 0}[link]
+    if link not in _TYPE_AT:
+        raise PacketError(f"unsupported link type {link}")
+    at = _TYPE_AT[link]
     kind = _uint16(data, at)
     start = 20 if link == LINUX_2 else at + 2
     while kind in _TYPE_OF_VLAN:
@@ -71,7 +75,7 @@ def _ip_at(link: int, data: bytes) -> int | None:
 
 
 def _uint16(data: bytes, at: int) -> int:
-    return int(struct.unpack_from(">H", data, at)[0])
+    return data[at] << 8 | data[at + 1]
 
 
 def _from_ip(packet: Packet, at: int) -> Segment | None:
@@ -80,15 +84,14 @@ def _from_ip(packet: Packet, at: int) -> Segment | None:
     # What a network card cuts into packets itself has no length yet.
     to_the_end = packet.size - at
     if version == 4:
-        start, protocol = at + 4 * (data[at] & 0x0F), data[at + 9]
-        end = at + (_uint16(data, at + 2) or to_the_end)
-        is_fragment = _uint16(data, at + 6) & 0x3FFF != 0
-        source, target = data[at + 12 : at + 16], data[at + 16 : at + 20]
+        length, fragment, protocol, hosts = _IPV4_HEADER.unpack_from(data, at)
+        start, end = at + 4 * (data[at] & 0x0F), at + (length or to_the_end)
+        is_fragment = fragment & 0x3FFF != 0
     elif version == 6:
         start, protocol = at + 40, data[at + 6]
         end = start + (_uint16(data, at + 4) or to_the_end - 40)
         is_fragment = False
-        source, target = data[at + 8 : at + 24], data[at + 24 : at + 40]
+        hosts = data[at + 8 : at + 40]
         while protocol in _EXTENSIONS:
             is_fragment = is_fragment or protocol == _FRAGMENT
             protocol, start = data[start], start + (8 if protocol == _FRAGMENT else 8 * (data[start + 1] + 1))
@@ -97,13 +100,18 @@ def _from_ip(packet: Packet, at: int) -> Segment | None:
     if protocol != _TCP:
         return None
     if is_fragment:
-        raise PacketError("fragments of IP, which aren't put together")
-    source_port, target_port, sequence, _, offset, flags = struct.unpack_from(">HHIIBB", data, start)
+        raise PacketError("IP fragments are not reassembled")
+    ports, sequence, offset, flags = _TCP_HEADER.unpack_from(data, start)
     start += 4 * (offset >> 4)
-    return Segment(
-        packet.number, packet.time, Address(str(ip_address(source)), source_port),
-        Address(str(ip_address(target)), target_port), sequence, flags, data[start:end], max(0, end - start),
-    )  # fmt: skip
+    source, target = _addresses(hosts, ports)
+    size = end - start if end > start else 0
+    return Segment(packet.number, packet.time, source, target, sequence, flags, data[start:end], size)
+
+
+@lru_cache(maxsize=16_384)
+def _addresses(hosts: bytes, ports: bytes) -> tuple[Address, Address]:
+    source, target = ip_address(hosts[: len(hosts) // 2]), ip_address(hosts[len(hosts) // 2 :])
+    return Address(str(source), _uint16(ports, 0)), Address(str(target), _uint16(ports, 2))
 
 
 def guess_link(data: bytes) -> int | None:

@@ -1,13 +1,15 @@
 """Reads the packets of pcap and pcapng files, which tcpdump, Wireshark and others write.
 
-``read_packets`` yields what there is before it raises ``CaptureError``, so a file that is cut short isn't lost.
+``read_packets`` yields all complete packets before it raises ``CaptureError``, so a truncated file remains useful.
 """
 
 from __future__ import annotations
 
+import io
 import struct
+import zlib
 from collections.abc import Iterator
-from typing import NamedTuple
+from typing import IO, NamedTuple
 
 from kafkaproto.errors import KafkaProtoError
 
@@ -18,7 +20,7 @@ _PCAP_HEADER, _PCAP_PACKET = "IHHiIII", "IIII"
 _SECTION, _INTERFACE, _OLD_PACKET, _SIMPLE_PACKET, _PACKET = 0x0A0D0D0A, 1, 2, 3, 6
 _SECTION_MAGIC = 0x1A2B3C4D
 _END_OF_OPTIONS, _TIME_UNIT, _TIME_OFFSET = 0, 9, 14
-_LEAST_BLOCK = 12
+_MIN_BLOCK, _MAX_BLOCK = 12, 16 * 2**20
 
 
 class CaptureError(KafkaProtoError):
@@ -46,9 +48,14 @@ def is_capture(data: bytes) -> bool:
     return _byte_order(data) != "" or data[:4] == struct.pack("<I", _SECTION)
 
 
-def read_packets(data: bytes) -> Iterator[Packet]:
-    """The packets of a pcap or pcapng file. Raises ``CaptureError`` where it can't be read any further."""
-    return _read_pcap(data) if _byte_order(data) else _read_pcapng(data)
+def read_packets(data: bytes | IO[bytes]) -> Iterator[Packet]:
+    """The packets of a pcap or pcapng file, given as bytes or a buffered stream. Raises ``CaptureError``."""
+    file = io.BytesIO(data) if isinstance(data, bytes | bytearray | memoryview) else data
+    try:
+        start = file.read(_MIN_BLOCK)
+        yield from (_read_pcap if _byte_order(start) else _read_pcapng)(start, file)
+    except (OSError, EOFError, zlib.error) as error:
+        raise CaptureError(f"cannot read the rest of the file: {error}") from None
 
 
 def _byte_order(data: bytes) -> str:
@@ -59,24 +66,26 @@ def _byte_order(data: bytes) -> str:
     return ""
 
 
-def _read_pcap(data: bytes) -> Iterator[Packet]:
-    order = _byte_order(data)
+def _read_pcap(start: bytes, file: IO[bytes]) -> Iterator[Packet]:
+    order = _byte_order(start)
     header, record = struct.Struct(order + _PCAP_HEADER), struct.Struct(order + _PCAP_PACKET)
-    if len(data) < header.size:
-        raise CaptureError(f"a pcap file of {len(data)} bytes, less than its header")
-    magic, _, _, _, _, _, link = header.unpack_from(data)
-    at, number = header.size, 0
-    while at < len(data):
+    start += file.read(header.size - len(start))
+    if len(start) < header.size:
+        raise CaptureError("the file ends in the pcap header")
+    magic, _, _, _, _, _, link = header.unpack(start)
+    link &= 0xFFFF  # the upper bits describe a trailing checksum
+    number, unit = 0, _PCAP[magic]
+    while start := file.read(record.size):
         number += 1
-        if at + record.size > len(data):
+        if len(start) < record.size:
             raise CaptureError(f"the file ends in the header of packet {number}")
-        seconds, fraction, captured, size = record.unpack_from(data, at)
-        at += record.size
-        if captured > len(data) - at:
+        seconds, fraction, captured, size = record.unpack(start)
+        if captured > _MAX_BLOCK:
+            raise CaptureError(f"invalid length {captured} of packet {number}")
+        data = file.read(captured)
+        if len(data) < captured:
             raise CaptureError(f"the file ends in packet {number}")
-        # The upper bits of the link type are about a checksum behind each packet.
-        yield Packet(number, seconds + fraction * _PCAP[magic], link & 0xFFFF, data[at : at + captured], size)
-        at += captured
+        yield Packet(number, seconds + fraction * unit, link, data, size)
 
 
 class _Interface(NamedTuple):
@@ -85,22 +94,23 @@ class _Interface(NamedTuple):
     offset: int
 
 
-def _read_pcapng(data: bytes) -> Iterator[Packet]:
+def _read_pcapng(start: bytes, file: IO[bytes]) -> Iterator[Packet]:
     at, number, order = 0, 0, "<"
     interfaces: list[_Interface] = []
-    while at < len(data):
-        if at + _LEAST_BLOCK > len(data):
+    while start:
+        if len(start) < _MIN_BLOCK:
             raise CaptureError(f"the file ends in the header of the block at byte {at}")
-        (kind,) = struct.unpack_from(f"{order}I", data, at)
+        (kind,) = struct.unpack_from(f"{order}I", start)
         if kind == _SECTION:
-            order = "<" if struct.unpack_from("<I", data, at + 8)[0] == _SECTION_MAGIC else ">"
+            order = "<" if struct.unpack_from("<I", start, 8)[0] == _SECTION_MAGIC else ">"
             interfaces = []
-        (size,) = struct.unpack_from(f"{order}I", data, at + 4)
-        if size < _LEAST_BLOCK or size % 4:
-            raise CaptureError(f"a block of {size} bytes at byte {at}, which no pcapng file has")
-        if size > len(data) - at:
+        (size,) = struct.unpack_from(f"{order}I", start, 4)
+        if not _MIN_BLOCK <= size <= _MAX_BLOCK or size % 4:
+            raise CaptureError(f"invalid length {size} of the block at byte {at}")
+        block = start + file.read(size - _MIN_BLOCK)
+        if len(block) < size:
             raise CaptureError(f"the file ends in the block at byte {at}")
-        body = data[at + 8 : at + size - 4]
+        body = block[8:-4]
         try:
             if kind == _INTERFACE:
                 interfaces.append(_interface(body, order))
@@ -108,8 +118,9 @@ def _read_pcapng(data: bytes) -> Iterator[Packet]:
                 number += 1
                 yield _packet(kind, body, order, number, interfaces)
         except (struct.error, IndexError):
-            raise CaptureError(f"the block at byte {at} lacks something that a block of its kind has") from None
+            raise CaptureError(f"the block at byte {at} is incomplete") from None
         at += size
+        start = file.read(_MIN_BLOCK)
 
 
 def _interface(body: bytes, order: str) -> _Interface:

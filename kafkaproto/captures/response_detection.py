@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.messages.base import Message
+from kafkaproto.removed_versions import api_versions, removed_schemas, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 
@@ -24,7 +25,8 @@ def detect_responses(schemas: SchemaSet, frame: bytes) -> Iterator[ResponseCandi
     responses = [schema for schema in schemas.definitions.values() if schema.kind is MessageKind.RESPONSE]
     for schema in sorted(responses, key=lambda candidate: candidate.api_key or 0):
         key = schema.api_key or 0
-        found = {version: _read(schemas, frame, key, version) for version in schema.valid_versions}
+        versions = sorted({*api_versions(removed_schemas(), key), *schema.valid_versions})
+        found = {version: _read(schemas_for(schemas, key, version), frame, key, version) for version in versions}
         read = {version: answer for version, answer in found.items() if answer is not None}
         if read:
             yield ResponseCandidate(key, tuple(read), read[max(read)])

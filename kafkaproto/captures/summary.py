@@ -1,189 +1,258 @@
-"""Says in a line what a request asks for, and what came of it.
+"""Summarizes a request or response in one line, without secrets.
 
-No message has a rule of its own. A message is told by its fields that don't have their defaults, and an element of an
-array by the field that names it. An answer with errors is told by these. Records are counted, and those of the metadata
-log are named. No line has a secret (C8).
+The rules are the same for all messages: show the fields that differ from their defaults, and identify an array element
+by its naming field. A response with errors shows those. Records are counted, and metadata records are named.
 """
 
 from __future__ import annotations
 
 import re
+import struct
 import uuid
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from functools import cache
-from itertools import islice
-from typing import NamedTuple
+from collections.abc import Callable
+from functools import lru_cache
+from typing import Any, NamedTuple
 
 from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.errors import DecodeError
 from kafkaproto.messages import TopicRecord
-from kafkaproto.messages.base import Message, Struct
+from kafkaproto.messages.base import ZERO_UUID, Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.records.batch import COMPRESSION_MASK, RecordBatch, iter_batches
+from kafkaproto.records.batch import COMPRESSION_MASK, CONTROL, HEADER, LENGTH_END, MAGIC, decode_batch
 from kafkaproto.records.entries import read_entries
-from kafkaproto.records.errors import BatchError
+from kafkaproto.records.errors import BatchCutShortError, BatchError
 from kafkaproto.schema.model import ArrayType, FieldSpec, MessageSchema, Primitive, StructType
-from kafkaproto.secrets import HIDDEN, hides_alone
+from kafkaproto.secrets import HIDDEN, hides_alone, may_be_in
 from kafkaproto.sets import SchemaSet
 from kafkaproto.uuids import uuid_to_text
 
-_ELEMENTS = 3
-"""So many elements of an array, and so many errors, are named."""
+_MAX_ELEMENTS = 3
+"""The number of array elements, and of errors, that are shown."""
+_MAX_CHARACTERS = 64
+_MAX_TOPICS = 200_000
+"""The number of topic names that are remembered."""
 
-_LENGTH = 64
-"""So many characters of a text are told."""
-
-_NOTHING: tuple[object, ...] = ("", None, uuid.UUID(int=0), [])
 _NAMING = re.compile(r"(^|_)(name|id|index|key|topic|partition)$")
 _UNIMPORTANT = re.compile(r"_(ms|bytes|version)$|^(cluster_id|endpoint_type)$")
+_ERROR_NAMES = {code.value: code.name for code in ErrorCode}
+_BATCH = struct.Struct(">8xi4xb4xh34xi")
+"""Length, magic, attributes and record count."""
+_METADATA_RECORD = re.compile(rb"(?:[\x80-\xff]{0,9}[\0-\x7f]){4}\x01[\x80-\xff]{0,4}[\0-\x7f]\x01")
+"""The start of a record with a null key, whose value starts with the metadata frame version."""
+
+_uuid_text = lru_cache(maxsize=4096)(uuid_to_text)
+
+_Format = Callable[[Any], str]
+
+
+class _Field(NamedTuple):
+    """A field, the values that are not worth showing, and the function that formats it, given its struct."""
+
+    attribute: str
+    omitted: tuple[object, ...]
+    format: _Format
+
+
+class _ErrorSearch(NamedTuple):
+    """Where a struct has an error code or a topic's name and id, and the fields with structs that may have more."""
+
+    has_code: bool
+    names_topic: bool
+    name: _Format
+    children: list[tuple[str, _ErrorSearch]]
 
 
 class Summarizer:
-    """Tells messages, and learns from them the names of the topics that others only have the ids of."""
+    """Summarizes messages, and learns topic names from them for later messages that have only topic ids."""
 
     def __init__(self, schemas: SchemaSet) -> None:
         self._schemas = schemas
         self.topics = {METADATA_TOPIC_ID: METADATA_TOPIC}
+        self._fields: dict[type[Message], tuple[list[_Field], list[_Field]]] = {}
+        self._searches: dict[type[Message], _ErrorSearch] = {}
 
     def digest(self, message: Message) -> str:
-        """The fields of the message that say something, the more important ones first."""
-        usual = type(message)()
-        fields = _fields(message.schema(), message.NAME)
-        for names in (fields.important, fields.others):
+        """The informative fields of a message, most important first."""
+        for fields in self._fields.get(type(message)) or self._plan_message(type(message)):
             shown = [
-                name
-                for name in names
-                if (value := getattr(message, name)) != getattr(usual, name) and value not in _NOTHING
+                f"{name} {show(message)}" for name, omitted, show in fields if getattr(message, name) not in omitted
             ]
             if shown:
-                return ", ".join(f"{name} {self._value(message.schema(), message, name)}" for name in shown)
+                return ", ".join(shown)
         return ""
 
     def outcome(self, answer: Message) -> str:
-        """The errors in an answer, each with what it is about. If there are none, the digest of the answer."""
-        errors = list(islice(self._errors(answer.schema(), answer, ()), _ELEMENTS + 1))
-        more = ", …" if len(errors) > _ELEMENTS else ""
-        return ", ".join(errors[:_ELEMENTS]) + more if errors else self.digest(answer) or "done"
+        """The errors in a response, each with its subject, or else the digest."""
+        search = self._searches.get(type(answer))
+        if search is None:
+            search = self._searches[type(answer)] = self._plan_search(answer.schema(), answer.NAME)
+        errors = self._find_errors(search, answer)
+        more = ", …" if len(errors) > _MAX_ELEMENTS else ""
+        return ", ".join(errors[:_MAX_ELEMENTS]) + more if errors else self.digest(answer) or "done"
 
-    def _value(self, schema: MessageSchema, struct: Struct, name: str) -> str:
-        value = getattr(struct, name)
-        if name in _fields(schema, type(struct).__name__).records:
-            return self._records(value)
-        if value is not None and hides_alone(type(struct).__name__, name, lambda other: getattr(struct, other, None)):
-            return HIDDEN
-        if not isinstance(value, list | tuple):
-            return self._text(schema, value)
-        named = ", ".join(self._text(schema, element) for element in value[:_ELEMENTS])
-        return f"{named} and {len(value) - _ELEMENTS} more" if len(value) > _ELEMENTS else named or "none"
+    def _find_errors(self, search: _ErrorSearch, value: Any) -> list[str]:
+        has_code, names_topic, _, children = search
+        if names_topic and value.name:
+            self._learn_topic(value.topic_id, value.name)
+        errors = (
+            [_ERROR_NAMES.get(value.error_code, f"error {value.error_code}")] if has_code and value.error_code else []
+        )
+        for attribute, inner in children:
+            held = getattr(value, attribute) or ()
+            is_leaf = not (inner.children or inner.names_topic)
+            elements: Any = (held,) if isinstance(held, Struct) else held
+            for element in elements:
+                if is_leaf and not element.error_code:
+                    continue
+                found = self._find_errors(inner, element)
+                if found and len(errors) <= _MAX_ELEMENTS:
+                    errors += [f"{inner.name(element)} {error}" for error in found]
+        return errors
 
-    def _text(self, schema: MessageSchema, value: object) -> str:
-        match value:
-            case Struct():
-                fields = _fields(schema, type(value).__name__)
-                offsets = (f"{name} {offset}" for name in fields.offsets if (offset := getattr(value, name)) > 0)
-                within = (self._value(schema, value, name) for name in fields.within)
-                shown = ", ".join([*islice(offsets, 1), *(text for text in within if text != "none")])
-                return f"{self._name(schema, value)} ({shown})" if shown else self._name(schema, value)
-            case uuid.UUID():
-                return self.topics.get(value) or uuid_to_text(value)
-            case bytes():
-                return f"{len(value)} bytes"
-            case bool():
-                return str(value).lower()
-            case None:
-                return "null"
-            case _:
-                text = str(value)
-                return text if len(text) <= _LENGTH else f"{text[:_LENGTH]}…"
-
-    def _records(self, data: bytes | None) -> str:
-        found: Counter[str] = Counter()
-        try:
-            for batch in iter_batches(data or b"", verify=False):
-                found.update(self._names(batch))
-        except BatchError:
-            found["broken batch"] += 1
-        return ", ".join(f"{number} {name}" for name, number in found.items()) or "none"
-
-    def _names(self, batch: RecordBatch) -> Mapping[str, int]:
-        """How many records of which kind are in a batch. Those of the metadata log are never compressed."""
-        if not batch.attributes & COMPRESSION_MASK:
-            try:
-                messages = [entry.message for entry in read_entries(batch, self._schemas)]
-            except DecodeError:
-                pass
-            else:
-                self.topics.update(
-                    {message.topic_id: message.name for message in messages if isinstance(message, TopicRecord)}
-                )
-                return Counter("control record" if message is None else message.NAME for message in messages)
-        return {"record" if batch.count == 1 else "records": batch.count}
-
-    def _name(self, schema: MessageSchema, struct: Struct) -> str:
-        """What names an element among others: a text, an id or a number."""
-        names = _fields(schema, type(struct).__name__).naming
-        found = next((name for name in names if getattr(struct, name) not in _NOTHING), None)
-        return "" if found is None else self._value(schema, struct, found)
-
-    def _errors(self, schema: MessageSchema, struct: Struct, around: Sequence[Struct]) -> Iterator[str]:
-        topic_id, name = getattr(struct, "topic_id", None), getattr(struct, "name", None)
-        if topic_id and name:
+    def _learn_topic(self, topic_id: uuid.UUID, name: str) -> None:
+        if len(self.topics) >= _MAX_TOPICS:
+            self.topics = {METADATA_TOPIC_ID: METADATA_TOPIC}
+        if topic_id.int:
             self.topics[topic_id] = name
-        code = getattr(struct, "error_code", 0)
-        if code:
-            known = code in ErrorCode.__members__.values()
-            names = [self._name(schema, parent) for parent in around]
-            yield " ".join((*names, ErrorCode(code).name if known else f"error {code}"))
-        for field in struct.FIELDS:
-            value = getattr(struct, field)
-            for element in value if isinstance(value, list | tuple) else (value,):
-                if isinstance(element, Struct):
-                    yield from self._errors(schema, element, (*around, element))
+
+    # Each definition is interpreted once, into the functions that format its messages.
+
+    def _plan_search(self, schema: MessageSchema, name: str) -> _ErrorSearch:
+        fields = {field.attribute: schema.struct_of(field) for field in schema.struct(name).fields}
+        inner = {attribute: self._plan_search(schema, spec.name) for attribute, spec in fields.items() if spec}
+        children = [(key, plan) for key, plan in inner.items() if plan.has_code or plan.names_topic or plan.children]
+        names_topic = "topic_id" in fields and "name" in fields
+        return _ErrorSearch("error_code" in fields, names_topic, self._plan_name(schema, name), children)
+
+    def _plan_message(self, kind: type[Message]) -> tuple[list[_Field], list[_Field]]:
+        """The important fields, and the others, which are shown only if none of those is set."""
+        schema, default = kind.schema(), kind()
+        others = [field for field in schema.root.fields if _UNIMPORTANT.search(field.attribute)]
+        important = [field for field in schema.root.fields if field not in others]
+        important.sort(key=lambda field: not (_is_struct_array(field) or _NAMING.search(field.attribute)))
+
+        def plan(fields: list[FieldSpec]) -> list[_Field]:
+            return [self._plan_field(schema, kind.NAME, field, getattr(default, field.attribute)) for field in fields]
+
+        return self._fields.setdefault(kind, (plan(important), plan(others)))
+
+    def _plan_field(self, schema: MessageSchema, owner: str, field: FieldSpec, *omitted: object) -> _Field:
+        attribute, is_array = field.attribute, isinstance(field.type, ArrayType)
+        show = self._plan_value(schema, field.type.element if isinstance(field.type, ArrayType) else field.type)
+        is_records = field.type is Primitive.RECORDS
+        may_be_secret = not is_records and may_be_in(owner) and hides_alone(owner, attribute, lambda _: None)
+
+        def format_field(holder: Struct) -> str:
+            value = getattr(holder, attribute)
+            if value is None:
+                return "none" if is_records else "null"
+            if may_be_secret and hides_alone(owner, attribute, lambda other: getattr(holder, other, None)):
+                return HIDDEN
+            if not is_array:
+                return show(value)
+            text = ", ".join(map(show, value[:_MAX_ELEMENTS]))
+            return f"{text} and {len(value) - _MAX_ELEMENTS} more" if len(value) > _MAX_ELEMENTS else text or "none"
+
+        if field.type is Primitive.UUID:
+            return _Field(attribute, (ZERO_UUID,), format_field)
+        return _Field(attribute, (*omitted, None, [] if is_array else ""), format_field)
+
+    def _plan_value(self, schema: MessageSchema, kind: Primitive | StructType) -> _Format:
+        if isinstance(kind, StructType):
+            return self._plan_struct(schema, kind.name)
+        formats: dict[Primitive, _Format] = {
+            Primitive.UUID: lambda value: self.topics.get(value) or _uuid_text(value),
+            Primitive.BYTES: lambda value: f"{len(value)} bytes",
+            Primitive.BOOL: lambda value: "true" if value else "false",
+            Primitive.STRING: lambda text: text if len(text) <= _MAX_CHARACTERS else f"{text[:_MAX_CHARACTERS]}…",
+            Primitive.RECORDS: self._count_records,
+        }
+        return formats.get(kind, str)
+
+    def _plan_struct(self, schema: MessageSchema, name: str) -> _Format:
+        """A struct shows its name, its first positive offset, and its nested arrays and records."""
+        fields, name_of = schema.struct(name).fields, self._plan_name(schema, name)
+        offsets = [f.attribute for f in fields if f.attribute.endswith("offset") and f.type is Primitive.INT64]
+        containers = [field for field in fields if _is_struct_array(field) or field.type is Primitive.RECORDS]
+        nested = [self._plan_field(schema, name, field) for field in containers]
+
+        def format_struct(value: Struct) -> str:
+            details = []
+            for attribute in offsets:
+                if (offset := getattr(value, attribute)) > 0:
+                    details.append(f"{attribute} {offset}")
+                    break
+            for attribute, _, show in nested:
+                if getattr(value, attribute) and (text := show(value)) != "none":
+                    details.append(text)
+            return f"{name_of(value)} ({', '.join(details)})" if details else name_of(value)
+
+        return format_struct if offsets or nested else name_of
+
+    def _plan_name(self, schema: MessageSchema, name: str) -> _Format:
+        """An element is identified by its map key, by a field that sounds like a name, or by any other scalar."""
+        fields = schema.struct(name).fields
+        scalars = [field for field in fields if isinstance(field.type, Primitive) and "error" not in field.attribute]
+        scalars.sort(key=lambda field: 0 if field.map_key else 1 if _NAMING.search(field.attribute) else 2)
+        candidates = [self._plan_field(schema, name, field) for field in scalars]
+
+        def format_name(value: Struct) -> str:
+            for attribute, omitted, show in candidates:
+                if getattr(value, attribute) not in omitted:
+                    return show(value)
+            return ""
+
+        return format_name
+
+    def _count_records(self, data: bytes) -> str:
+        names: list[str] = []
+        records = position = 0
+        may_be_metadata = _METADATA_RECORD.match(data, HEADER.size) is not None
+        try:
+            while position < len(data):
+                if not may_be_metadata:
+                    count, position = _count_plain_batches(data, position)
+                    records += count
+                    if position == len(data):
+                        break
+                batch = decode_batch(data, position, verify=False, legacy=True)
+                position += batch.size
+                if batch.magic != MAGIC:
+                    records += sum(1 for _ in batch)
+                    continue
+                try:
+                    # Metadata records are never compressed.
+                    entries = [] if batch.attributes & COMPRESSION_MASK else list(read_entries(batch, self._schemas))
+                except DecodeError:
+                    entries = []
+                records += batch.count - len(entries)
+                may_be_metadata = bool(entries) and not batch.is_transactional
+                for entry in entries:
+                    names.append("control record" if entry.message is None else entry.message.NAME)
+                    if isinstance(entry.message, TopicRecord):
+                        self._learn_topic(entry.message.topic_id, entry.message.name)
+        except BatchError as error:
+            # A broker ends a Fetch response at its size limit, even within a batch.
+            names.append("partial batch" if isinstance(error, BatchCutShortError) else "broken batch")
+        counts = [f"{records} record{'s' * (records != 1)}"] if records else []
+        if names:
+            counts += [f"{count} {name}" for name, count in Counter(names).items()]
+        return ", ".join(counts) or "none"
 
 
-class _Fields(NamedTuple):
-    """The fields of a struct by what they are good for.
-
-    * ``important`` ones are told of a message, and the ``others`` only if none of these is there.
-    * ``naming`` ones can name an element of an array, the first ones best. Behind the name come the first of the
-      ``offsets`` that is above 0, and those ``within``, which are arrays and ``records``.
-    """
-
-    important: tuple[str, ...]
-    others: tuple[str, ...]
-    naming: tuple[str, ...]
-    within: tuple[str, ...]
-    records: tuple[str, ...]
-    offsets: tuple[str, ...]
+def _count_plain_batches(data: bytes, position: int) -> tuple[int, int]:
+    """Count records by batch headers alone, up to a control, legacy or invalid batch. Also returns its position."""
+    total, size, smallest, unpack = 0, len(data), HEADER.size, _BATCH.unpack_from
+    while position + smallest <= size:
+        length, magic, attributes, count = unpack(data, position)
+        end = position + LENGTH_END + length
+        if magic != MAGIC or attributes & CONTROL or count < 0 or not position + smallest <= end <= size:
+            break
+        total += count
+        position = end
+    return total, position
 
 
-@cache
-def _fields(schema: MessageSchema, struct: str) -> _Fields:
-    def importance(field: FieldSpec) -> int:
-        return 0 if field.attribute in arrays or _NAMING.search(field.attribute) else 1
-
-    def naming(field: FieldSpec) -> int:
-        return 0 if field.map_key else 1 if _NAMING.search(field.attribute) else 2
-
-    fields = schema.struct(struct).fields
-    arrays = {
-        field.attribute
-        for field in fields
-        if isinstance(field.type, ArrayType) and isinstance(field.type.element, StructType)
-    }
-    records = [field.attribute for field in fields if field.type is Primitive.RECORDS]
-    single = [
-        field
-        for field in fields
-        if not isinstance(field.type, ArrayType | StructType) and "error" not in field.attribute
-    ]
-    important = [field for field in fields if not _UNIMPORTANT.search(field.attribute)]
-    return _Fields(
-        tuple(spec.attribute for spec in sorted(important, key=importance)),
-        tuple(field.attribute for field in fields if field not in important),
-        tuple(spec.attribute for spec in sorted(single, key=naming)),
-        tuple(field.attribute for field in fields if field.attribute in {*arrays, *records}),
-        tuple(records),
-        tuple(field.attribute for field in fields if field.attribute.endswith("offset")),
-    )
+def _is_struct_array(field: FieldSpec) -> bool:
+    return isinstance(field.type, ArrayType) and isinstance(field.type.element, StructType)

@@ -1,23 +1,19 @@
-"""Puts the segments of TCP connections into their order, whatever order they were captured in.
-
-What was sent twice counts once. What is missing leaves a hole, whose size the sequence numbers tell.
-"""
+"""Orders the segments of TCP connections. Retransmissions count once, and missing segments leave a gap."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
-from operator import attrgetter
+from dataclasses import dataclass, field, replace
+from operator import itemgetter
 from typing import NamedTuple
 
-from kafkaproto.captures.packets import ACK, FIN, SYN, Segment
+from kafkaproto.captures.packets import ACK, FIN, RST, SYN, Segment
 from kafkaproto.protocol.addresses import Address
-
-_SEQUENCES = 2**32
 
 
 class Piece(NamedTuple):
-    """Bytes that one side sent, and how many behind them are missing in the capture."""
+    """Bytes that one side sent, and the number of bytes after them that the capture lacks."""
 
     packet: int
     time: float
@@ -25,93 +21,109 @@ class Piece(NamedTuple):
     missing: int = 0
 
 
-class _Part(NamedTuple):
-    """A segment with its place in the stream, which doesn't begin again at 0 after 4 GiB."""
-
-    start: int
-    segment: Segment
-
-
 @dataclass(slots=True)
 class Stream:
-    """What one side of a connection sent. ``begin`` is the place of its first byte, if that was captured."""
+    """What one side of a connection sent. Positions are sequence numbers that do not wrap at 4 GiB."""
 
-    parts: list[_Part] = field(default_factory=list)
+    parts: list[tuple[int, Segment]] = field(default_factory=list)
+    """The segments not yet taken, with their positions."""
     begin: int | None = None
+    """The position of the first byte, if the SYN was captured."""
     repeated: int = 0
-    """How many packets had only bytes that had been sent before."""
-    _last: int = 0
+    """The number of retransmitted packets."""
+    last: int | None = None
+    """The position of the latest segment."""
+    is_finished: bool = False
+    _taken: int | None = None
+    _time: float = 0.0
 
     def add(self, segment: Segment) -> None:
         if segment.flags & SYN:
-            # A SYN takes one number itself.
-            self._last = self.begin = segment.sequence + 1
-        elif segment.size or segment.flags & FIN:
-            # A FIN has no bytes, but tells where the last ones ended.
-            if self.begin is None and not self.parts:
-                self._last = segment.sequence
-            ahead = (segment.sequence - self._last + _SEQUENCES // 2) % _SEQUENCES - _SEQUENCES // 2
-            self._last += ahead
-            self.parts.append(_Part(self._last, segment))
+            self.begin = segment.sequence + 1
+        elif segment.size or segment.flags & FIN:  # a FIN shows where the last bytes ended
+            last = self.last or self.begin or segment.sequence
+            self.last = last + (segment.sequence - last + 2**31) % 2**32 - 2**31
+            self.parts.append((self.last, segment))
 
     def pieces(self) -> Iterator[Piece]:
-        """The bytes in their order, each once."""
-        self.repeated = 0
-        end, time = self.begin, 0.0
-        held: Piece | None = None
-        for start, segment in sorted(self.parts, key=attrgetter("start")):
-            end = start if end is None else end
-            again = end - start
-            if again >= segment.size:
-                # A single byte that was sent before only asks whether the other side is still there.
-                self.repeated += segment.size > 1
+        """The remaining bytes in order, without taking them."""
+        copy = replace(self, repeated=0)
+        yield from copy.take()
+        self.repeated = copy.repeated
+
+    def take(self, horizon: float = math.inf) -> list[Piece]:
+        """Remove and return the bytes of the packets up to number ``horizon``, and all bytes that precede them."""
+        parts = sorted(self.parts, key=itemgetter(0))
+        count = len(parts)
+        while count and parts[count - 1][1].packet > horizon:
+            count -= 1
+        self.parts = parts[count:]
+        pieces: list[Piece] = []
+        end, time = self.begin if self._taken is None else self._taken, self._time
+        for start, (packet, sent, _, _, _, _, data, size) in parts[:count]:
+            overlap = 0 if end is None else end - start
+            if overlap >= size:
+                self.repeated += size > 1  # a single repeated byte is a keep-alive
                 continue
-            if held is not None:
-                yield held._replace(missing=held.missing + max(0, -again))
-            elif again < 0:
-                yield Piece(segment.packet, segment.time, b"", -again)
-            # The other side could read these bytes only when those before them had come.
-            time = max(time, segment.time)
-            data = segment.data[max(0, again) :]
-            end = start + segment.size
-            held = Piece(segment.packet, time, data, segment.size - max(0, again) - len(data))
-        if held is not None:
-            yield held
+            end = start + size
+            if overlap > 0:
+                data, size = data[overlap:], size - overlap
+            elif overlap < 0:
+                before = pieces.pop() if pieces else Piece(packet, sent, b"")
+                pieces.append(before._replace(missing=before.missing - overlap))
+            # The receiver could read these bytes only after the earlier ones had arrived.
+            time = max(time, sent)
+            pieces.append(Piece(packet, time, data, size - len(data)))
+        self._taken, self._time = end, time
+        return pieces
 
 
 @dataclass(slots=True)
 class Connection:
-    """A TCP connection. ``streams`` has what was sent from each of its addresses.
-
-    ``client`` is ``None`` if the capture doesn't have the connection's begin, which tells who made it.
-    """
+    """A TCP connection, with a stream per sender. ``client`` is ``None`` if the handshake was not captured."""
 
     streams: dict[Address, Stream]
     client: Address | None = None
     first_packet: int = 0
     time: float = 0.0
+    last_packet: int = 0
+    is_closed: bool = False
+
+
+class ConnectionTable:
+    """Assigns segments to their connections."""
+
+    def __init__(self) -> None:
+        self._by_direction: dict[tuple[Address, Address], tuple[Connection, Stream]] = {}
+
+    def add(self, segment: Segment) -> Connection | None:
+        """Add a segment. Returns its connection if that is new."""
+        packet, time, source, target, sequence, flags, _, _ = segment
+        entry, new = self._by_direction.get((source, target)), None
+        if entry is not None and flags & (SYN | ACK) == SYN and entry[1].begin != sequence + 1:
+            # The addresses are reused for another connection.
+            entry[0].is_closed |= any(stream.last is not None for stream in entry[0].streams.values())
+            entry = None if entry[0].is_closed else entry
+        if entry is None:
+            new = Connection({source: Stream(), target: Stream()}, None, packet, time)
+            self._by_direction[target, source] = new, new.streams[target]
+            entry = self._by_direction[source, target] = new, new.streams[source]
+        connection, stream = entry
+        connection.last_packet = packet
+        if flags & SYN:
+            connection.client = target if flags & ACK else source
+        elif flags & (FIN | RST):
+            stream.is_finished = True
+            connection.is_closed |= bool(flags & RST) or connection.streams[target].is_finished
+        stream.add(segment)
+        return new
+
+    def remove(self, connection: Connection) -> None:
+        for direction in zip(connection.streams, reversed(connection.streams), strict=True):
+            if direction in self._by_direction and self._by_direction[direction][0] is connection:
+                del self._by_direction[direction]
 
 
 def reassemble(segments: Iterable[Segment]) -> list[Connection]:
     """All connections, in the order of their first packets."""
-    found: list[Connection] = []
-    by_addresses: dict[frozenset[Address], Connection] = {}
-    for segment in segments:
-        addresses = frozenset((segment.source, segment.target))
-        connection = by_addresses.get(addresses)
-        if connection is None or _begins_anew(connection, segment):
-            streams = {segment.source: Stream(), segment.target: Stream()}
-            connection = by_addresses[addresses] = Connection(streams, None, segment.packet, segment.time)
-            found.append(connection)
-        if segment.flags & SYN:
-            connection.client = segment.target if segment.flags & ACK else segment.source
-        connection.streams[segment.source].add(segment)
-    return found
-
-
-def _begins_anew(connection: Connection, segment: Segment) -> bool:
-    """Whether the same addresses are used for another connection from here on."""
-    if not segment.flags & SYN or segment.flags & ACK:
-        return False
-    begin = connection.streams[segment.source].begin
-    return begin != segment.sequence + 1 and any(stream.parts for stream in connection.streams.values())
+    return list(filter(None, map(ConnectionTable().add, segments)))

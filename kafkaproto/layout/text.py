@@ -48,4 +48,4 @@ def text_in(data: bytes) -> str | None:
         text = data.decode("utf-8-sig")
     except UnicodeDecodeError:
         return None
-    return text if all(char.isprintable() or char.isspace() for char in text) else None
+    return text if all(char.isprintable() or char.isspace() for char in set(text)) else None

@@ -29,6 +29,7 @@ from tests.interop.tshark import FAULTS, Tshark
 from tests.property.random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
+from tests.unit.user_files.samples import DATA
 
 CLIENT, SERVER = Address("127.0.0.1", 40000), Address("127.0.0.1", 9093)
 REQUESTS = [
@@ -88,6 +89,13 @@ def test_every_frame_of_real_programs_is_read(tmp_path: Path) -> None:
     found = [line.split("\t") for line in lines.splitlines()]
     assert len(found) == 2907
     assert [line for line in found if not line[0] or any(line[1:])] == []
+
+
+def test_removed_versions_are_read_and_labelled(tmp_path):
+    tshark = Tshark(tmp_path, (DATA / "kafka-3.9.pcap").read_bytes())
+    lines = tshark.run("-d", "tcp.port==22000,kafkaproto", "-Y", f"kafkaproto.removed && !({FAULTS})").splitlines()
+    assert len(lines) == 8
+    assert "Produce v0 request (removed in Kafka 4.0)" in lines[0]
 
 
 def test_the_page_is_right(tmp_path: Path) -> None:

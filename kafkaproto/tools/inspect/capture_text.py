@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 
 from kafkaproto.captures.capture import Capture, CapturedConnection
@@ -9,6 +10,7 @@ from kafkaproto.captures.conversations import Exchange
 from kafkaproto.captures.formatter import ExchangeFormatter
 from kafkaproto.explanation.text import Line, Segment
 from kafkaproto.jsonform import JsonValue
+from kafkaproto.removed_versions import LABEL, is_removed
 
 API_WIDTH = 24
 """So many characters have the names of nearly all apis with their versions."""
@@ -17,17 +19,19 @@ _NARROW = 100
 """On a terminal with fewer columns, time and connection have no place."""
 
 
-def capture_lines(capture: Capture, teller: ExchangeFormatter, width: int | None = None) -> Iterator[Line]:
-    """The connections, and then the requests in the order of their time."""
+def capture_lines(
+    capture: Capture, teller: ExchangeFormatter, width: int | None = None, begin: float | None = None
+) -> Iterator[Line]:
+    """The connections, then the requests. Times count from ``begin``, by default from the first request."""
     for dialogue in capture.dialogues:
         if dialogue.client is not None:
             yield [
                 Segment("place", f"connection {dialogue.number}: "),
                 Segment("title", f"{dialogue.client} to {dialogue.server}"),
             ]
-    begin, _ = capture.exchanges[0][1].begin
-    for number, (dialogue, exchange) in enumerate(capture.exchanges, 1):
-        yield exchange_line(number, begin, dialogue, exchange, teller, width)
+    for dialogue, exchange in capture.exchanges:
+        begin = exchange.begin[0] if begin is None else begin
+        yield exchange_line(exchange.number, begin, dialogue, exchange, teller, width)
 
 
 def exchange_line(
@@ -46,6 +50,8 @@ def exchange_line(
     place = f"{number:5} {exchange.begin[0] - begin:8.3f} {dialogue.number:3}  "
     place = f"{number:5} " if is_narrow else place
     version = "" if exchange.version is None else f" {exchange.version}"
+    if is_removed(exchange.api_key, exchange.version):
+        version += f" ({LABEL})"
     api = f"{teller.api(exchange)}{version}".ljust(0 if is_narrow else API_WIDTH)
     asked, came = teller.asked(exchange), f" → {teller.came(exchange)}"
     if width is not None:
@@ -76,3 +82,28 @@ def exchange_object(
         "server": None if dialogue.server is None else str(dialogue.server),
         **teller.to_json(exchange),
     }
+
+
+class OutdatedClients:
+    """Counts, per client, the requests with API versions that Kafka 4.0 removed."""
+
+    _MAX_CLIENTS = 10_000
+
+    def __init__(self, formatter: ExchangeFormatter) -> None:
+        self._formatter = formatter
+        self._counts: dict[str, Counter[str]] = {}
+
+    def add(self, connection: CapturedConnection, exchange: Exchange) -> None:
+        if is_removed(exchange.api_key, exchange.version):
+            host = "" if connection.client is None else f" at {connection.client.host}"
+            client = f"client id {_cut(exchange.client_id or '', 200)!r}{host}"
+            if client not in self._counts and len(self._counts) >= self._MAX_CLIENTS:
+                client = "other clients"
+            self._counts.setdefault(client, Counter())[f"{self._formatter.api(exchange)} {exchange.version}"] += 1
+
+    def summary(self) -> Iterator[str]:
+        """A heading and a line per client; nothing if there is none."""
+        if self._counts:
+            yield f"These clients use API versions {LABEL}, and will fail after an upgrade:"
+        for client, counts in self._counts.items():
+            yield f"  {client}: {', '.join(f'{api} ({count}×)' for api, count in counts.items())}"

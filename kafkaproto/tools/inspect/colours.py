@@ -53,16 +53,15 @@ def print_lines(lines: Iterable[Sequence[tuple[str, str]]], *, in_pages: bool = 
 
 
 def _write(lines: Iterable[Sequence[tuple[str, str]]], output: IO[str]) -> None:
-    lines = ([(style, visible(text)) for style, text in line] for line in lines)
     if not wants_colours():
-        output.writelines("".join(text for _, text in line).rstrip() + "\n" for line in lines)
+        output.writelines(visible("".join([text for _, text in line])).rstrip() + "\n" for line in lines)
         return
     from rich.console import Console
     from rich.text import Text
 
     console = Console(file=output, force_terminal=True, highlight=False, soft_wrap=True)
     for line in lines:
-        console.print(Text.assemble(*((text, _STYLES.get(style, "")) for style, text in line)))
+        console.print(Text.assemble(*((visible(text), _STYLES.get(style, "")) for style, text in line)))
 
 
 @contextmanager

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import argparse
 import shlex
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import chain, islice
 
-from kafkaproto.captures.capture import Capture, read_input
+from kafkaproto.captures.capture import Capture
 from kafkaproto.captures.conversations import Exchange
 from kafkaproto.captures.formatter import ExchangeFormatter, api_name
 from kafkaproto.captures.response_detection import ResponseCandidate, detect_responses
@@ -21,18 +21,26 @@ from kafkaproto.contents import expand_nested
 from kafkaproto.explanation.rows import Explanation
 from kafkaproto.explanation.text import lines
 from kafkaproto.jsonform import JsonValue
+from kafkaproto.removed_versions import add_label, explain_request, explain_response
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import add_format
-from kafkaproto.tools.inspect.capture_text import capture_lines, exchange_object
+from kafkaproto.tools.inspect.capture_text import OutdatedClients, capture_lines, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
-from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError, add_input, read_blocks, read_bytes
+from kafkaproto.tools.inspect.command_input import (
+    TOOL,
+    InputError,
+    UsageError,
+    add_input,
+    read_bytes,
+    read_traffic,
+)
 from kafkaproto.tools.inspect.command_subject import (
     add_subject,
-    check_version,
     data_word,
     names_message,
     read_response,
     read_subject,
+    select_schemas,
 )
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.runner import json_text, print_error
@@ -51,6 +59,7 @@ a message without its frame:
 Secrets are [hidden], with their bytes: see --show-secrets. Exit code: 0 the bytes are right, 1 they are broken (the
 last lines say where and why), 2 wrong arguments."""
 
+_MAX_NOTES = 20
 _LONG = 64
 """Data of more characters aren't repeated in a command that is proposed."""
 
@@ -73,22 +82,19 @@ def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         return _show_message(arguments, schemas, explain(read_bytes(arguments, data_word(arguments.words))))
     if names_message(arguments.words, schemas):
         name, version, word = read_subject(arguments)
-        check_version(name, version, schemas)
-        return _show_message(arguments, schemas, schemas.explain(name, version, read_bytes(arguments, word)))
-    capture = read_input(schemas, read_blocks(arguments, data_word(arguments.words)))
-    if not capture.exchanges:
-        raise InputError("; ".join(["no request or answer of Kafka's protocol was found", *capture.notes]))
-    for note in capture.notes:
-        print_error(TOOL, note)
-    return _show_capture(arguments, schemas, capture)
+        selected, removed = select_schemas(name, version, schemas)
+        explanation = selected.explain(name, version, read_bytes(arguments, word))
+        key = selected.schema(name).api_key if removed else None
+        return _show_message(arguments, schemas, add_label(explanation, key, version))
+    return _show_capture(arguments, schemas, read_traffic(arguments, data_word(arguments.words), schemas))
 
 
 def _of_frames(arguments: argparse.Namespace, schemas: SchemaSet) -> Callable[[bytes], Explanation]:
     """Explains frames of the kind that the options say. They are checked here, before anybody waits for data."""
     if arguments.request_frame:
-        return schemas.explain_request
+        return lambda data: explain_request(schemas, data)
     key, version = read_response(arguments, schemas)
-    return lambda data: schemas.explain_response(data, key, version)
+    return lambda data: explain_response(schemas, data, key, version)
 
 
 def _show_message(arguments: argparse.Namespace, schemas: SchemaSet, explanation: Explanation) -> int:
@@ -112,25 +118,57 @@ def _end(arguments: argparse.Namespace, shown: Sequence[Explanation]) -> int:
     return int(any(explanation.fault is not None for explanation in shown))
 
 
-def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, capture: Capture) -> int:
-    exchanges = [exchange for _, exchange in capture.exchanges]
-    teller = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
-    if arguments.open is not None:
-        if not 1 <= arguments.open <= len(exchanges):
-            raise UsageError(f"--open {arguments.open}: the requests are numbered from 1 to {len(exchanges)}")
-        for earlier in exchanges[: arguments.open - 1]:
-            # Later ones may have only the ids of topics that these name.
-            teller.came(earlier)
-        return _show_exchange(arguments, schemas, teller, exchanges[arguments.open - 1])
-    if len(exchanges) == 1:
-        return _show_exchange(arguments, schemas, teller, exchanges[0])
+def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, parts: Iterator[Capture]) -> int:
+    formatter = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
+    outdated = OutdatedClients(formatter)
+    first = _read_start(parts)
+    is_single, begin = len(first.exchanges) == 1, first.exchanges[0][1].begin[0]
+
+    def all_parts() -> Iterator[Capture]:
+        for part in chain([first], parts):
+            for note in part.notes:
+                print_error(TOOL, note)
+            for connection, exchange in part.exchanges:
+                outdated.add(connection, exchange)
+            yield part
+            part.exchanges.clear()
+
+    exchanges = (entry for part in all_parts() for entry in part.exchanges)
+    if arguments.open is not None or is_single:
+        wanted, count = 1 if arguments.open is None else arguments.open, 0
+        for _, exchange in exchanges:
+            if exchange.number == wanted:
+                return _show_exchange(arguments, schemas, formatter, exchange)
+            formatter.came(exchange)  # learns topic names
+            count += 1
+        raise UsageError(f"--open {wanted}: the requests are numbered from 1 to {count}")
     if arguments.format == "json":
-        for number, (dialogue, exchange) in enumerate(capture.exchanges, 1):
-            print(json_text(exchange_object(number, dialogue, exchange, teller)))
+        for connection, exchange in exchanges:
+            print(json_text(exchange_object(exchange.number, connection, exchange, formatter)))
+        for line in outdated.summary():
+            print_error(TOOL, line)
     else:
-        print_lines(capture_lines(capture, teller, None if arguments.full else terminal_width()))
-    report_hidden(TOOL, teller.hidden)
+        width = None if arguments.full else terminal_width()
+        listing = chain.from_iterable(capture_lines(part, formatter, width, begin) for part in all_parts())
+        print_lines(chain(listing, ([("fault", line)] for line in outdated.summary())))
+    report_hidden(TOOL, formatter.hidden)
     return 0
+
+
+def _read_start(parts: Iterator[Capture]) -> Capture:
+    """Read until it is clear whether there are no exchanges, one, or more."""
+    start, omitted = Capture(), 0
+    for part in parts:
+        start.extend(part)
+        if len(start.exchanges) > 1:
+            break
+        omitted += len(start.notes[_MAX_NOTES:])
+        del start.notes[_MAX_NOTES:]
+    if omitted:
+        start.notes.append(f"{omitted} more notes omitted")
+    if not start.exchanges:
+        raise InputError("; ".join(["found no Kafka request or response", *start.notes]))
+    return start
 
 
 def _show_exchange(

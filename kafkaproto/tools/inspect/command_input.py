@@ -3,18 +3,38 @@
 from __future__ import annotations
 
 import argparse
-import json
+import io
+import re
 import sys
-from collections.abc import Callable, Sequence
+import zlib
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from typing import IO, Any
 
+from kafkaproto.captures.capture import Capture, read_input, stream_capture
 from kafkaproto.captures.dumps import DumpError, from_base64, from_hex, read_dump
 from kafkaproto.captures.packets import payload_of
+from kafkaproto.captures.pcap_reader import is_capture, read_packets
 from kafkaproto.layout.text import text_in
+from kafkaproto.sets import SchemaSet
+from kafkaproto.text_files import TextFileError, decode_text, detect_encoding, parse_json
 
 TOOL = "kafkaproto"
 
 STDIN = "-"
+
+MAX_INPUT_BYTES = 128 * 2**20
+"""The limit for input that is read whole. Captures are streamed, and have none."""
+
+_GZIP = b"\x1f\x8b\x08"
+_OTHER_COMPRESSIONS = {
+    b"\x28\xb5\x2f\xfd": "zstd",
+    b"\xfd7zX": "xz",
+    b"BZh9": "bzip2",
+    b"PK\x03\x04": "zip",
+    b'\x04"M\x18': "lz4",
+}
 
 _FORMS = {
     "hex": "the input is hexadecimal digits",
@@ -56,52 +76,82 @@ def read_blocks(arguments: argparse.Namespace, word: str | None) -> Sequence[byt
     A dump of several packets has a block for each. Raises ``UsageError`` if both are given, or there is no input at
     all. Raises ``InputError`` for input that is not of the form.
     """
-    path: Path | None = arguments.file
-    form: str | None = arguments.form
-    if form == "raw" and word not in (None, STDIN):
-        raise UsageError("--raw goes with --file or stdin: an argument is text that shows bytes")
-    source, given = _given(path, word, what="DATA")
-    if isinstance(given, bytes):
-        text = None if form == "raw" else text_in(given)
-        if text is None:
-            if form in ("hex", "base64"):
-                raise InputError(f"{source}: no text; --raw reads bytes as they are")
-            return [given]
-        given = text
-    try:
-        return _READ[form](given)
-    except DumpError as error:
-        raise InputError(f"{source}: {error}") from None
+    with _open_input(arguments.file, word, "DATA", arguments.form) as (source, stream):
+        return _read_blocks(source, stream, arguments.form)
+
+
+def read_traffic(arguments: argparse.Namespace, word: str | None, schemas: SchemaSet) -> Iterator[Capture]:
+    """The requests and responses in the input, in parts. Raises the errors of ``read_blocks``."""
+    with _open_input(arguments.file, word, "DATA", arguments.form) as (source, stream):
+        if not isinstance(stream, str) and is_capture(stream.peek(4)):
+            yield from stream_capture(schemas, read_packets(stream))
+        else:
+            yield read_input(schemas, _read_blocks(source, stream, arguments.form))
 
 
 def read_json(path: Path | None, word: str | None) -> object:
-    """The JSON that ``word`` or the file ``path`` gives. Raises the errors of ``read_blocks``."""
-    source, given = _given(path, word, what="JSON")
+    """The JSON in the argument ``word`` or the file ``path``. Raises the errors of ``read_blocks``."""
+    with _open_input(path, word, "JSON") as (source, stream):
+        return parse_json(stream if isinstance(stream, str) else decode_text(_read_whole(source, stream)))
+
+
+def _read_blocks(source: str, stream: IO[bytes] | str, form: str | None) -> Sequence[bytes]:
+    if isinstance(stream, str):
+        return _READ[form](stream)
+    data = _read_whole(source, stream)
+    if form == "raw":
+        return [data]
+    if data[:4] in _OTHER_COMPRESSIONS:
+        raise InputError(f"{source}: compressed with {_OTHER_COMPRESSIONS[data[:4]]}; decompress it, or use gzip")
+    text = _as_text(data)
+    if text is None and form is not None:
+        raise InputError(f"{source}: not text; use --raw for binary input")
+    return [data] if text is None else _READ[form](text)
+
+
+def _as_text(data: bytes) -> str | None:
+    """A short binary message can look like UTF-16, so that counts only if it decodes to several ASCII characters."""
+    if detect_encoding(data) in (None, "UTF-8"):
+        return text_in(data)
     try:
-        value: object = json.loads(given.decode("utf-8-sig") if isinstance(given, bytes) else given)
-    except UnicodeDecodeError as error:
-        raise InputError(f"{source}: no text at byte {error.start}") from None
-    except json.JSONDecodeError as error:
-        raise InputError(f"{source}: not JSON: {error.msg} (line {error.lineno}, column {error.colno})") from None
-    except (RecursionError, ValueError) as error:
-        # The JSON is nested too deeply, or has an integer of thousands of digits.
-        raise InputError(f"{source}: not JSON: {error}") from None
-    return value
+        text = decode_text(data)
+    except TextFileError:
+        return None
+    return text_in(text.encode()) if re.search("[ -~]{6}", text) else None
 
 
-def _given(path: Path | None, word: str | None, *, what: str) -> tuple[str, bytes | str]:
-    """What to call the source in errors, and what it has. An argument is text, and anything else is bytes."""
+def _read_whole(source: str, stream: IO[bytes]) -> bytes:
+    data = stream.read(MAX_INPUT_BYTES + 1)
+    if len(data) > MAX_INPUT_BYTES:
+        raise InputError(f"{source}: larger than {MAX_INPUT_BYTES >> 20} MiB; only explain reads more, from pcap(ng)")
+    return data
+
+
+@contextmanager
+def _open_input(
+    path: Path | None, word: str | None, what: str, form: str | None = None
+) -> Iterator[tuple[str, io.BufferedReader | str]]:
+    """The source's name, and the argument's text or a decompressed stream. Errors within become ``InputError``."""
+    if form == "raw" and word not in (None, STDIN):
+        raise UsageError("--raw requires --file or stdin, since an argument is text")
     if path is not None and word is not None:
         raise UsageError(f"both --file and {what} are given")
-    if path is not None:
-        return str(path), _file_bytes(path)
-    if word is None and sys.stdin.isatty():
+    if path is None and word is None and sys.stdin.isatty():
         raise UsageError(f"no {what} is given: as an argument, by --file, or on stdin")
-    return ("stdin", sys.stdin.buffer.read()) if word in (None, STDIN) else (what, str(word))
-
-
-def _file_bytes(path: Path) -> bytes:
+    source = str(path) if path is not None else "stdin" if word in (None, STDIN) else what
     try:
-        return path.read_bytes()
-    except OSError as error:
-        raise InputError(f"{path}: {error.strerror or error}") from None
+        with ExitStack() as stack:
+            if word is not None and word != STDIN:
+                yield source, word
+                return
+            stream: Any = sys.stdin.buffer if path is None else stack.enter_context(path.open("rb", 2**17))
+            if not hasattr(stream, "peek"):
+                stream = io.BufferedReader(stream)
+                stack.callback(stream.detach)
+            if form != "raw" and stream.peek(4).startswith(_GZIP):
+                import gzip
+
+                stream = stack.enter_context(gzip.GzipFile(fileobj=stream))
+            yield source, stream
+    except (OSError, EOFError, zlib.error, DumpError, TextFileError) as error:
+        raise InputError(f"{source}: {getattr(error, 'strerror', None) or error}") from None

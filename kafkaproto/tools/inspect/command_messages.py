@@ -11,16 +11,17 @@ from pathlib import Path
 from kafkaproto.config.secrets import HIDDEN, count_hidden, hide_in_form
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.messages.base import Message, Struct
-from kafkaproto.protocol.frames import Request, Response
+from kafkaproto.protocol.frames import Request, Response, check_length, peek
+from kafkaproto.removed_versions import LABEL, is_removed, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import TOOL, UsageError, add_input, read_bytes, read_json
 from kafkaproto.tools.inspect.command_subject import (
     add_subject,
-    check_version,
     data_word,
     read_response,
     read_subject,
+    select_schemas,
 )
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.runner import json_text, print_error
@@ -83,11 +84,15 @@ def _decode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     if arguments.request_frame or arguments.response_frame:
         frame: Request | Response
         if arguments.request_frame:
-            frame = schemas.decode_request(read_bytes(arguments, data_word(arguments.words)))
-            version = frame.api_version
+            data = read_bytes(arguments, data_word(arguments.words))
+            check_length(data)
+            key, version = peek(data)
+            frame = schemas_for(schemas, key, version).decode_request(data)
         else:
             key, version = read_response(arguments, schemas)
-            frame = schemas.decode_response(read_bytes(arguments, data_word(arguments.words)), key, version)
+            data = read_bytes(arguments, data_word(arguments.words))
+            frame = schemas_for(schemas, key, version).decode_response(data, key, version)
+        removed = is_removed(key, version)
         held: Sequence[Message] = (frame.header, frame.body)
         shown = {
             "name": frame.body.schema().name,
@@ -99,9 +104,11 @@ def _decode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         }
     else:
         name, version, word = read_subject(arguments)
-        check_version(name, version, schemas)
+        schemas, removed = select_schemas(name, version, schemas)
         message = schemas.decode(name, version, read_bytes(arguments, word))
         held, shown = (message,), form(message, version)
+    if removed:
+        print_error(TOOL, f"{held[-1].NAME} version {version} was {LABEL}")
     _tell_of_unknown_tags(held)
     print(json_text(shown, indent=None if arguments.compact else 2))
     report_hidden(TOOL, hidden)
@@ -110,7 +117,7 @@ def _decode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
 
 def _encode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     name, version, word = read_subject(arguments)
-    check_version(name, version, schemas)
+    schemas, _ = select_schemas(name, version, schemas)
     kind = schemas.schema(name).kind
     if arguments.frame and kind not in (MessageKind.REQUEST, MessageKind.RESPONSE):
         raise UsageError(f"--frame: {name} is neither a request nor a response, so it has none")

@@ -6,6 +6,8 @@ import argparse
 import re
 from collections.abc import Sequence
 
+from kafkaproto.removed_versions import is_removed, schemas_for
+from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import UsageError
 
@@ -72,8 +74,17 @@ def read_response(arguments: argparse.Namespace, schemas: SchemaSet) -> tuple[in
             raise UsageError(f"KEY {key!r} names no api")
         key = number
     name, version = schemas.response(int(key)).schema().name, _version(version_word)
-    check_version(name, version, schemas)
+    check_version(name, version, schemas_for(schemas, int(key), version))
     return int(key), version
+
+
+def select_schemas(name: str, version: int, schemas: SchemaSet) -> tuple[SchemaSet, bool]:
+    """The set that has this version of a message, and whether Kafka 4.0 removed it. Raises ``UsageError``."""
+    schema = schemas.schema(name)
+    key = schema.api_key if schema.kind in (MessageKind.REQUEST, MessageKind.RESPONSE) else None
+    selected = schemas_for(schemas, key, version)
+    check_version(name, version, selected)
+    return selected, is_removed(key, version)
 
 
 def _version(word: str) -> int:

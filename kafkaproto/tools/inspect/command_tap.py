@@ -18,7 +18,7 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.records.files import open_private
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import add_format
-from kafkaproto.tools.inspect.capture_text import exchange_line, exchange_object
+from kafkaproto.tools.inspect.capture_text import OutdatedClients, exchange_line, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
 from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
@@ -95,7 +95,8 @@ async def _run(output: _Output, schemas: SchemaSet, listen: Address, node: Addre
 class _Output:
     def __init__(self, arguments: argparse.Namespace, schemas: SchemaSet) -> None:
         self._is_json = arguments.format == "json"
-        self._teller = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
+        self._formatter = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
+        self._outdated = OutdatedClients(self._formatter)
         self._begin = time.time()
 
     def ready(self, door: Address) -> None:
@@ -104,12 +105,15 @@ class _Output:
         )
 
     def exchanged(self, number: int, dialogue: CapturedConnection, exchange: Exchange) -> None:
+        self._outdated.add(dialogue, exchange)
         if self._is_json:
-            print(json_text(exchange_object(number, dialogue, exchange, self._teller)))
+            print(json_text(exchange_object(number, dialogue, exchange, self._formatter)))
         else:
-            line = exchange_line(number, self._begin, dialogue, exchange, self._teller, terminal_width())
+            line = exchange_line(number, self._begin, dialogue, exchange, self._formatter, terminal_width())
             print_lines([line], in_pages=False)
         sys.stdout.flush()
 
     def end(self) -> None:
-        report_hidden(TOOL, self._teller.hidden)
+        for line in self._outdated.summary():
+            print_error(TOOL, line)
+        report_hidden(TOOL, self._formatter.hidden)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
 from itertools import count
@@ -17,16 +17,17 @@ import trio
 
 from kafkaproto.captures.capture import TLS, CapturedConnection
 from kafkaproto.captures.conversations import Conversation, Exchange
-from kafkaproto.captures.nodes import named_nodes
+from kafkaproto.captures.nodes import may_name_nodes, named_nodes
 from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.captures.tcp_reassembly import Piece
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.addresses import PORT_MAX, Address
 from kafkaproto.protocol.frames import LENGTH_BYTES
+from kafkaproto.removed_versions import schemas_for
 from kafkaproto.sets import SchemaSet
 
-_RECEIVE_BYTES = 65_536
-_MOST = 2**30
+_RECEIVE_BYTES, _MAX_RECEIVE_BYTES = 2**16, 2**22
+_MAX_FRAME = 2**30
 """No frame is as long as this. Other protocols seem to have such."""
 
 
@@ -119,8 +120,8 @@ class _Connection:
         assert dialogue.server is not None
         self._tap, self._dialogue, self._client, self._server = tap, dialogue, client, server
         self._conversation = Conversation(tap.schemas, from_begin=True)
-        self._waiting: deque[tuple[int, Exchange]] = deque()
-        self._is_readable = True
+        self._waiting: deque[Exchange] = deque()
+        self._is_readable = self._is_new = True
         self._saved = None
         if tap.save is not None:
             self._saved = tap.save.connection(dialogue.client, dialogue.server, time.time())
@@ -129,18 +130,18 @@ class _Connection:
         """Hand on what both sides send, until the server has ended the connection."""
         try:
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._ask)
+                nursery.start_soon(self._pump_requests)
                 with suppress(trio.BrokenResourceError, trio.ClosedResourceError):
-                    await self._answer()
+                    await self._pump_responses()
                 nursery.cancel_scope.cancel()
         finally:
             # Also when the tap ends before the connection does.
-            self._tell_up_to(None)
+            self._report_up_to(None)
             if self._saved is not None:
                 for by_client in (True, False):
                     self._saved.end(time.time(), by_client=by_client)
 
-    async def _ask(self) -> None:
+    async def _pump_requests(self) -> None:
         try:
             while data := await self._client.receive_some(_RECEIVE_BYTES):
                 self._sent(data, by_client=True)
@@ -157,73 +158,92 @@ class _Connection:
         if not self._is_readable:
             return []
         found = list(self._conversation.asked(Piece(0, time.time(), data)))
-        self._waiting += [(next(self._tap.numbers), exchange) for exchange in found]
-        if data.startswith(TLS) and not self._waiting:
+        for exchange in found:
+            exchange.number = next(self._tap.numbers)
+            if self._conversation.expects_response(exchange):
+                self._waiting.append(exchange)
+            else:
+                self._report(exchange)
+        is_first, self._is_new = self._is_new, False
+        if is_first and data.startswith(TLS):
             self._give_up("is encrypted by TLS, so that it can't be read, and neither can other nodes be found in it")
         elif self._conversation.skipped:
-            self._give_up("has something else than Kafka's protocol")
+            self._give_up("does not use the Kafka protocol")
         return found
 
     def _give_up(self, why: str) -> None:
         self._is_readable = False
         self._tap.note(f"connection {self._dialogue.number}: {why}")
 
-    async def _answer(self) -> None:
-        held = bytearray()
-        while data := await self._server.receive_some(_RECEIVE_BYTES):
+    async def _pump_responses(self) -> None:
+        chunks: list[bytes] = []
+        missing = 0
+        while data := await self._server.receive_some(min(max(missing, _RECEIVE_BYTES), _MAX_RECEIVE_BYTES)):
             self._sent(data, by_client=False)
-            held += data
-            for frame in self._frames(held):
-                await self._client.send_all(await self._answered(frame) if self._is_readable else frame)
-        self._tell_up_to(None)
-        await self._client.send_all(held)
+            chunks.append(data)
+            missing -= len(data)
+            if missing <= 0 or not self._is_readable:
+                rest, missing = await self._forward_frames(b"".join(chunks))
+                chunks = [rest] if rest else []
+        self._report_up_to(None)
+        await self._client.send_all(b"".join(chunks))
         await self._client.send_eof()
 
-    def _frames(self, held: bytearray) -> Iterator[bytes]:
-        """Take the frames that are whole, or everything if the connection can't be read."""
-        while held:
-            size = len(held)
-            if self._is_readable:
-                size = LENGTH_BYTES + int.from_bytes(held[:LENGTH_BYTES], "big")
-                if len(held) < LENGTH_BYTES or len(held) < size < _MOST:
-                    return
-                if size >= _MOST:
-                    self._give_up("has something else than Kafka's protocol")
-                    continue
-            yield bytes(held[:size])
-            del held[:size]
-
-    async def _answered(self, frame: bytes) -> bytes:
-        """Tell of the request that has this answer. Returns the answer for the client."""
-        for exchange in self._conversation.answered(Piece(0, time.time(), frame)):
-            if exchange.request is None:
-                self._tap.exchanged(next(self._tap.numbers), self._dialogue, exchange)
+    async def _forward_frames(self, data: bytes) -> tuple[bytes, int]:
+        """Forward the complete frames, or all unreadable data. Returns the rest, and how many bytes its frame lacks."""
+        start = 0
+        while self._is_readable:
+            if len(data) - start < LENGTH_BYTES:
+                return data[start:], 0
+            end = start + LENGTH_BYTES + int.from_bytes(data[start : start + LENGTH_BYTES])
+            if end - start >= _MAX_FRAME:
+                self._give_up("does not use the Kafka protocol")
+            elif end > len(data):
+                return data[start:], end - len(data)
             else:
-                self._tell_up_to(exchange)
-            frame = await self._renamed(exchange, frame)
-        return frame
+                await self._forward_response(data[start:end])
+                start = end
+        await self._client.send_all(data[start:])
+        return b"", 0
 
-    def _tell_up_to(self, last: Exchange | None) -> None:
-        """Tell of this request and of those before it. Answers come in order, so these can't have any more."""
+    async def _forward_response(self, frame: bytes) -> None:
+        (exchange,) = self._conversation.answered(Piece(0, time.time(), frame))
+        # Sent before it is reported, so that the client works on it meanwhile.
+        await self._client.send_all(await self._rewrite_addresses(exchange, frame))
+        if exchange.request is None:
+            exchange.number = next(self._tap.numbers)
+            self._report(exchange)
+        else:
+            self._report_up_to(exchange)
+
+    def _report(self, exchange: Exchange) -> None:
+        self._conversation.forget(exchange)
+        self._tap.exchanged(exchange.number, self._dialogue, exchange)
+
+    def _report_up_to(self, last: Exchange | None) -> None:
+        """Report this request and the earlier ones, which will get no response, since responses come in order."""
         while self._waiting:
-            number, exchange = self._waiting.popleft()
-            self._tap.exchanged(number, self._dialogue, exchange)
+            exchange = self._waiting.popleft()
+            self._report(exchange)
             if exchange is last:
                 return
 
-    async def _renamed(self, exchange: Exchange, frame: bytes) -> bytes:
+    async def _rewrite_addresses(self, exchange: Exchange, frame: bytes) -> bytes:
         """The answer with the tap's own addresses for the nodes that it names."""
         key, version = exchange.api_key, exchange.answered_version
         if key is None or version is None:
             return frame
+        schemas = schemas_for(self._tap.schemas, key, version)
         try:
-            answer = self._tap.schemas.decode_response(frame, key, version)
+            if not may_name_nodes(schemas.response(key).schema(), version):
+                return frame
+            answer = schemas.decode_response(frame, key, version)
             nodes = list(named_nodes(answer.body))
             for node in nodes:
                 door = await self._tap.door(Address(node.host, node.port))
                 node.host, node.port = _address(self._client.socket.getsockname()).host, door.port
             if nodes:
-                return self._tap.schemas.encode_response(answer.body, version, correlation_id=answer.correlation_id)
+                return schemas.encode_response(answer.body, version, correlation_id=answer.correlation_id)
         except (KafkaProtoError, OSError) as error:
             self._tap.note(f"connection {self._dialogue.number}: an answer keeps the addresses of its nodes: {error}")
         return frame

@@ -164,7 +164,7 @@ def test_packets_in_any_order_sent_again_and_cut_into_pieces() -> None:
     source.shuffle(rest)
     found = read_capture(BUNDLED, start + rest)
     assert sorted(pairs(found)) == sorted(zip(frames[::2], frames[1::2], strict=True)), SEED
-    assert found.notes == ["connection 1: some packets were sent again"], SEED
+    assert found.notes == ["connection 1: some packets were retransmitted"], SEED
 
 
 def test_sequence_numbers_begin_again_after_4_gib() -> None:
@@ -233,7 +233,7 @@ def test_tls_is_told() -> None:
     hello = bytes.fromhex("16030100050100000100")
     found = read_capture(BUNDLED, packets([hello]))
     assert found.exchanges == []
-    assert found.notes == [f"encrypted by TLS, so that it can't be read: {CLIENT} and {SERVER}"]
+    assert found.notes == [f"cannot read the TLS traffic between {CLIENT} and {SERVER}"]
 
 
 def test_another_protocol_is_told() -> None:
@@ -281,4 +281,4 @@ def test_frames_alone() -> None:
 def test_a_length_that_is_not_there_is_worked_out(frame: bytes, pair: tuple[bytes | None, bytes | None]) -> None:
     found = read_input(BUNDLED, [frame[4:]])
     assert pairs(found) == [pair]
-    assert found.notes == ["there is no length in front, so it was worked out"]
+    assert found.notes == ["added the missing length prefix"]

@@ -96,7 +96,7 @@ def test_an_answer_without_its_request_can_be_opened(capsys: Capture, tmp_path: 
 @pytest.mark.parametrize(
     ("code", "words", "text"),
     [
-        (1, ["deadbeef"], "no request or answer of Kafka's protocol was found"),
+        (1, ["deadbeef"], "found no Kafka request or response"),
         (1, ["00000005 00000001 ff"], "9 bytes that are neither a request nor an answer"),
         (1, [""], "there are no bytes"),
         (1, ["no dump!"], "DATA: "),

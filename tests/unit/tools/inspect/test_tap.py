@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import io
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
@@ -9,12 +10,14 @@ from functools import partial
 
 import pytest
 import trio
+import trio.testing
 
 import kafkaproto
 from kafkaproto import SchemaSet
 from kafkaproto.captures.capture import read_input
+from kafkaproto.captures.conversations import Conversation
 from kafkaproto.captures.pcap_writer import CaptureWriter
-from kafkaproto.messages import MetadataRequest, MetadataResponse, ProduceRequest
+from kafkaproto.messages import HeartbeatRequest, HeartbeatResponse, MetadataRequest, MetadataResponse, ProduceRequest
 from kafkaproto.messages.metadata_response import MetadataResponseBroker
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.tools.inspect.proxy import Tap
@@ -152,7 +155,7 @@ async def test_what_waits_when_the_tap_ends_is_told(nursery: trio.Nursery) -> No
     ("hello", "note"),
     [
         (bytes.fromhex("16030100050100000100"), "is encrypted by TLS"),
-        (b"GET / HTTP/1.1\r\n\r\n", "has something else than Kafka's protocol"),
+        (b"GET / HTTP/1.1\r\n\r\n", "does not use the Kafka protocol"),
     ],
 )
 async def test_what_cannot_be_read_is_handed_on(nursery: trio.Nursery, hello: bytes, note: str) -> None:
@@ -185,3 +188,24 @@ async def test_a_node_that_is_not_there_is_told(nursery: trio.Nursery) -> None:
 )
 def test_wrong_arguments(capsys: Capture, code: int, words: list[str], text: str) -> None:
     assert text in failure(capsys, code, "tap", *words)
+
+
+async def test_nothing_is_kept_of_finished_requests(nursery):
+    async def respond(stream):
+        for _ in range(50):
+            await frame(stream)
+            number = kafkaproto.decode_request(await frame(stream)).correlation_id
+            await stream.send_all(kafkaproto.encode_response(HeartbeatResponse(), 4, correlation_id=number))
+        await trio.sleep_forever()
+
+    tapped = Tapped(nursery)
+    earlier = [found for found in gc.get_objects() if type(found) is Conversation]
+    async with tapped.client(await node(nursery, respond)) as client:
+        for number in range(0, 100, 2):
+            await client.send_all(
+                request(ProduceRequest(acks=0), 9, number) + request(HeartbeatRequest(), 4, number + 1)
+            )
+            await frame(client)
+        await trio.testing.wait_all_tasks_blocked()
+        (conversation,) = [found for found in gc.get_objects() if type(found) is Conversation and found not in earlier]
+        assert (len(tapped.told), conversation._pending) == (100, {})

@@ -1,0 +1,104 @@
+"""``explain`` takes what people paste or capture, and definitions that declare their header version."""
+
+import gzip
+import json
+
+import pytest
+
+from kafkaproto import SchemaError, SchemaSet
+from kafkaproto.captures.capture import read_capture, read_input
+from kafkaproto.captures.dumps import DumpError, read_dump
+from kafkaproto.schema.parse import parse_message
+from kafkaproto.tools.inspect import command_input
+from tests.golden.captures import capture
+from tests.unit.captures.test_capture import BUNDLED, packets, pairs
+from tests.unit.tools.inspect.command_runs import FRAME, NAME, failure
+from tests.unit.tools.inspect.test_explain import run
+
+from .samples import DATA, every_encoding, save
+
+REQUEST = bytes.fromhex(FRAME)
+DECIMAL = ",".join(map(str, REQUEST))
+PASTES = [
+    f"<Buffer {REQUEST.hex(' ')}>",
+    f"12:00 DEBUG sent {{ payload: <Buffer {REQUEST.hex(' ')}> }}",
+    f'{{"type":"Buffer","data":[{DECIMAL}]}}',
+    f"Uint8Array(22) [\n  {DECIMAL}\n]",
+    f"{{tcp,#Port<0.5>,<<{DECIMAL}>>}}".replace(",94,", ", 94,\n  "),
+    f"# a\n{FRAME[:8]}  # it's 0x12 or 0x0\n{FRAME[8:12]} // key\n/* a\nb */ {FRAME[12:16]} -- v\n{FRAME[16:]} ; c",
+    "".join(f"0x{byte:02x}, // not 0xff\n" for byte in REQUEST),
+    """[id: 0x1a2b3c4d] WRITE: 22B
+         +-------------------------------------------------+
+         |  0  1  2  3  4  5  6  7  8  9  a  b  c  d  e  f |
++--------+-------------------------------------------------+----------------+
+|00000000| 00 00 00 12 00 5e 00 00 00 00 00 07 00 02 6d 65 |.....^........me|
+|00000010| 00 00 00 27 06 00                               |...'..          |
++--------+-------------------------------------------------+----------------+""",
+]
+
+
+@pytest.mark.parametrize("paste", PASTES)
+def test_pastes(paste):
+    assert read_dump(paste) == [REQUEST]
+
+
+def test_what_only_looks_like_a_comment():
+    assert read_dump("////\n//8=") == [b"\xff" * 5]
+    assert read_dump(r"b'\x00 # <<1>>'") == [b"\0 # <<1>>"]
+
+
+@pytest.mark.parametrize("paste", ["<Buffer 00 00 ... 20 more bytes>", "<<0,0,...>>"])
+def test_truncated_pastes(paste):
+    with pytest.raises(DumpError, match="truncated"):
+        read_dump(paste)
+
+
+@every_encoding
+def test_encodings(encode, tmp_path, capsys):
+    assert run(capsys, "explain", "--file", save(tmp_path / "x", encode(PASTES[-1]))) == run(capsys, "explain", FRAME)
+    form = save(tmp_path / "j", encode('{\n"controllerId": 9990}'))
+    assert run(capsys, "encode", NAME, 0, "--file", form) == "0000270600\n"
+
+
+@pytest.mark.parametrize("name", ["broker-start.pcap", "ethernet.pcapng"])
+def test_gzip(name, tmp_path, capsys):
+    expected = run(capsys, "explain", "--file", save(tmp_path / "plain", capture(name)))
+    compressed = gzip.compress(capture(name))
+    for data in (compressed, compressed[:-4]):
+        assert run(capsys, "explain", "--file", save(tmp_path / "c.gz", data)) == expected
+
+
+def test_other_input_names_the_cause(tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr(command_input, "MAX_INPUT_BYTES", 2**20)
+    for data, cause in ((b"\x28\xb5\x2f\xfd\0", "zstd"), (gzip.compress(bytes(2**21)), "larger than 1 MiB")):
+        assert cause in failure(capsys, 1, "explain", "--file", str(save(tmp_path / "x", data)))
+
+
+def test_trailing_bytes_in_a_capture_without_handshake():
+    ((connection, exchange),) = read_input(BUNDLED, [(DATA / "mid-stream.pcap").read_bytes()]).exchanges
+    assert (connection.client.port, exchange.api_key, exchange.answer is not None) == (22900, 18, True)
+    anonymous = bytes.fromhex("0000000c 0012 0000 00000009 ffff 0102"), bytes.fromhex("0000000a 00000009 0000 00000000")
+    assert pairs(read_capture(BUNDLED, packets(anonymous)[3:])) == [anonymous]
+
+
+def test_header_versions():
+    schemas = SchemaSet.bundled().overlaid(DATA / "header-versions")
+    frame = bytes.fromhex("00000024 03e9 0000 00000007 00026d65 010010 0102030405060708090a0b0c0d0e0f10 0000000700")
+    request = schemas.decode_request(frame)
+    assert (request.header_version, request.header.client_instance_id.bytes) == (3, bytes(range(1, 17)))
+    assert "client_instance_id" in str(schemas.explain_request(frame))
+    assert schemas.decode_request(schemas.encode_request(request.body, 0)).body == request.body
+    assert pairs(read_input(schemas, [frame])) == [(frame, None)]
+
+
+@pytest.mark.parametrize("declared", [{"1+": "2"}, {"0": "1", "0+": "2"}, {"0+": "x"}])
+def test_invalid_header_versions(declared):
+    definition = json.loads((DATA / "header-versions/PingRequest.json").read_text()) | {"headerVersions": declared}
+    with pytest.raises(SchemaError, match="headerVersions"):
+        parse_message(json.dumps(definition), "Ping.json")
+
+
+def test_json_is_short_for_format_json(capsys, tmp_path):
+    segment = save(tmp_path / f"{0:020}.log", (DATA / "every-format.segment").read_bytes())
+    for command in (["explain", FRAME], ["dump-log", segment], ["schemas", "list"], ["schemas", "show", NAME]):
+        assert run(capsys, *command, "--json") == run(capsys, *command, "--format", "json")
