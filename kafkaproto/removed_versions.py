@@ -46,6 +46,7 @@ def is_removed(api_key: int | None, version: int | None) -> bool:
     return version in api_versions(removed_schemas(), api_key)
 
 
+@lru_cache(maxsize=1024)
 def schemas_for(schemas: SchemaSet, api_key: int | None, version: int | None) -> SchemaSet:
     """The set that reads this version of an API: ``schemas``, unless it lacks a removed version."""
     if api_key is not None and is_removed(api_key, version) and version not in api_versions(schemas, api_key):

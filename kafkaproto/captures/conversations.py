@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import struct
-from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
@@ -65,7 +64,7 @@ class Conversation:
 
     def __init__(self, schemas: SchemaSet, *, from_begin: bool) -> None:
         self._schemas = schemas
-        self._pending: dict[int | None, deque[Exchange]] = {}
+        self._pending: dict[int | None, list[Exchange]] = {}
         """The requests that await a response, by correlation id; SASL tokens under ``None``."""
         self._expects_tokens = False
         self.requests = FrameCutter(partial(is_request, schemas, from_client=True), in_step=from_begin)
@@ -126,7 +125,7 @@ class Conversation:
         else:
             exchange = Exchange(frame, None, *head)
             self._expects_tokens |= head[1] == 0 and head[0] == ApiKey.SASL_HANDSHAKE
-        self._pending.setdefault(exchange.correlation_id, deque()).append(exchange)
+        self._pending.setdefault(exchange.correlation_id, []).append(exchange)
         return exchange
 
     def _add_response(self, frame: Frame) -> Exchange:
@@ -134,14 +133,14 @@ class Conversation:
         waiting = self._pending.get(correlation_id) or self._pending.get(None)
         if not waiting:
             return Exchange(None, frame, correlation_id=correlation_id)
-        exchange = waiting.popleft()
+        exchange = waiting.pop(0)
         if not waiting:
             del self._pending[exchange.correlation_id]
         exchange.answer = frame
         return exchange
 
 
-def _is_response(pending: dict[int | None, deque[Exchange]], data: bytes) -> bool:
+def _is_response(pending: dict[int | None, list[Exchange]], data: bytes) -> bool:
     correlation_id = _correlation_id(data)
     return correlation_id is not None and correlation_id in pending
 

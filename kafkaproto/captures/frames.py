@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
+from kafkaproto.captures.pcap_reader import new_tuple
 from kafkaproto.captures.tcp_reassembly import Piece
 from kafkaproto.protocol.frames import LENGTH_BYTES
 
@@ -52,7 +53,7 @@ class FrameCutter:
                 size = LENGTH_BYTES + int.from_bytes(data[at : at + LENGTH_BYTES])
                 if at + size <= end:
                     at += size
-                    yield Frame(packet, time, data[at - size : at], size)
+                    yield new_tuple(Frame, (packet, time, data[at - size : at], size))
                     continue
             chunk = data[at : at + (self._size or LENGTH_BYTES) - self._seen]
             if self._seen == self.buffered:

@@ -7,7 +7,7 @@ from functools import lru_cache
 from ipaddress import ip_address
 from typing import NamedTuple
 
-from kafkaproto.captures.pcap_reader import Packet
+from kafkaproto.captures.pcap_reader import Packet, new_tuple
 from kafkaproto.protocol.addresses import Address
 
 NULL, ETHERNET, RAW, LOOP, LINUX, IPV4, IPV6, LINUX_2 = 0, 1, 101, 108, 113, 228, 229, 276
@@ -105,7 +105,7 @@ def _from_ip(packet: Packet, at: int) -> Segment | None:
     start += 4 * (offset >> 4)
     source, target = _addresses(hosts, ports)
     size = end - start if end > start else 0
-    return Segment(packet.number, packet.time, source, target, sequence, flags, data[start:end], size)
+    return new_tuple(Segment, (packet.number, packet.time, source, target, sequence, flags, data[start:end], size))
 
 
 @lru_cache(maxsize=16_384)

@@ -22,6 +22,9 @@ _SECTION_MAGIC = 0x1A2B3C4D
 _END_OF_OPTIONS, _TIME_UNIT, _TIME_OFFSET = 0, 9, 14
 _MIN_BLOCK, _MAX_BLOCK = 12, 16 * 2**20
 
+new_tuple = tuple.__new__
+"""Builds a named tuple in half the time of its constructor, for the code that runs once per packet."""
+
 
 class CaptureError(KafkaProtoError):
     """A capture can't be read any further. The text says where and why."""
@@ -85,7 +88,7 @@ def _read_pcap(start: bytes, file: IO[bytes]) -> Iterator[Packet]:
         data = file.read(captured)
         if len(data) < captured:
             raise CaptureError(f"the file ends in packet {number}")
-        yield Packet(number, seconds + fraction * unit, link, data, size)
+        yield new_tuple(Packet, (number, seconds + fraction * unit, link, data, size))
 
 
 class _Interface(NamedTuple):

@@ -7,7 +7,6 @@ by its naming field. A response with errors shows those. Records are counted, an
 from __future__ import annotations
 
 import re
-import struct
 import uuid
 from collections import Counter
 from collections.abc import Callable
@@ -19,11 +18,12 @@ from kafkaproto.errors import DecodeError
 from kafkaproto.messages import TopicRecord
 from kafkaproto.messages.base import ZERO_UUID, Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.records.batch import COMPRESSION_MASK, CONTROL, HEADER, LENGTH_END, MAGIC, decode_batch
+from kafkaproto.records.backend import count_records
+from kafkaproto.records.batch import COMPRESSION_MASK, HEADER, MAGIC, decode_batch
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.errors import BatchCutShortError, BatchError
 from kafkaproto.schema.model import ArrayType, FieldSpec, MessageSchema, Primitive, StructType
-from kafkaproto.secrets import HIDDEN, hides_alone, may_be_in
+from kafkaproto.secrets import HIDDEN, hides_alone
 from kafkaproto.sets import SchemaSet
 from kafkaproto.uuids import uuid_to_text
 
@@ -36,8 +36,6 @@ _MAX_TOPICS = 200_000
 _NAMING = re.compile(r"(^|_)(name|id|index|key|topic|partition)$")
 _UNIMPORTANT = re.compile(r"_(ms|bytes|version)$|^(cluster_id|endpoint_type)$")
 _ERROR_NAMES = {code.value: code.name for code in ErrorCode}
-_BATCH = struct.Struct(">8xi4xb4xh34xi")
-"""Length, magic, attributes and record count."""
 _METADATA_RECORD = re.compile(rb"(?:[\x80-\xff]{0,9}[\0-\x7f]){4}\x01[\x80-\xff]{0,4}[\0-\x7f]\x01")
 """The start of a record with a null key, whose value starts with the metadata frame version."""
 
@@ -47,7 +45,7 @@ _Format = Callable[[Any], str]
 
 
 class _Field(NamedTuple):
-    """A field, the values that are not worth showing, and the function that formats it, given its struct."""
+    """A field, the values that are not worth showing, and the function that formats the others."""
 
     attribute: str
     omitted: tuple[object, ...]
@@ -75,9 +73,10 @@ class Summarizer:
     def digest(self, message: Message) -> str:
         """The informative fields of a message, most important first."""
         for fields in self._fields.get(type(message)) or self._plan_message(type(message)):
-            shown = [
-                f"{name} {show(message)}" for name, omitted, show in fields if getattr(message, name) not in omitted
-            ]
+            shown = []
+            for attribute, omitted, show in fields:
+                if (value := getattr(message, attribute)) not in omitted:
+                    shown.append(f"{attribute} {show(value)}")
             if shown:
                 return ", ".join(shown)
         return ""
@@ -140,23 +139,18 @@ class Summarizer:
     def _plan_field(self, schema: MessageSchema, owner: str, field: FieldSpec, *omitted: object) -> _Field:
         attribute, is_array = field.attribute, isinstance(field.type, ArrayType)
         show = self._plan_value(schema, field.type.element if isinstance(field.type, ArrayType) else field.type)
-        is_records = field.type is Primitive.RECORDS
-        may_be_secret = not is_records and may_be_in(owner) and hides_alone(owner, attribute, lambda _: None)
 
-        def format_field(holder: Struct) -> str:
-            value = getattr(holder, attribute)
-            if value is None:
-                return "none" if is_records else "null"
-            if may_be_secret and hides_alone(owner, attribute, lambda other: getattr(holder, other, None)):
-                return HIDDEN
-            if not is_array:
-                return show(value)
-            text = ", ".join(map(show, value[:_MAX_ELEMENTS]))
-            return f"{text} and {len(value) - _MAX_ELEMENTS} more" if len(value) > _MAX_ELEMENTS else text or "none"
+        def format_array(values: list[object]) -> str:
+            if len(values) == 1:
+                return show(values[0]) or "none"
+            text = ", ".join(map(show, values[:_MAX_ELEMENTS]))
+            return f"{text} and {len(values) - _MAX_ELEMENTS} more" if len(values) > _MAX_ELEMENTS else text
 
-        if field.type is Primitive.UUID:
-            return _Field(attribute, (ZERO_UUID,), format_field)
-        return _Field(attribute, (*omitted, None, [] if is_array else ""), format_field)
+        if field.type is not Primitive.RECORDS and hides_alone(owner, attribute, lambda _: None):
+            return _Field(attribute, (*omitted, None, ""), lambda _: HIDDEN)
+        if is_array:
+            return _Field(attribute, (None, [], ()), format_array)
+        return _Field(attribute, (ZERO_UUID,) if field.type is Primitive.UUID else (*omitted, None, ""), show)
 
     def _plan_value(self, schema: MessageSchema, kind: Primitive | StructType) -> _Format:
         if isinstance(kind, StructType):
@@ -178,15 +172,15 @@ class Summarizer:
         nested = [self._plan_field(schema, name, field) for field in containers]
 
         def format_struct(value: Struct) -> str:
-            details = []
+            details = ""
             for attribute in offsets:
                 if (offset := getattr(value, attribute)) > 0:
-                    details.append(f"{attribute} {offset}")
+                    details = f"{attribute} {offset}"
                     break
             for attribute, _, show in nested:
-                if getattr(value, attribute) and (text := show(value)) != "none":
-                    details.append(text)
-            return f"{name_of(value)} ({', '.join(details)})" if details else name_of(value)
+                if (held := getattr(value, attribute)) and (text := show(held)) != "none":
+                    details = f"{details}, {text}" if details else text
+            return f"{name_of(value)} ({details})" if details else name_of(value)
 
         return format_struct if offsets or nested else name_of
 
@@ -199,8 +193,8 @@ class Summarizer:
 
         def format_name(value: Struct) -> str:
             for attribute, omitted, show in candidates:
-                if getattr(value, attribute) not in omitted:
-                    return show(value)
+                if (held := getattr(value, attribute)) not in omitted:
+                    return show(held)
             return ""
 
         return format_name
@@ -209,10 +203,14 @@ class Summarizer:
         names: list[str] = []
         records = position = 0
         may_be_metadata = _METADATA_RECORD.match(data, HEADER.size) is not None
+        if not may_be_metadata:
+            records, position = count_records(data, 0)
+            if position == len(data) and records:
+                return "1 record" if records == 1 else f"{records} records"
         try:
             while position < len(data):
                 if not may_be_metadata:
-                    count, position = _count_plain_batches(data, position)
+                    count, position = count_records(data, position)
                     records += count
                     if position == len(data):
                         break
@@ -239,19 +237,6 @@ class Summarizer:
         if names:
             counts += [f"{count} {name}" for name, count in Counter(names).items()]
         return ", ".join(counts) or "none"
-
-
-def _count_plain_batches(data: bytes, position: int) -> tuple[int, int]:
-    """Count records by batch headers alone, up to a control, legacy or invalid batch. Also returns its position."""
-    total, size, smallest, unpack = 0, len(data), HEADER.size, _BATCH.unpack_from
-    while position + smallest <= size:
-        length, magic, attributes, count = unpack(data, position)
-        end = position + LENGTH_END + length
-        if magic != MAGIC or attributes & CONTROL or count < 0 or not position + smallest <= end <= size:
-            break
-        total += count
-        position = end
-    return total, position
 
 
 def _is_struct_array(field: FieldSpec) -> bool:

@@ -9,6 +9,7 @@ from operator import itemgetter
 from typing import NamedTuple
 
 from kafkaproto.captures.packets import ACK, FIN, RST, SYN, Segment
+from kafkaproto.captures.pcap_reader import new_tuple
 from kafkaproto.protocol.addresses import Address
 
 
@@ -72,8 +73,8 @@ class Stream:
                 before = pieces.pop() if pieces else Piece(packet, sent, b"")
                 pieces.append(before._replace(missing=before.missing - overlap))
             # The receiver could read these bytes only after the earlier ones had arrived.
-            time = max(time, sent)
-            pieces.append(Piece(packet, time, data, size - len(data)))
+            time = sent if sent > time else time  # noqa: FURB136 - faster than max
+            pieces.append(new_tuple(Piece, (packet, time, data, size - len(data))))
         self._taken, self._time = end, time
         return pieces
 

@@ -231,12 +231,17 @@ static int clear_module(PyObject *module) {
 
 static void free_module(void *module) { clear_module(module); }
 
+static PyMethodDef functions[] = {
+    {"plain_json", plain_json, METH_O, "(value) -> compact JSON, or an empty string if the value is rejected"},
+    {"count_records", count_records, METH_VARARGS, "(batches, position) -> (records, position after them)"},
+    {0}};
+
 /* The last two slots are for interpreters with a lock of their own, which Python has since 3.12.  Earlier versions don't
  * know this slot, and the header files of the stable ABI of 3.11 don't name it. */
 enum { MULTIPLE_INTERPRETERS = 3, PER_INTERPRETER_LOCK = 2 };
 static PyModuleDef_Slot slots[] = {{Py_mod_exec, fill_module}, {0}, {0}};
 static struct PyModuleDef definition = {
-    PyModuleDef_HEAD_INIT, "_native", "The codec in C; native.h says how it works.", sizeof(State), NULL, slots,
+    PyModuleDef_HEAD_INIT, "_native", "The codec in C; native.h says how it works.", sizeof(State), functions, slots,
     visit_module, clear_module, free_module};
 
 PyMODINIT_FUNC PyInit__native(void) {

@@ -160,6 +160,10 @@ const Struct *struct_of(const State *state, PyObject *program);
 /* module.c: the method of a Program that reads a whole frame. */
 PyObject *decode_frame(PyObject *program, PyObject *frame);
 
+/* json_text.c and records.c: the functions of the module. */
+PyObject *plain_json(PyObject *module, PyObject *value);
+PyObject *count_records(PyObject *module, PyObject *args);
+
 /* records.c and requests.c: their types. */
 extern PyType_Spec records_spec, requests_spec;
 

@@ -270,3 +270,22 @@ static PyType_Slot Records_slots[] = {
     {Py_tp_methods, Records_methods}, {Py_tp_doc, "Reads and writes the records of batches."}, {0}};
 PyType_Spec records_spec = {
     "kafkaproto.native._native.Records", sizeof(Records), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, Records_slots};
+
+
+/* As count_records in kafkaproto/records/backend.py. */
+PyObject *count_records(PyObject *module, PyObject *args) {
+    enum { LENGTH_AT = 8, MAGIC_AT = 16, FLAGS_AT = 22, COUNT_AT = 57, HEADER_SIZE = 61, CONTROL = 0x20 };
+    const char *data;
+    Py_ssize_t size, position;
+    long long total = 0;
+    (void)module;
+    if (!PyArg_ParseTuple(args, "y#n", &data, &size, &position)) return NULL;
+    while (position >= 0 && size - position >= HEADER_SIZE) {
+        const uint8_t *p = (const uint8_t *)data + position;
+        int64_t length = LENGTH_AT + 4 + (int64_t)(int32_t)get32(p + LENGTH_AT), count = (int32_t)get32(p + COUNT_AT);
+        if (p[MAGIC_AT] != 2 || p[FLAGS_AT] & CONTROL || count < 0 || length < HEADER_SIZE || length > size - position) break;
+        total += count;
+        position += (Py_ssize_t)length;
+    }
+    return Py_BuildValue("Ln", total, position);
+}

@@ -6,6 +6,7 @@ is wrong.
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, TypeVar
 
@@ -21,10 +22,28 @@ P = TypeVar("P")
 Programs = dict[bytes, "tuple[_native.Program, int]"]
 """The codec in C and the version of metadata records, by the first three bytes of their values."""
 
+_BATCH = struct.Struct(">8xi4xb4xh34xi")
+"""Length, magic, attributes and record count."""
+
+
+def _count_records(data: bytes, position: int, /) -> tuple[int, int]:
+    """Count records by batch headers alone, up to a control, legacy or invalid batch. Also returns its position."""
+    total = 0
+    while position + _BATCH.size <= len(data):
+        length, magic, attributes, count = _BATCH.unpack_from(data, position)
+        end = position + 12 + length
+        if magic != 2 or attributes & 0x20 or count < 0 or not position + _BATCH.size <= end <= len(data):
+            break
+        total += count
+        position = end
+    return total, position
+
+
 if backend == "native":
     from kafkaproto.native import _native
 
     _in_c = _native.Records(Record, Header)
+    count_records = _native.count_records
 
     def read_records(
         data: bytes, start: int, index: int, count: int, base_offset: int, base_timestamp: int
@@ -52,6 +71,7 @@ if backend == "native":
             return record_encoder.encode_records(records, base_offset, base_timestamp)
 
 else:
+    count_records = _count_records
 
     def read_metadata(
         data: bytes, start: int, count: int, programs: Programs, pair: type[P]

@@ -179,7 +179,7 @@ class RecordBatch:
     def record_bytes(self) -> tuple[bytes, int, int]:
         """The bytes that hold the records, where these begin, and where they end."""
         start, end = self.position + HEADER.size, self.position + self.size
-        if self.compression is Compression.NONE:
+        if not self.attributes & COMPRESSION_MASK:
             # The reader stops only at the end of the bytes.
             data = self.data if end == len(self.data) else self.data[:end]
         else:

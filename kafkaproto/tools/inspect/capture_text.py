@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from kafkaproto.captures.capture import Capture, CapturedConnection
 from kafkaproto.captures.conversations import Exchange
 from kafkaproto.captures.formatter import ExchangeFormatter
+from kafkaproto.captures.pcap_reader import new_tuple
 from kafkaproto.explanation.text import Line, Segment
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.removed_versions import LABEL, is_removed
@@ -59,10 +60,10 @@ def exchange_line(
         asked = _cut(asked, max(room - len(came), room // 3))
         came = _cut(came, room - len(asked))
     return [
-        Segment("place", place),
-        Segment("name", api),
-        Segment("value", f" {asked}" if asked else ""),
-        Segment("note", came),
+        new_tuple(Segment, ("place", place)),
+        new_tuple(Segment, ("name", api)),
+        new_tuple(Segment, ("value", f" {asked}" if asked else "")),
+        new_tuple(Segment, ("note", came)),
     ]
 
 

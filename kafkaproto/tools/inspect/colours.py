@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gc
+import io
 import os
 import shlex
 import shutil
@@ -28,6 +30,19 @@ _STYLES = {
     "removed": "red",
     "changed": "yellow",
 }
+
+
+@contextmanager
+def bulk_output() -> Iterator[None]:
+    """Prepare for long output: buffer it even under PYTHONUNBUFFERED, and collect garbage less often."""
+    if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout is sys.__stdout__:
+        sys.stdout.reconfigure(write_through=sys.stdout.isatty())
+    thresholds = gc.get_threshold()
+    gc.set_threshold(100_000)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*thresholds)
 
 
 def wants_colours() -> bool:

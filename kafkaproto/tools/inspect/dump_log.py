@@ -183,7 +183,9 @@ def _dump_batches(path: Path, options: argparse.Namespace, codec: SchemaSet, out
             output.batch(position, batch)
             if not batch.is_valid:
                 report(position, f"the checksum is {batch.checksum}, the header says {batch.crc}")
-            if contents or options.deep_iteration:
+            if payloads := renderer.plain_payloads(batch):
+                output.plain_records(payloads)
+            elif contents or options.deep_iteration:
                 for reason in _dump_records(batch, renderer, contents, output):
                     report(position, reason)
         invalid = 0 if options.max_bytes is not None else file.size - file.position

@@ -10,6 +10,7 @@ from typing import Protocol
 
 from kafkaproto.records.batch import COMPRESSION_MASK, LOG_APPEND_TIME, MAGIC, RecordBatch
 from kafkaproto.records.compression import Compression
+from kafkaproto.records.record import Record
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
 from kafkaproto.tools.inspect.dump_records import RenderedRecord
@@ -22,6 +23,7 @@ class Output(Protocol):
     def file(self, path: Path) -> None: ...
     def batch(self, position: int, batch: RecordBatch) -> None: ...
     def record(self, batch: RecordBatch, shown: RenderedRecord) -> None: ...
+    def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None: ...
     def index_entry(self, entry: Mapping[str, int]) -> None: ...
     def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None: ...
 
@@ -103,6 +105,16 @@ class TextOutput:
             content += f" {shown.marker}"
         sys.stdout.write(f"|{start}{visible(content)}\n" if start or content else "\n")
 
+    def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
+        lines = [
+            f"| offset: {record.offset} CreateTime: {record.timestamp} keySize: -1 "
+            f"valueSize: {len(record.value or b'')} sequence: -1 headerKeys: [] payload: {payload}\n"
+            if self._with_metadata
+            else f"| payload: {payload}\n"
+            for record, payload in payloads
+        ]
+        sys.stdout.write("".join(lines))
+
     def index_entry(self, entry: Mapping[str, int]) -> None:
         self._print(" ".join(f"{key}: {value}" for key, value in entry.items()))
 
@@ -166,6 +178,13 @@ class JsonOutput:
         value |= {"marker": shown.marker} if shown.marker else {}
         value |= {"error": shown.error} if shown.error else {}
         self._print("record", value)
+
+    def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
+        sys.stdout.writelines(
+            f'{{"record":{{"offset":{record.offset},"timestamp":{record.timestamp},"keySize":-1,'
+            f'"valueSize":{_size(record.value)},"sequence":-1,"headerKeys":[],"payload":{payload}}}}}\n'
+            for record, payload in payloads
+        )
 
     def index_entry(self, entry: Mapping[str, int]) -> None:
         self._print("entry", dict(entry))

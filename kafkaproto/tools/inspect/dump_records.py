@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import NamedTuple
 
-from kafkaproto.codec import Codec
+from kafkaproto.codec import Read
 from kafkaproto.config.secrets import HIDDEN, hide_in_form
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.jsonform import JsonValue
@@ -14,6 +14,7 @@ from kafkaproto.layout.text import read_text
 from kafkaproto.message_codec import codec_of
 from kafkaproto.messages import EndTxnMarker, RegisterControllerRecord
 from kafkaproto.messages.base import Message
+from kafkaproto.native import backend
 from kafkaproto.protocol.prefixes import (
     METADATA_FRAME_VERSION,
     ControlRecordType,
@@ -21,7 +22,7 @@ from kafkaproto.protocol.prefixes import (
     decode_metadata_record,
 )
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from kafkaproto.records.batch import CONTROL, RecordBatch
+from kafkaproto.records.batch import CONTROL, MAGIC, RecordBatch
 from kafkaproto.records.entries import decode_control_record
 from kafkaproto.records.record import Record
 from kafkaproto.schema.names import snake_case
@@ -42,17 +43,21 @@ _METADATA_FRAME = bytes([METADATA_FRAME_VERSION])
 _PREFIX_BYTES = 3
 """Frame version, type and version of a metadata record, if each is below 128."""
 
+if backend == "native":
+    from kafkaproto.native._native import plain_json
+else:
+
+    def plain_json(value: object, /) -> str:
+        """Compact JSON, or an empty string unless that is printable ASCII."""
+        text = _json(value)
+        return text if text.isascii() and text.isprintable() else ""
+
+
 _json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
 
 
-class _RecordType(NamedTuple):
-    """What is looked up once for each type and version of metadata record."""
-
-    codec: Codec
-    name: str
-    version: int
-    text: str
-    may_hold_secrets: bool
+_RecordType = tuple[Read, Callable[[Message], dict[str, JsonValue]], str, bool]
+"""For a type and version of metadata record: its converters, the start of its payload, and whether it has secrets."""
 
 
 @dataclass(slots=True)
@@ -126,33 +131,48 @@ class Renderer:
         return RenderedRecord(record, sequence, control=text, data={"type": found.kind.name, "data": value})
 
     def _metadata(self, codec: SchemaSet, record: Record, sequence: int) -> RenderedRecord:
+        value = record.value or b""
         try:
-            (_, name, version, text, has_secrets), message, form = self._decode(codec, record.value or b"")
+            found = decode_metadata_record(codec, value)
+            message, version = found.message, found.version
+            form = codec.to_json(message, version)
         except KafkaProtoError as error:
             text = f"Error at {record.offset}, skipping. {error}"
             return RenderedRecord(record, sequence, payload=text, error=str(error))
-        if has_secrets:
-            self._hide(message, form)
+        self._hide(message, form)
+        name, prefix = snake_case(message.NAME).upper(), value[:_PREFIX_BYTES]
+        if prefix.isascii() and not isinstance(message, RegisterControllerRecord):
+            fast, start = codec_of(message.schema(), version), f'{{"type":"{name}","version":{version},"data":'
+            self._types[prefix] = fast.read, fast.to_json, start, may_hold_secrets(message.NAME)
         data: JsonValue = {"type": name, "version": version, "data": form}
-        payload = f"{text}{_json(form) if form else '{}'}}}"
-        return RenderedRecord(record, sequence, "", None, payload, data, decommission_marker(message))
+        return RenderedRecord(record, sequence, payload=_json(data), data=data, marker=decommission_marker(message))
 
-    def _decode(self, schemas: SchemaSet, value: bytes) -> tuple[_RecordType, Message, dict[str, JsonValue]]:
-        prefix = value[:_PREFIX_BYTES]
+    def plain_payloads(self, batch: RecordBatch) -> list[tuple[Record, str]]:
+        """The fast path: each record of an ordinary metadata batch, with its payload as printable ASCII.
+
+        Empty if a record needs `render`: it is invalid, unusual, the first of its type, or may have a marker.
+        """
+        types, payloads, hidden = self._types, [], self.hidden
+        if not types or batch.attributes or batch.base_sequence >= 0 or batch.magic != MAGIC:
+            return []
         try:
-            kind = self._types[prefix]
-            message, end = kind.codec.read(value, _PREFIX_BYTES)
-            if end == len(value):
-                return kind, message, kind.codec.to_json(message)
-        except Exception:  # a new type, or an unusual or invalid record
+            for record in batch.records():
+                value = record.value or b""
+                read, to_json, start, has_secrets = types[value[:_PREFIX_BYTES]]
+                message, end = read(value, _PREFIX_BYTES)
+                form = to_json(message)
+                if has_secrets:
+                    self._hide(message, form)
+                text = plain_json(form)
+                if not text or end != len(value) or record.key is not None or record.headers:
+                    break
+                payloads.append((record, f"{start}{text}}}"))
+            else:
+                return payloads
+        except Exception:  # the compiled codecs may raise any error
             pass
-        found = decode_metadata_record(schemas, value)
-        message, version, name = found.message, found.version, snake_case(found.message.NAME).upper()
-        text = f'{{"type":"{name}","version":{version},"data":'
-        kind = _RecordType(codec_of(message.schema(), version), name, version, text, may_hold_secrets(message.NAME))
-        if prefix.isascii():
-            self._types[prefix] = kind
-        return kind, message, schemas.to_json(message, version)
+        self.hidden = hidden
+        return []
 
     def _coordinator(self, schemas: SchemaSet, topic: str, record: Record, sequence: int) -> RenderedRecord:
         from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record

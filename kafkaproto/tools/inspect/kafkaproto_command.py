@@ -16,6 +16,7 @@ from kafkaproto.errors import KafkaProtoError, UnknownMessageError
 from kafkaproto.native import backend
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import USAGE, OneLineParser
+from kafkaproto.tools.inspect.colours import bulk_output
 from kafkaproto.tools.inspect.command_completion import add_completion
 from kafkaproto.tools.inspect.command_explain import add_explain
 from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
@@ -62,8 +63,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     Raises ``SystemExit`` for help, and for arguments that argparse refuses.
     """
     if isinstance(sys.stdout, io.TextIOWrapper):
-        # Characters that the terminal can't show are escaped. They may come from anywhere.
-        sys.stdout.reconfigure(errors="backslashreplace")
+        sys.stdout.reconfigure(errors="backslashreplace")  # input may hold characters that stdout cannot encode
     given = sys.argv[1:] if argv is None else list(argv)
     if given and given[0].startswith("kafka-"):
         from importlib.metadata import distribution
@@ -90,6 +90,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         return _WRONG_INPUT
 
 
+@bulk_output()
 def _run(arguments: argparse.Namespace) -> int:
     sources = [*arguments.first_schemas, *arguments.schemas]
     overlays = [*arguments.first_overlays, *arguments.overlays]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import sys
 
 from kafkaproto.tools.runner import print_error
 
@@ -21,4 +22,5 @@ def add_show_secrets(parser: argparse.ArgumentParser) -> None:
 def report_hidden(tool: str, number: int) -> None:
     """Say on stderr how many values were hidden, if any were."""
     if number:
+        sys.stdout.flush()
         print_error(tool, f"hidden: {number} {'value' if number == 1 else 'values'}; {_OPTION} shows them")

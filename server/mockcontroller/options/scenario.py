@@ -8,6 +8,7 @@ a file may have.
 
 from __future__ import annotations
 
+import logging
 import os
 from collections.abc import Mapping
 from pathlib import Path
@@ -55,6 +56,8 @@ def read_scenario(name: str) -> dict[str, Any]:
     options = found.get("options", {})
     if unknown or not isinstance(options, dict) or "scenario" in options:
         raise OptionError(f"--scenario {name}: it has 'about', and the table [options] without another scenario")
+    if not options:
+        logging.getLogger("mockcontroller.options").warning("--scenario %s sets no options", name)
     for option, value in options.items():
         # A relative path that the working directory lacks is looked up beside the scenario.
         is_path = option in OPTIONS and OPTIONS[option].type is PATH and isinstance(value, str)
