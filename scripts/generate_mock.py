@@ -8,7 +8,6 @@ finds that something drifted, else 0.
 
 from __future__ import annotations
 
-import re
 import subprocess
 import sys
 import textwrap
@@ -170,8 +169,8 @@ def running() -> str:
 
 
 def _item(option: Option) -> str:
-    """The form of its value, and unless that says all, the beginning of what the page says."""
-    says = "" if "|" in option.metavar else f": {re.split(r'[;:,] ', option.help)[0]}"
+    """The option's value and summary. The summary is its help text up to the first semicolon."""
+    says = f": {option.help.partition('; ')[0]}"
     line = f"* ``{option.name}`` {option.metavar}".rstrip() + says
     return textwrap.fill(line, 120, initial_indent="    ", subsequent_indent="      ") + "\n"
 

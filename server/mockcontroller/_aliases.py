@@ -260,6 +260,7 @@ NAMES = {
         "FaultNeverMetError": "FaultNotTriggeredError",
     },
     "mockcontroller.embedded.json_views": {"explained": "explain_received"},
+    "mockcontroller.embedded.node": {"ForClients": "mockcontroller.embedded.handle:_Handle"},
     "mockcontroller.embedded.portal": {
         "InItsRun": "Portal",
         "in_a_thread": "run_in_thread",

@@ -56,7 +56,7 @@ def test_its_life_at_a_real_controller(real_controller: RealController, controll
         }
         wait_until(lambda: fates(real_controller, controller_id) == before, f"{before} in the log")
         assert process.end() == (0, "")
-        assert "stopped: the controller let it go" in process.log()
+        assert "stopped: controlled shutdown completed" in process.log()
     wait_until(lambda: fates(real_controller, controller_id) == [*before, "fenced"], f"{before}, then fenced")
 
 
@@ -98,7 +98,7 @@ def test_it_registers_as_a_real_broker_of_each_release(
         wait_until(lambda: len(fates(controller, 2)) == 2, "its records are on the disk")
         assert registration(controller, 2) == registration(controller, 1)
         assert process.end() == (0, "")
-        assert "stopped: the controller let it go" in process.log()
+        assert "stopped: controlled shutdown completed" in process.log()
 
 
 def cordoned(controller: RealController, broker_id: int, folder: Path) -> list[list[str]]:
@@ -151,7 +151,7 @@ def test_a_real_controller_starts_again(make_real_controller: Callable[..., Real
         controller.restart()
         # What it was told before its end: it is unfenced as long as it is heard of.
         assert process.end() == (0, "")
-        assert "stopped: the controller let it go" in process.log()
+        assert "stopped: controlled shutdown completed" in process.log()
     wait_until(lambda: fates(controller, 5)[-1] == "fenced", "it is fenced in the log")
     epochs = {one.message.broker_epoch for one in records(controller) if isinstance(one.message, RegisterBrokerRecord)}
     assert (fates(controller, 5)[0], fates(controller, 5).count("registered"), epochs) == ("registered", 1, {epoch})

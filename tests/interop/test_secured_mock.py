@@ -58,12 +58,17 @@ def test_who_gets_in_by_tls_and_why_others_do_not(
     wrong = {**read_properties(Path(logins.client_properties)), **build_sasl_properties("alice", "wrong", ["PLAIN"])}
     # Java goes on trying where one side speaks no TLS.
     short = {"request.timeout.ms": "2000", "default.api.timeout.ms": "2000"}
-    no_ca, no_tls = "it doesn't accept this listener's certificate", "it speaks no TLS, and this listener takes nothing"
+    no_ca, no_tls = "it doesn't accept this listener's certificate", "it does not use TLS, which this listener requires"
     cases: list[tuple[str, Mapping[str, str], str, str]] = [
-        (logins.bootstrap, wrong, "SaslAuthenticationException", "its login by PLAIN failed: 'alice' gave a wrong"),
+        (
+            logins.bootstrap,
+            wrong,
+            "SaslAuthenticationException",
+            "its PLAIN authentication failed: 'alice' sent an invalid",
+        ),
         (secured(**good), tls | strangers.trust(), REFUSED, no_ca),
         (secured(**expired), tls | trust, REFUSED, no_ca),
-        (secured(REQUIRED, **good), tls | trust | expired, REFUSED, "its certificate is refused: certificate has exp"),
+        (secured(REQUIRED, **good), tls | trust | expired, REFUSED, "its certificate is rejected: certificate has exp"),
         (secured(REQUIRED, **good), tls | trust, REFUSED, "it has no certificate, and this listener requires one"),
         (secured(**good), short, "TimeoutException", no_tls),
         (plain, tls | trust | short, "TimeoutException", "it looks like TLS (a ClientHello), and this listener is"),

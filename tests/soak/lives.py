@@ -89,11 +89,11 @@ class Life:
         options: MockOptions = {**self.options, "data_dir": folder}
         if (folder / UNFINISHED_COPY).exists():
             before = fingerprints(folder)
-            with pytest.raises(DirectoryError, match="holds a copy that isn't finished"), running(data_dir=folder):
+            with pytest.raises(DirectoryError, match="holds an unfinished copy"), running(data_dir=folder):
                 pass
             assert fingerprints(folder) == before
         elif "from_" in options and (folder / "meta.properties").exists():
-            with pytest.raises(DirectoryError, match="leave out --from"), running(**options):
+            with pytest.raises(DirectoryError, match="holds a log; omit"), running(**options):
                 pass
             del options["from_"]
         with running(**options) as one:

@@ -27,7 +27,7 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
 
-_TWICE: Refusal = (ErrorCode.INVALID_REQUEST, "the resource stands twice in the request")
+_TWICE: Refusal = (ErrorCode.INVALID_REQUEST, "duplicate resource in the request")
 
 
 def check_and_forward(
@@ -69,10 +69,10 @@ def check_names(
 ) -> None:
     """Raise ``ApiError`` for what no broker forwards, whatever the values are."""
     if resource.type not in KNOWN_TYPES:
-        raise ApiError(ErrorCode.INVALID_REQUEST, f"there is no resource type {resource.type}")
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"unknown resource type {resource.type}")
     for name, count in Counter(config.name for config in configs).items():
         if count > 1:
-            raise ApiError(ErrorCode.INVALID_REQUEST, f"{name} stands twice")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"duplicate config {name}")
     for config in configs:
         if config.value is None and not deletes(config):
             raise ApiError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")
@@ -83,7 +83,10 @@ def check_broker(node: NodeState, resource: Resource, wanted: Callable[[], NewVa
     if resource.type != ConfigResourceType.BROKER:
         return
     if resource.name and whole_number(resource.name, 32) != node.node_id:
-        text = f"broker {node.node_id} alters its own configs and those of all brokers, not of broker {resource.name!r}"
+        text = (
+            f"broker {node.node_id} can alter only its own configs and the cluster defaults, not those of broker "
+            f"{resource.name!r}"
+        )
         raise ApiError(ErrorCode.INVALID_REQUEST, text)
     # Imported only here, because the definitions take time to read.
     from mockcontroller.decisions.configs.rules import rules_of

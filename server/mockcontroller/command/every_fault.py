@@ -28,14 +28,14 @@ _NAME = f"{PROGRAM} {COMMAND}"
 EXIT_RIGHT, EXIT_WRONG, EXIT_USAGE = 0, 1, USAGE
 
 _DESCRIPTION = """\
-Runs a command of an admin client at a mock of three controllers: first undisturbed, then once for each
-request that it makes and each fault, always with a fresh cluster. The leader changes or dies, the connection
-is cut before or after the change was made, a follower refuses. It tells where the command went wrong: where
-it failed though the change was made, succeeded though it was not, stopped half way, or hung.
+Runs an admin client against a mock of three controllers: first without faults, then once for each fault at
+each of its requests, each time in a fresh cluster. The faults are a leader change, a leader crash, a connection
+dropped before or after the change, and a follower's rejection. It reports where the command failed although the
+change was made, succeeded although it was not, stopped halfway, or hung.
 
-In the command these words are replaced by what the cluster has:
+placeholders in the command:
   {bootstrap_controller}  the addresses of all controllers
-  {bootstrap_server}      those of brokers' listeners, over the same state
+  {bootstrap_server}      the broker listeners, over the same state
   {client_properties}     a file for --command-config, with --tls auto
   {directory:ID}          the directory id of that voter
 """
@@ -45,7 +45,7 @@ example:
   mock-controller every-fault --register 9990=4.0 -- \\
       kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990
 
-exit codes: 0 nothing was wrong, 1 something was, 2 wrong options, or the command fails without any fault.
+exit codes: 0 all cases passed, 1 a case failed, 2 invalid options, or the command fails without any fault.
 """
 
 
@@ -55,7 +55,7 @@ def main(argv: Sequence[str]) -> int:
     parser = build_parser()
     said = vars(parser.parse_args(own if command or {"-h", "--help"} & {*own} else []))
     if not command:
-        parser.error("say the command behind two dashes: every-fault -- COMMAND {bootstrap_controller}")
+        parser.error("expected a command after two dashes: every-fault -- COMMAND {bootstrap_controller}")
     forms = {name: said.pop(name) for name in ("form", "junit_xml", "html")}
 
     # What comes next is not needed for the help.
@@ -90,7 +90,7 @@ def _divided(argv: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
 
 
 _DEFAULTS = {
-    "nodes": "3000, 3001 and 3002, of --release and --behaviour",
+    "nodes": "3000, 3001 and 3002, with --release and --behaviour",
     "broker_listen": "any free port if the command has {bootstrap_server}",
 }
 """What is another default here than for a mock."""
@@ -109,26 +109,28 @@ def build_parser() -> argparse.ArgumentParser:
         allow_abbrev=False,
     )
     usual = Settings._field_defaults
-    group = parser.add_argument_group("what is tried")
+    group = parser.add_argument_group("cases")
     group.add_argument("--faults", metavar="FAULT,...", default=usual["faults"],
-                       help="the faults, in the words of --fault; behind an @ the only request that meets it, as in "
-                       "elect@UnregisterController#1, and with a plus two at once; default: %(default)s")  # fmt: skip
+                       help=("faults to inject, with the parameters of --fault; FAULT@REQUEST limits one to a request, "
+                       "as in elect@UnregisterController#1, and + combines two; default: %(default)s"))  # fmt: skip
     group.add_argument("--pairs", metavar="N", type=int, default=usual["pairs"],
-                       help="also try so many pairs of these faults, chosen at random; --seed chooses the same ones "
-                       "again; default: %(default)s")  # fmt: skip
+                       help=("also run this many random pairs of these faults; --seed repeats the choice; default: "
+                       "%(default)s"))  # fmt: skip
     group.add_argument("--repeat", metavar="N", type=int, default=usual["repeat"],
-                       help="try each case so often; what goes wrong is tried three times anyway, since some clients "
-                       "choose whom they ask at random; default: %(default)s")  # fmt: skip
+                       help=("runs per case; a failing case runs three times anyway, since some clients pick a node at "
+                       "random; default: %(default)s"))  # fmt: skip
     group.add_argument("--timeout", metavar="SECONDS", type=float, default=usual["timeout"],
-                       help="a command that takes longer hangs; Kafka's own give up after 60; "
-                       "default: %(default)g")  # fmt: skip
+                       help=("seconds after which a command counts as hung; Kafka's tools time out after 60; default: "
+                       "%(default)g"))  # fmt: skip
     group.add_argument("--jobs", metavar="N", type=int, default=usual["jobs"],
-                       help="so many commands may be busy at once; 1 is for those that disturb each other; "
-                       "default: the number of processors")  # fmt: skip
-    group = parser.add_argument_group("how it is told")
+                       help=("commands to run in parallel; use 1 if they interfere with each other; default: the "
+                       "number of CPUs"))  # fmt: skip
+    group = parser.add_argument_group("reports")
     group.add_argument("--format", dest="form", choices=("text", "json"), default="text", help="default: %(default)s")
-    group.add_argument("--junit-xml", metavar="FILE", help="write a file for CI servers too")
-    group.add_argument("--html", metavar="FILE", help="write a page too, which shows what was asked up to each fault")
+    group.add_argument("--junit-xml", metavar="FILE", help="also write a JUnit XML report")
+    group.add_argument(
+        "--html", metavar="FILE", help="also write an HTML report, with the requests that led to each fault"
+    )
     for heading, options in GROUPS.items():
         usable = [
             option._replace(otherwise=_DEFAULTS.get(option.name, option.otherwise))

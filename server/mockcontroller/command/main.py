@@ -24,38 +24,35 @@ if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
 
 _DESCRIPTION = """\
-Plays the active controller of a Kafka cluster in KRaft mode, in memory, so that kafka-cluster and
-other admin clients can be pointed at it with --bootstrap-controller.
+Simulates the active KRaft controller of a Kafka cluster, for admin clients and real nodes.
 
-When it is ready, one line of JSON is printed on stdout, and nothing else ever is:
-  {"event": "ready", "bootstrap_controller": "127.0.0.1:9093", "cluster_id": "...", "node_id": 3000}
-With --nodes it has the addresses of all nodes, and "nodes" says which is whose. With --broker-listen
-"bootstrap_server" has those for --bootstrap-server.
-The log goes to stderr, one line a request. SIGTERM or SIGINT ends it with exit 0.
+subcommands (each has its own --help):
+  explain-upgrade  report what blocks the upgrade of a real cluster, and plan it
+  every-fault      run a client once for each fault at each of its requests
+  serve            create clusters on demand over HTTP
+
+examples:
+  mock-controller --register 9990=4.0
+      Kafka 4.4 with the stale registration of a 4.0 controller
+  mock-controller --listen 127.0.0.1:0 --broker-listen 127.0.0.1:0
+      a controller and a broker listener on free ports
+  mock-controller --nodes 3000=4.2/patched,3001=4.2/vanilla --voters 3000,3001,3002
+      two nodes of a quorum of three
 """
 
 _EPILOG = """\
-examples:
-  mock-controller --register 9990=4.0
-      4.4 at its latest metadata.version, with a registration that a 4.0 controller left behind
-  mock-controller --release 4.2 --metadata-version 3.7-IV0 --register 9990=4.0
-      a patched 4.2 at the lowest metadata.version that has registrations: decommissioning marks
-  mock-controller --behaviour vanilla --metadata-version 4.3
-      plain 4.4 before unregistering is possible: the answer is UNSUPPORTED_VERSION
-  mock-controller --nodes 3000=4.2/patched,3001=4.2/vanilla --voters 3000,3001,3002 --register 3002=4.0
-      two nodes of a quorum of three; what a patched one marks, the unpatched one reads
-  mock-controller --listen 127.0.0.1:0 --log-format json
-      any free port (read it from the ready line), the log for a program
-  mock-controller explain-upgrade --help, for what in a real cluster's metadata blocks an upgrade
-  mock-controller every-fault --help, for what a client makes of faults at each of its requests
-  mock-controller serve --help, for one process that makes clusters when a program in any language asks
+output:
+  Once clients can connect, stdout gets one line of JSON and nothing else:
+    {"event": "ready", "bootstrap_controller": "127.0.0.1:9093", "cluster_id": "...", "node_id": 3000}
+  --nodes adds "nodes", and --broker-listen adds "bootstrap_server". The log goes to stderr, one line
+  per request. SIGTERM or SIGINT stops the mock with exit code 0.
 
-the life of a controller's registration:
-  active, decommissioned, unregistered. A registration never expires, so one that is left behind by a
-  controller that is gone blocks upgrades. Decommissioning marks it: it no longer counts, and may still be
-  listed. Unregistering deletes it, from metadata.version 33 (4.4-IV2) on. A controller that still runs or
-  comes back registers anew, and counts again: stop the process first. A live one that is marked stays
-  marked until it restarts, and meanwhile the cluster may finalize what it can't run.
+controller registrations:
+  The states are active, decommissioned, unregistered. A stale registration never expires and blocks upgrades.
+  Decommissioning marks it: it no longer counts, but may still be listed. Unregistering deletes it, from
+  metadata.version 33 (4.4-IV2) on. A controller that still runs or restarts registers again, so
+  stop the process first. A running controller that is marked stays marked until it restarts, and
+  meanwhile the cluster may finalize levels that it does not support.
 """
 
 
@@ -80,6 +77,7 @@ def build_parser() -> argparse.ArgumentParser:
     """The parser for the options of the command."""
     parser = _Parser(
         prog=PROGRAM,
+        usage="%(prog)s [explain-upgrade | every-fault | serve] [OPTIONS]",
         description=_DESCRIPTION,
         allow_abbrev=False,
     )
@@ -97,7 +95,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if arguments and not arguments[0].startswith("-"):
         from mockcontroller.options.faults import suggest_name
 
-        build_parser().error(f"there is no such command{suggest_name(arguments[0], COMMANDS)}")
+        build_parser().error(f"unknown command{suggest_name(arguments[0], COMMANDS)}")
     # Until the ready line there is hardly any garbage, and to look for it would take a twelfth of the start.
     gc.disable()
     try:

@@ -28,16 +28,16 @@ PROGRAM = "mock-broker"
 EXIT_FAILED = 1
 
 _DESCRIPTION = """\
-Plays a broker of a Kafka cluster in KRaft mode towards its controllers, mock-controller or real ones:
-it registers, is unfenced, heartbeats, and on SIGTERM or SIGINT shuts down controlled. It has no
+Simulates a KRaft broker for mock or real controllers: it registers, is unfenced, sends heartbeats,
+and performs a controlled shutdown on SIGTERM or SIGINT. It has no
 partitions and reads no metadata, and nothing listens at the addresses that it registers.
 
 When it is unfenced, one line of JSON is printed on stdout, and nothing else ever is:
   {"event": "ready", "state": "unfenced", "broker_id": 1, "broker_epoch": 5, "cluster_id": "...",
    "registration_version": 4, "static_configs": null}
-With --stay-fenced it is printed at the first heartbeat's answer, and "state" is "registered".
-The log goes to stderr. Exit codes: 0 stopped by a signal, and let go by the controller or not
-registered any more; 1 not registered, or not let go in time; 2 wrong options.
+With --stay-fenced it is printed at the first heartbeat response, and "state" is "registered".
+The log goes to stderr. Exit codes: 0 after a controlled shutdown, or if it was no longer registered;
+1 if registration failed or the shutdown timed out; 2 for invalid options.
 """
 
 _EPILOG = """\
@@ -52,25 +52,23 @@ examples:
       as the brokers of Kafka 4.4.0 register: without static configs
 
 static configs:
-  From version 6 of BrokerRegistration on a broker tells what its server.properties and Kafka's
-  defaults make of each config, so that a controller can say which brokers a metadata.version would
-  leave with a value that it doesn't allow. Sensitive configs go by name, without their value;
-  names that no definition knows are not told; the definitions are 4.4.0's, whatever --release says,
-  and those of --config-constraints.
-  Kafka 4.4.0 and earlier, and mock-controller without --static-configs, negotiate version 4 or lower:
-  then nothing of it is told.
+  From BrokerRegistration version 6 on, a broker reports the effective value of each config, so that a
+  controller can check them against a metadata.version. Sensitive configs are reported without values,
+  and undefined ones not at all. The definitions are those of 4.4.0, whatever --release is, and those
+  of --config-constraints. Kafka 4.4.0 and earlier, and mock-controller without --static-configs,
+  negotiate version 4 or lower, which has no static configs.
 
 cordoned log directories (KIP-1066):
-  cordoned.log.dirs, in --config or by --override, names some of log.dirs, or * for all. Each heartbeat
-  tells their ids, and none is told too, from metadata.version 30 (4.3-IV0) on and in releases that have
-  them; BrokerRegistration tells them from version 5 on.
+  cordoned.log.dirs, in --config or --override, names entries of log.dirs, or * for all. Heartbeats report
+  their ids, even an empty list, from metadata.version 30 (4.3-IV0) on in releases that support them.
+  BrokerRegistration reports them from version 5 on.
 
-the life of a broker:
-  registered, fenced; unfenced once it has caught up; fenced again 9 s after its last heartbeat.
-  A new start registers again under a new broker epoch, once the session of the last one is over,
-  even if that was let go: for up to 9 s the controller refuses it (DUPLICATE_BROKER_REGISTRATION),
-  and it tries for 60 s. One that is unregistered while it runs is refused (STALE_BROKER_EPOCH) and
-  does not register again by itself, as a real one.
+broker lifecycle:
+  A broker registers fenced, is unfenced once it has caught up, and is fenced 9 s after its last heartbeat.
+  A restart gets a new broker epoch once the previous session has expired, even after a controlled
+  shutdown: the controller responds with DUPLICATE_BROKER_REGISTRATION for up to 9 s, and the broker retries
+  for 60 s. Like a real one, a broker that is unregistered while it runs gets STALE_BROKER_EPOCH and does
+  not register again.
 """
 
 
@@ -88,18 +86,18 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument("--id", metavar="ID", dest="broker_id", type=_int,
                         help="broker id; default: node.id of --config")  # fmt: skip
     parser.add_argument("--config", metavar="FILE",
-                        help="a broker's server.properties; directories of log.dirs that are formatted give cluster "
-                        "id and directory ids; default: none")  # fmt: skip
+                        help=("a broker's server.properties; formatted log.dirs supply the cluster id and directory "
+                        "ids; default: none"))  # fmt: skip
     parser.add_argument("--override", metavar="NAME=VALUE", action="append", default=[],
-                        help="a property that goes before --config's; may be repeated")  # fmt: skip
+                        help="override a property of --config; may be repeated")  # fmt: skip
     parser.add_argument("--command-config", "-c", metavar="FILE",
-                        help="as for Kafka's tools: client properties, for controllers with TLS or logins")  # fmt: skip
+                        help="client properties, as for Kafka's tools, for controllers with TLS or SASL")  # fmt: skip
     parser.add_argument("--listener", metavar="[NAME://]HOST:PORT", action="append", default=[],
-                        help="address that it registers, its name PLAINTEXT unless said; may be repeated; default: "
-                        "advertised.listeners or listeners of --config, else PLAINTEXT://127.0.0.1:9092")  # fmt: skip
+                        help=("listener to register, named PLAINTEXT by default; may be repeated; default: "
+                        "advertised.listeners or listeners of --config, else PLAINTEXT://127.0.0.1:9092"))  # fmt: skip
     parser.add_argument("--cluster-id", metavar="TEXT",
-                        help="must be the cluster's own; default: what log.dirs or else the controllers say, which "
-                        "they do from metadata.version 15 (3.7-IV0) on")  # fmt: skip
+                        help=("id of the cluster; default: from log.dirs, or from the controllers, which report it "
+                        "from metadata.version 15 (3.7-IV0) on"))  # fmt: skip
     parser.add_argument("--release", metavar="RELEASE", default="4.4",
                         help="release whose feature ranges it registers, and whose heartbeats it sends: 4.0 to 4.4; "
                         "default: %(default)s")  # fmt: skip
@@ -107,12 +105,12 @@ def build_parser() -> argparse.ArgumentParser:
                         help="highest version of BrokerRegistration, 0 to 6; default: %(default)s, or the highest "
                         "that the controller has")  # fmt: skip
     parser.add_argument("--config-constraints", metavar="FILE",
-                        help="as mock-controller's: the configs that this file defines are told as well; what it "
-                        "allows is not looked at; default: Kafka's own configs")  # fmt: skip
+                        help=("also report the configs that this constraints file defines; its rules are not checked; "
+                        "default: Kafka's own configs"))  # fmt: skip
     parser.add_argument("--stay-fenced", action="store_true", help="never ask to be unfenced")
     parser.add_argument("--shutdown-timeout", metavar="SECONDS", type=_seconds, default=10.0,
-                        help="wait so long to be let go; a second signal ends it at once; "
-                        "default: %(default)g")  # fmt: skip
+                        help=("how long to wait for a controlled shutdown; a second signal exits at once; default: "
+                        "%(default)g"))  # fmt: skip
     parser.add_argument("--log-format", choices=("text", "json"), default="text", help="default: %(default)s")
     parser.add_argument("--log-level", choices=("debug", "info", "warning", "error"), default="info",
                         help="default: %(default)s")  # fmt: skip
@@ -121,7 +119,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 def _int(text: str) -> int:
     if not (text.isascii() and text.isdigit()) or int(text) >= 2**31:
-        raise argparse.ArgumentTypeError(f"not a whole number from 0 on: {text!r}")
+        raise argparse.ArgumentTypeError(f"expected a non-negative integer, got {text!r}")
     return int(text)
 
 
@@ -132,7 +130,7 @@ def _seconds(text: str) -> float:
         value = -1.0
     # Written this way round so that NaN is refused too.
     if not 0 <= value < float("inf"):
-        raise argparse.ArgumentTypeError(f"not a number of seconds: {text!r}")
+        raise argparse.ArgumentTypeError(f"expected a number of seconds, got {text!r}")
     return value
 
 

@@ -71,7 +71,7 @@ class Process:
         except ValueError as error:
             raise OptionError(f"--control: {error}") from None
         if not self._said["control_token"] and not is_loopback(address.host):
-            raise OptionError(f"--control {address}: other machines can reach that; give a --control-token too")
+            raise OptionError(f"--control {address}: a non-loopback address requires --control-token")
 
     def run(self, plan: Plan | None) -> int:
         """Run what the plan says until a signal comes. Returns the exit code."""
@@ -101,7 +101,7 @@ class Process:
                     _print_ready(served)
                 outer.cancel_scope.cancel()
             for fault in served.take_unmet_faults():
-                logging.getLogger("mockcontroller").warning("no request met the fault %s", fault)
+                logging.getLogger("mockcontroller").warning("no request triggered the fault %s", fault)
         return 0
 
     def _made(self, plan: Plan | None) -> Service:

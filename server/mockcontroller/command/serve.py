@@ -16,12 +16,12 @@ _MOST_OPEN = 100_000
 """So many files and connections may be open, if the system allows it. An idle cluster of one node has one."""
 
 _DESCRIPTION = """\
-Runs without a cluster, and makes, disturbs and ends clusters when a program asks for that over HTTP.
-A cluster takes milliseconds then, so that each test can have one of its own, in any language.
+Creates and controls clusters on HTTP requests. A cluster starts in milliseconds, so each test, in any
+language, can have its own.
 
 When it is ready, one line of JSON is printed on stdout:
   {"event": "ready", "control": "http://127.0.0.1:40123"}
-GET /openapi.json there describes all requests. The same port on an ordinary mock: mock-controller --control.
+GET /openapi.json describes all routes. mock-controller --control adds the same port to an ordinary mock.
 """
 
 _EPILOG = """\

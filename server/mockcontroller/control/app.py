@@ -93,7 +93,7 @@ async def serve(
             try:
                 await serve_http(_app(clusters, guard), config)  # type: ignore[arg-type]
             except Exception:
-                _log.exception("the control port failed, and begins anew")
+                _log.exception("the control port failed and is restarting")
     finally:
         with trio.CancelScope(shield=True):
             await opened.aclose()
@@ -137,7 +137,7 @@ async def _refused(_: Request, error: Exception) -> Response:
     """The answer to a request that is wrong, or can't be served now."""
     if isinstance(error, HTTPException):
         detail = (
-            "there is no such request; GET /openapi.json has all" if error.status_code in (404, 405) else error.detail
+            "unknown route; GET /openapi.json lists all routes" if error.status_code in (404, 405) else error.detail
         )
         return JSONResponse({"error": detail}, error.status_code, error.headers)
     status = next(status for kind, status in _STATUS.items() if isinstance(error, kind))
@@ -158,7 +158,7 @@ async def _arguments(run: Callable[..., object], request: Request) -> dict[str, 
             known = ", ".join(
                 annotation for annotation in types if annotation != "body" and annotation not in request.path_params
             )
-            raise OptionError(f"{name}: not a word of this query; {f'it has {known}' if known else 'it has none'}")
+            raise OptionError(f"{name}: unknown or repeated query parameter; expected {known or 'none'}")
         said[name] = value
     found = {name: _read(name, value, types[name]) for name, value in said.items()}
     return {**found, "body": await _body(request)} if "body" in types else found
@@ -183,5 +183,5 @@ async def _body(request: Request) -> dict[str, Any]:
     except ValueError as error:
         raise OptionError(f"request body: {error}") from None
     if not isinstance(body, dict):
-        raise OptionError("the body has to be a JSON object, as {}")
+        raise OptionError("the body must be a JSON object, such as {}")
     return body

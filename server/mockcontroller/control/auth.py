@@ -42,15 +42,15 @@ class Guard:
         host = request.headers.get("host", "")
         if self._token is None:
             if host not in self._hosts:
-                raise HTTPException(403, f"the host {host!r} is not this port: call it {min(self._hosts)}")
+                raise HTTPException(403, f"invalid Host header {host!r}: expected {min(self._hosts)}")
         else:
             said = request.headers.get("authorization", "")
             if not hmac.compare_digest(said.encode(), f"Bearer {self._token}".encode()):
-                raise HTTPException(401, "the header Authorization has to be: Bearer, a blank and the token")
+                raise HTTPException(401, "missing or invalid Authorization header: expected Bearer TOKEN")
         origin = request.headers.get("origin")
         if origin is not None and origin != f"http://{host}":
-            raise HTTPException(403, f"the page of {origin!r} may not ask")
+            raise HTTPException(403, f"requests from the origin {origin!r} are not allowed")
         has_body = request.headers.get("content-length", "0") != "0" or "transfer-encoding" in request.headers
         form = request.headers.get("content-type", "").partition(";")[0].strip().lower()
         if (form or has_body) and request.method != "GET" and form != "application/json":
-            raise HTTPException(415, "the header Content-Type has to be application/json")
+            raise HTTPException(415, "the Content-Type header must be application/json")

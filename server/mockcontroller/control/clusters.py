@@ -85,7 +85,7 @@ class Clusters(Mapping[int, AsyncMockCluster]):
         except Exception:
             if number not in self._running:
                 raise
-            _log.exception("cluster %d has failed; the others go on", number)
+            _log.exception("cluster %d failed; the others keep running", number)
         finally:
             self._running.pop(number, None)
             ended.set()

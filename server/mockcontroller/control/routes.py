@@ -36,7 +36,7 @@ from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.faults.typed import FaultOptions
 from mockcontroller.options.faults import PARAMETERS, api_keys
-from mockcontroller.options.table import OptionError
+from mockcontroller.options.table import OptionError, name_keywords
 from mockcontroller.options.typed import AnyOptions
 
 T = TypeVar("T")
@@ -87,7 +87,8 @@ async def list_clusters(clusters: Clusters) -> list[ClusterShape]:
 @_serves("POST", "/clusters", 201)
 async def make_cluster(clusters: Clusters, body: AnyOptions) -> ClusterShape:
     """Start a cluster. The options are those of mock-controller, by their names in a program."""
-    number = await clusters.start(await plan_of_any(body))
+    with name_keywords():
+        number = await clusters.start(await plan_of_any(body))
     return cluster_shape(number, clusters[number].cluster)
 
 

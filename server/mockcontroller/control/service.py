@@ -28,7 +28,7 @@ class ControlService:
     ) -> None:
         """Raises `OptionError` for an address that other machines reach, if there is no token."""
         if not token and not is_loopback(address.host):
-            raise OptionError(f"--control {address}: other machines could reach it; give a --control-token")
+            raise OptionError(f"--control {address}: a non-loopback address requires --control-token")
         self._address = address
         self._token = token
         self._first = plan

@@ -80,7 +80,7 @@ class CommitPipeline:
                     await self._committer.commit(end_offset)
                     result = partial(self._acknowledge, end_offset)
                 except CommitFailedError as error:
-                    logger.warning("leadership is given up: %s", error)
+                    logger.warning("resigning leadership: %s", error)
                     result = partial(commit_failed)
                 # The next round looks at what is committed, so this result has to take effect first.
                 await self._task.do(partial(self._settle, term, result))

@@ -79,7 +79,9 @@ class RequestDispatcher:
                 and not state.permits(context, handler.operation)
             ):
                 return self._error(
-                    context, ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "the principal may not do this to the cluster"
+                    context,
+                    ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+                    "the principal lacks permission for this cluster operation",
                 )
             needs_leader = isinstance(handler, WriteHandler)
             if needs_leader and not state.is_active:
@@ -105,8 +107,8 @@ class RequestDispatcher:
         return self._write(result, context, promise)
 
     def _crashed(self, context: RequestContext, error: Exception) -> Reply:
-        logger.error("api key %d from %s failed", context.request.api_key, context.client.peer, exc_info=error)
-        return self._error(context, ErrorCode.UNKNOWN_SERVER_ERROR, "the mock failed; its log says how")
+        logger.error("API key %d from %s failed", context.request.api_key, context.client.peer, exc_info=error)
+        return self._error(context, ErrorCode.UNKNOWN_SERVER_ERROR, "internal error in the mock; see its log")
 
     def _forward(
         self, found: ForwardedRequest, context: RequestContext, promise: Promise[Reply]

@@ -19,7 +19,7 @@ import trio
 from mockcontroller.controller.promise import Promise
 from mockcontroller.state.raft import NotLeaderError
 
-ENDED = "the controller has ended"
+ENDED = "the controller has stopped"
 
 V = TypeVar("V")
 Work = Callable[[], Awaitable[None]]

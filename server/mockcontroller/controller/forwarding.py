@@ -75,7 +75,9 @@ async def _asked_elsewhere(node: NodeState, context: RequestContext) -> Reply | 
     if answer is None:
         return None
     if answer.response_data is None:
-        body = error_response(codec, request, ErrorCode(answer.error_code), "the active controller refused it")
+        body = error_response(
+            codec, request, ErrorCode(answer.error_code), "the active controller rejected the request"
+        )
     else:
         body = codec.decode_response(with_length(answer.response_data), request.api_key, request.api_version).body
     return Reply(body, request.api_version)

@@ -249,7 +249,7 @@ class Leadership:
             return
         self._resigning = True
         epoch = self._state.epoch
-        logger.info("this node leads and is no voter any more: it resigns")
+        logger.info("this node resigns: it is no longer a voter")
 
         def resign() -> None:
             self._resigning = False

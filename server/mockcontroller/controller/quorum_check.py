@@ -57,7 +57,7 @@ class QuorumCheck:
 
     def _give_up(self) -> None:
         if self._seconds_left() == 0:
-            logger.warning("this node resigns: no majority of the voters was heard of for %g s", self._timeout_s)
+            logger.warning("this node resigns: no fetch from a majority of the voters for %g s", self._timeout_s)
             # Where nobody can be asked for votes, the node leads on, and is looked at again.
             self.begin()
             self._resign()

@@ -96,7 +96,7 @@ class QuorumElection:
             return False
         if 2 * len(votes) <= len(node.voter_ids):
             missing = ", ".join(str(voter_id) for voter_id in node.voter_ids if voter_id not in votes)
-            logger.warning("this node can't lead: it needs votes of the voters %s, which run elsewhere", missing)
+            logger.warning("this node cannot lead: it needs votes from the remote voters %s", missing)
             return False
         await self._task.do(partial(self._lead, epoch))
         return raft.leader is not None

@@ -15,7 +15,6 @@ import trio
 from mockcontroller.embedded.handle import _AsyncHandle, _Handle, _SyncHandle
 from mockcontroller.embedded.node import (
     AsyncMockController,
-    ForClients,
     MockController,
     MockNode,
     bootstrap_server_of,
@@ -36,7 +35,7 @@ N = TypeVar("N", bound=MockNode)
 T = TypeVar("T")
 
 
-class Nodes(ForClients, _Handle, Generic[N]):
+class Nodes(_Handle, Generic[N]):
     """What a mock shows of its nodes, one or several. It may be asked from any thread."""
 
     _node_type: type[N]

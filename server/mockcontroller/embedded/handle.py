@@ -50,6 +50,22 @@ class _Handle:
         return self._cluster
 
     @property
+    def ca_file(self) -> str:
+        """The path of the certificate to trust, in PEM. Raises LookupError without ``tls="auto"``."""
+        return self._client_file("ca_file")
+
+    @property
+    def client_properties(self) -> str:
+        """For ``--command-config``: the path of Kafka's client properties. They log in as the first ``sasl_user``."""
+        return self._client_file("client_properties")
+
+    def _client_file(self, name: str) -> str:
+        found = self._cluster.client_files.get(name)
+        if found is None:
+            raise LookupError('the mock has no such file; start it with tls="auto"')
+        return found
+
+    @property
     def received(self) -> ReceivedRequests:
         """The requests that arrived."""
         raise NotImplementedError
@@ -61,7 +77,7 @@ class _Handle:
         """
         unmet = self._in_its_run(self._cluster.take_unmet_faults)
         if unmet:
-            raise FaultNotTriggeredError(f"no request met the fault {', nor '.join(unmet)}; {self._came()}")
+            raise FaultNotTriggeredError(f"no request triggered the fault {', nor '.join(unmet)}; {self._came()}")
 
     def _set_fault(self, api: str | int | None, words: FaultOptions) -> Fault:
         from mockcontroller.faults.fault import Fault
@@ -76,16 +92,16 @@ class _Handle:
     def _awaited(self, what: str | int | Callable[[], T]) -> tuple[Callable[[], Any], Callable[[], str]]:
         """What finds it, if it is there, and what says that it isn't."""
         if callable(what):
-            return what, lambda: "what was waited for didn't come"
+            return what, lambda: "the condition did not become true"
         from mockcontroller.options.faults import PARAMETERS, api_keys, suggest_name
 
         keys = api_keys()
         if what in keys or not isinstance(what, str):
             api = PARAMETERS["api"].read(what)
-            return lambda: self.received.first(keys[api]), lambda: f"no {api} came; {self._came()}"
+            return lambda: self.received.first(keys[api]), lambda: f"no {api} arrived; {self._came()}"
         records = [name for name in SchemaSet.bundled().names if not name.endswith(("Request", "Response"))]
         if what not in records:
-            raise OptionError(f"{what} is neither an api nor a record{suggest_name(what, (*keys, *records))}")
+            raise OptionError(f"{what} is neither an API nor a record type{suggest_name(what, (*keys, *records))}")
         return lambda: self._in_its_run(lambda: self._record(what)), lambda: f"no {what} was committed"
 
     def _record(self, name: str) -> Message | None:
@@ -97,7 +113,7 @@ class _Handle:
 
     def _came(self) -> str:
         counts = Counter(request.api for request in list(self.received))
-        return f"what came: {', '.join(f'{api} ({count})' for api, count in counts.items()) or 'nothing'}"
+        return f"received: {', '.join(f'{api} ({count})' for api, count in counts.items()) or 'nothing'}"
 
 
 class _SyncHandle(_Handle):
@@ -197,7 +213,7 @@ class _AnyFault:
         return lambda: self._fault.hits >= hits
 
     def _missing(self) -> str:
-        return f"{self._fault.hits} requests met the fault {self._fault}"
+        return f"{self._fault.hits} requests triggered the fault {self._fault}"
 
 
 class MockFault(_AnyFault):

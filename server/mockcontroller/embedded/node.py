@@ -23,33 +23,11 @@ def bootstrap_server_of(addresses: Iterable[Address]) -> str:
     """See `MockController.bootstrap_server`."""
     found = ",".join(map(str, addresses))
     if not found:
-        raise LookupError('the mock has no broker\'s listener; start it with broker_listen="127.0.0.1:0"')
+        raise LookupError('the mock has no broker listener; start it with broker_listen="127.0.0.1:0"')
     return found
 
 
-class ForClients:
-    """The files by which clients get in at a mock with ``tls="auto"``. Without that there is a LookupError."""
-
-    _cluster: Cluster
-
-    @property
-    def ca_file(self) -> str:
-        """The path of the certificate to trust, in PEM."""
-        return self._client_file("ca_file")
-
-    @property
-    def client_properties(self) -> str:
-        """For ``--command-config``: the path of Kafka's client properties. They log in as the first ``sasl_user``."""
-        return self._client_file("client_properties")
-
-    def _client_file(self, name: str) -> str:
-        found = self._cluster.client_files.get(name)
-        if found is None:
-            raise LookupError('the mock has no such file; start it with tls="auto"')
-        return found
-
-
-class MockNode(ForClients, _Handle):
+class MockNode(_Handle):
     """A mock controller that is running. Its methods may be called from the code that it was started for, at any
     time.
     """

@@ -35,7 +35,7 @@ from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.embedded.portal import run_in_thread, unwrap_exception_group
 from mockcontroller.node.plan import STORED, Plan
 from mockcontroller.options.scenario import with_scenario
-from mockcontroller.options.table import OPTIONS, OptionError, Scope
+from mockcontroller.options.table import OPTIONS, OptionError, Scope, name_keywords
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.node import AsyncMockController, MockController
@@ -51,59 +51,56 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     Options, of which ``docs/options.md`` says more (this list is written by ``make generate``):
 
     * ``listen`` HOST:PORT: address of the controller listener
-    * ``advertise`` HOST:PORT: address that clients are told
-    * ``broker_listen`` HOST:PORT: address of a broker's listener over the same state
-    * ``broker_advertise`` HOST:PORT: as --advertise
+    * ``advertise`` HOST:PORT: address advertised to clients
+    * ``broker_listen`` HOST:PORT: address of a broker listener over the same state
+    * ``broker_advertise`` HOST:PORT: advertised address of the broker listener
     * ``config`` FILE: a node's server.properties
-    * ``override`` NAME=VALUE: a setting that goes before --config's
-    * ``tls`` auto: auto
-    * ``tls_dir`` DIR: keep the files of --tls auto there
-    * ``sasl_user`` NAME=PASSWORD: have clients log in
-    * ``node_id`` ID: id of the node that it plays
+    * ``override`` NAME=VALUE: override a property of --config
+    * ``tls`` auto: enable TLS with a generated certificate
+    * ``tls_dir`` DIR: directory that keeps the files of --tls auto
+    * ``sasl_user`` NAME=PASSWORD: require SASL authentication and add this user
+    * ``node_id`` ID: id of the simulated node
     * ``cluster_id`` TEXT: id of the cluster
-    * ``release`` RELEASE: release of Kafka that it plays
+    * ``release`` RELEASE: Kafka release to simulate
     * ``metadata_version`` VERSION: finalized metadata.version
-    * ``register`` ID=RELEASE[@HOST:PORT]: start with a registration that a controller of that release (3.7 to 4.4) left
-      behind
-    * ``scenario`` NAME|FILE
-    * ``quorum`` dynamic|static
+    * ``register`` ID=RELEASE[@HOST:PORT]: start with a stale controller registration of that release (3.7 to 4.4)
+    * ``scenario`` NAME|FILE: start from a built-in scenario or a TOML file of options
+    * ``quorum`` dynamic|static: kind of quorum
     * ``voters`` ID,...: voter set at the start
-    * ``absent_voters`` up|down
-    * ``killed`` ID,...: of --nodes
-    * ``static_voters`` ID,...: this node's own controller.quorum.voters
-    * ``controller_quorum_fetch_timeout_ms`` N: so long the other voters go on naming a leader that was killed
-    * ``data_dir`` DIR: keep the log there
+    * ``absent_voters`` up|down: how voters that never start behave
+    * ``killed`` ID,...: nodes of --nodes that crash once all have registered
+    * ``static_voters`` ID,...: this node's controller.quorum.voters
+    * ``controller_quorum_fetch_timeout_ms`` N: how long followers wait for a dead leader before they start an election
+    * ``data_dir`` DIR: keep the log in this directory, in Kafka's format
     * ``from_`` DIR: start with a copy of a cluster's metadata
-    * ``from_controller`` HOST:PORT,...: as --from
-    * ``metadata_log_segment_bytes`` N: a new segment is begun before one grows beyond
-    * ``metadata_log_max_record_bytes_between_snapshots`` N: a snapshot is written after so much of the log
-    * ``metadata_log_max_snapshot_interval_ms`` N: a snapshot is written after so long
-    * ``metadata_max_retention_bytes`` N: most that snapshots and log may have
-    * ``broker_session_timeout_ms`` N: a broker that is not heard of for so long is fenced
-    * ``auto_leader_rebalance_enable``: give leadership back to the first replica of a partition once that is in sync
-      again
-    * ``leader_imbalance_check_interval_seconds`` N: how often it is given back
-    * ``unclean_leader_election_interval_ms`` N: how often a leader that is not in sync is elected for partitions
-      without one
-    * ``num_partitions`` N: partitions of a new topic that names no number
-    * ``default_replication_factor`` N: replicas of a new topic that names no number
-    * ``behaviour`` patched|vanilla
-    * ``encoding`` A+G|A
-    * ``guards`` static,live|none
+    * ``from_controller`` HOST:PORT,...: start with a copy of a running cluster's metadata
+    * ``metadata_log_segment_bytes`` N: maximum size of a log segment
+    * ``metadata_log_max_record_bytes_between_snapshots`` N: bytes of log after which a snapshot is written
+    * ``metadata_log_max_snapshot_interval_ms`` N: time after which a snapshot is written if the log has grown
+    * ``metadata_max_retention_bytes`` N: maximum size of log and snapshots
+    * ``broker_session_timeout_ms`` N: time without a heartbeat after which a broker is fenced
+    * ``auto_leader_rebalance_enable``: move leadership back to the preferred replica once it is in sync
+    * ``leader_imbalance_check_interval_seconds`` N: interval of preferred leader elections
+    * ``unclean_leader_election_interval_ms`` N: interval of unclean elections
+    * ``num_partitions`` N: default partition count of a new topic
+    * ``default_replication_factor`` N: default replication factor of a new topic
+    * ``behaviour`` patched|vanilla: fork or stock Kafka
+    * ``encoding`` A+G|A: how a registration is decommissioned
+    * ``guards`` static,live|none: which controllers cannot be removed
     * ``escalate``: from metadata.version 33 on delete the registration instead of marking it
-    * ``authorizer`` none|standard
-    * ``super_users`` PRINCIPAL;...: who may do everything
-    * ``allow_everyone_if_no_acl_found``: as allow.everyone.if.no.acl.found
-    * ``static_configs``: take BrokerRegistration up to version 6
-    * ``overlay`` FOLDER|JAR
-    * ``config_validation`` on|off
-    * ``config_constraints`` FILE: what values configs may have from which metadata.version on
-    * ``topic`` NAME[:PARTITIONS]: start with that topic
-    * ``fault`` 'API WORD=VALUE ...': have requests meet a fault
-    * ``max_frame_bytes`` N: largest request
-    * ``max_connections`` N: connections open at once
+    * ``authorizer`` none|standard: the authorizer
+    * ``super_users`` PRINCIPAL;...: principals with every permission
+    * ``allow_everyone_if_no_acl_found``: allow access to resources that have no ACL
+    * ``static_configs``: accept the static configs of brokers (draft KIP)
+    * ``overlay`` DIR|JAR: add the message definitions of a proposal
+    * ``config_validation`` on|off: validate configs against metadata.version
+    * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version
+    * ``topic`` NAME[:PARTITIONS]: start with this topic unless the log has it
+    * ``fault`` 'API PARAMETER=VALUE ...': inject a fault
+    * ``max_frame_bytes`` N: largest request, as socket.request.max.bytes
+    * ``max_connections`` N: maximum open connections
     * ``idle_timeout_ms`` N: as connections.max.idle.ms
-    * ``seed`` N: makes what is random the same at each start
+    * ``seed`` N: seed for random values
     """
     plan = _plan(options)
     with _in_a_thread(plan) as cluster:
@@ -140,51 +137,48 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     Options, of which ``docs/options.md`` says more (this list is written by ``make generate``):
 
     * ``listen`` HOST:PORT: address of the controller listener
-    * ``advertise`` HOST:PORT: address that clients are told
-    * ``broker_listen`` HOST:PORT: address of a broker's listener over the same state
-    * ``broker_advertise`` HOST:PORT: as --advertise
+    * ``advertise`` HOST:PORT: address advertised to clients
+    * ``broker_listen`` HOST:PORT: address of a broker listener over the same state
+    * ``broker_advertise`` HOST:PORT: advertised address of the broker listener
     * ``config`` FILE: a node's server.properties
-    * ``override`` NAME=VALUE: a setting that goes before --config's
-    * ``tls`` auto: auto
-    * ``tls_dir`` DIR: keep the files of --tls auto there
-    * ``sasl_user`` NAME=PASSWORD: have clients log in
+    * ``override`` NAME=VALUE: override a property of --config
+    * ``tls`` auto: enable TLS with a generated certificate
+    * ``tls_dir`` DIR: directory that keeps the files of --tls auto
+    * ``sasl_user`` NAME=PASSWORD: require SASL authentication and add this user
     * ``cluster_id`` TEXT: id of the cluster
-    * ``nodes`` ID=RELEASE[/BEHAVIOUR],...: play several nodes of one quorum
+    * ``nodes`` ID=RELEASE[/BEHAVIOUR],...: simulate several nodes of one quorum
     * ``metadata_version`` VERSION: finalized metadata.version
-    * ``register`` ID=RELEASE[@HOST:PORT]: start with a registration that a controller of that release (3.7 to 4.4) left
-      behind
-    * ``scenario`` NAME|FILE
-    * ``quorum`` dynamic|static
+    * ``register`` ID=RELEASE[@HOST:PORT]: start with a stale controller registration of that release (3.7 to 4.4)
+    * ``scenario`` NAME|FILE: start from a built-in scenario or a TOML file of options
+    * ``quorum`` dynamic|static: kind of quorum
     * ``voters`` ID,...: voter set at the start
-    * ``absent_voters`` up|down
-    * ``killed`` ID,...: of --nodes
-    * ``static_voters`` ID,...: this node's own controller.quorum.voters
-    * ``controller_quorum_fetch_timeout_ms`` N: so long the other voters go on naming a leader that was killed
+    * ``absent_voters`` up|down: how voters that never start behave
+    * ``killed`` ID,...: nodes of --nodes that crash once all have registered
+    * ``static_voters`` ID,...: this node's controller.quorum.voters
+    * ``controller_quorum_fetch_timeout_ms`` N: how long followers wait for a dead leader before they start an election
     * ``from_`` DIR: start with a copy of a cluster's metadata
-    * ``broker_session_timeout_ms`` N: a broker that is not heard of for so long is fenced
-    * ``auto_leader_rebalance_enable``: give leadership back to the first replica of a partition once that is in sync
-      again
-    * ``leader_imbalance_check_interval_seconds`` N: how often it is given back
-    * ``unclean_leader_election_interval_ms`` N: how often a leader that is not in sync is elected for partitions
-      without one
-    * ``num_partitions`` N: partitions of a new topic that names no number
-    * ``default_replication_factor`` N: replicas of a new topic that names no number
-    * ``encoding`` A+G|A
-    * ``guards`` static,live|none
+    * ``broker_session_timeout_ms`` N: time without a heartbeat after which a broker is fenced
+    * ``auto_leader_rebalance_enable``: move leadership back to the preferred replica once it is in sync
+    * ``leader_imbalance_check_interval_seconds`` N: interval of preferred leader elections
+    * ``unclean_leader_election_interval_ms`` N: interval of unclean elections
+    * ``num_partitions`` N: default partition count of a new topic
+    * ``default_replication_factor`` N: default replication factor of a new topic
+    * ``encoding`` A+G|A: how a registration is decommissioned
+    * ``guards`` static,live|none: which controllers cannot be removed
     * ``escalate``: from metadata.version 33 on delete the registration instead of marking it
-    * ``authorizer`` none|standard
-    * ``super_users`` PRINCIPAL;...: who may do everything
-    * ``allow_everyone_if_no_acl_found``: as allow.everyone.if.no.acl.found
-    * ``static_configs``: take BrokerRegistration up to version 6
-    * ``overlay`` FOLDER|JAR
-    * ``config_validation`` on|off
-    * ``config_constraints`` FILE: what values configs may have from which metadata.version on
-    * ``topic`` NAME[:PARTITIONS]: start with that topic
-    * ``fault`` 'API WORD=VALUE ...': have requests meet a fault
-    * ``max_frame_bytes`` N: largest request
-    * ``max_connections`` N: connections open at once
+    * ``authorizer`` none|standard: the authorizer
+    * ``super_users`` PRINCIPAL;...: principals with every permission
+    * ``allow_everyone_if_no_acl_found``: allow access to resources that have no ACL
+    * ``static_configs``: accept the static configs of brokers (draft KIP)
+    * ``overlay`` DIR|JAR: add the message definitions of a proposal
+    * ``config_validation`` on|off: validate configs against metadata.version
+    * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version
+    * ``topic`` NAME[:PARTITIONS]: start with this topic unless the log has it
+    * ``fault`` 'API PARAMETER=VALUE ...': inject a fault
+    * ``max_frame_bytes`` N: largest request, as socket.request.max.bytes
+    * ``max_connections`` N: maximum open connections
     * ``idle_timeout_ms`` N: as connections.max.idle.ms
-    * ``seed`` N: makes what is random the same at each start
+    * ``seed`` N: seed for random values
     """
     with _in_a_thread(_plan_of_several(options)) as cluster:
         yield cluster
@@ -240,17 +234,19 @@ async def _without_blocking(make: Callable[[Mapping[str, Any]], Plan], options: 
     return await trio.to_thread.run_sync(make, options)
 
 
+@name_keywords()
 def _plan(options: Mapping[str, Any]) -> Plan:
     options = with_scenario(options)
     if options.get("nodes") is not None:
-        raise OptionError("--nodes: running takes one node, running_cluster several")
+        raise OptionError("nodes: running() starts one node; use running_cluster() for several")
     return _plan_in_a_program(options)
 
 
+@name_keywords()
 def _plan_of_several(options: Mapping[str, Any]) -> Plan:
     options = with_scenario(options)
     if options.get("nodes") is None:
-        raise OptionError('--nodes: say which, as in nodes="3000=4.2/patched,3001=4.2/vanilla"')
+        raise OptionError('nodes is required, as in nodes="3000=4.2/patched,3001=4.2/vanilla"')
     return _plan_in_a_program(options)
 
 
@@ -258,5 +254,5 @@ def _plan_in_a_program(options: Mapping[str, Any]) -> Plan:
     said = {name: value for name, value in options.items() if value is not None}
     for name in said:
         if name in OPTIONS and OPTIONS[name].scope is Scope.PROCESS:
-            raise OptionError(f"{OPTIONS[name].flag}: for the command alone")
+            raise OptionError(f"{OPTIONS[name].flag}: available only on the command line")
     return Plan.of({"listen": _ANY_PORT, **said})

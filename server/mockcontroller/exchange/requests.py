@@ -50,7 +50,7 @@ def format_api(key: int) -> str:
     try:
         return f"{ApiKey(key).name} ({key})"
     except ValueError:
-        return f"api key {key}"
+        return f"API key {key}"
 
 
 @dataclass(slots=True, eq=False)

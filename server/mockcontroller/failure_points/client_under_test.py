@@ -70,8 +70,8 @@ class Command:
         named = {found[1] for word in words for found in _IN_BRACES.finditer(word)}
         if not named & {*ADDRESSES}:
             raise OptionError(
-                "the command must name the cluster by {bootstrap_controller} or {bootstrap_server}; without that it "
-                "would run on another one, again and again"
+                "the command must contain {bootstrap_controller} or {bootstrap_server}; otherwise it would run "
+                "repeatedly against some other cluster"
             )
         self.wants_broker = "bootstrap_server" in named
 
@@ -143,7 +143,7 @@ class Function:
             return _failed(error)
         if inspect.iscoroutine(found):
             found.close()
-            return ClientResult(1, "give the async function itself, and not one that only calls it")
+            return ClientResult(1, "pass the async function itself, not a function that calls it")
         return ClientResult(0)
 
 
@@ -155,7 +155,7 @@ def _value(cluster: AsyncMockCluster, found: re.Match[str]) -> str:
     if found[2] is None:
         facts = cluster.cluster.ready_facts
         if found[1] not in facts:
-            raise OptionError(f"{found[0]}: the clusters have no such file; give --tls auto too")
+            raise OptionError(f"{found[0]}: this file requires --tls auto")
         return str(facts[found[1]])
     # The voters at the start, since the command may run again after it removed one.
     beginning = cluster.cluster.plan.beginning

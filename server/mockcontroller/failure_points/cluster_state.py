@@ -140,7 +140,7 @@ class Comparison:
         """What is there too much, and what is missing, for people."""
         actual, other = self._view(found, killed), self._view(wanted, killed)
         surplus, missing = sorted((actual - other).elements()), sorted((other - actual).elements())
-        return [f"too much: {record}" for record in surplus] + [f"missing: {record}" for record in missing]
+        return [f"unexpected: {record}" for record in surplus] + [f"missing: {record}" for record in missing]
 
     def _view(self, state: State, killed: bool) -> State:
         view = State()

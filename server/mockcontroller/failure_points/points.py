@@ -81,16 +81,16 @@ class _Wanted(NamedTuple):
         fault, at, place = text.strip().partition("@")
         words = split_parameters(fault)
         if "api" in words:
-            raise OptionError(f"--faults {text}: {words['api']} is no fault{suggest_name(words['api'], ACTIONS)}")
+            raise OptionError(f"--faults {text}: unknown fault {words['api']}{suggest_name(words['api'], ACTIONS)}")
         words = parse_fault(words)
         if not words.keys() <= ACTIONS | {"times"}:
-            raise OptionError(f"--faults {text}: say which request behind an @, as in elect@UnregisterController#1")
+            raise OptionError(f"--faults {text}: expected a request after @, as in elect@UnregisterController#1")
         if not at:
             return cls(fault, None, None)
         found = _PLACE.fullmatch(place)
         if found is None or found[1] not in api_keys():
             raise OptionError(
-                f"--faults {text}: {place} is no request{suggest_name(place.partition('#')[0], api_keys())}"
+                f"--faults {text}: invalid request {place}{suggest_name(place.partition('#')[0], api_keys())}"
             )
         return cls(fault, found[1], int(found[2]) if found[2] else None)
 
@@ -132,7 +132,7 @@ def build_cases(text: str, seen: Sequence[BaselineRequest]) -> list[Case]:
             found.append(tuple(strikes))
     if not found:
         came = ", ".join(str(request.point) for request in seen) or "none"
-        raise OptionError(f"--faults {text}: no request can meet that; without faults there are {came}")
+        raise OptionError(f"--faults {text}: matches no request; the baseline run sent {came}")
     order = {request.point: number for number, request in enumerate(seen)}
     return sorted(found, key=lambda case: (len(case), order.get(case[0].point, len(order))))
 

@@ -144,13 +144,13 @@ WIDE = 1000
 _SHOWN = 3
 
 _MEANINGS = {
-    Outcome.SAME: "it did as without the fault",
+    Outcome.SAME: "same result as without the fault",
     Outcome.CLEAN_FAILURE: "it failed and changed nothing",
-    Outcome.FALSE_FAILURE: "it failed, though the change was made",
-    Outcome.FALSE_SUCCESS: "it succeeded, though the cluster is not as it should be",
+    Outcome.FALSE_FAILURE: "it failed although the change was made",
+    Outcome.FALSE_SUCCESS: "it succeeded although the cluster is not in the expected state",
     Outcome.HALF_DONE: "it failed, and left the cluster half changed",
-    Outcome.HUNG: "it did not end",
-    Outcome.NOT_MET: "the request did not come",
+    Outcome.HUNG: "it timed out",
+    Outcome.NOT_MET: "the request was not sent",
 }
 
 
@@ -166,8 +166,8 @@ def _again(result: Result) -> str:
         return ""
     ends = "succeeds" if result.rerun_exit == 0 else "fails"
     if result.rerun:
-        return f"; run again, it {ends}{'' if result.rerun_exit == 0 else ', but all is as it should be'}"
-    return f"; run again, it {ends}, and all is still not as it should be"
+        return f"; a rerun {ends}{'' if result.rerun_exit == 0 else ' but leaves the expected state'}"
+    return f"; a rerun {ends} and does not reach the expected state"
 
 
 def _cell(result: Result | None) -> tuple[str, str]:

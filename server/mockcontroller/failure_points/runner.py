@@ -153,7 +153,7 @@ class _Trial:
             async with self._cluster() as cluster:
                 run = await self._run(cluster)
                 if run.ended.exit != 0:
-                    how = "it does not end" if run.ended.exit is None else f"it ends with {run.ended.exit}"
+                    how = "it times out" if run.ended.exit is None else f"it exits with {run.ended.exit}"
                     raise BaselineFailedError(f"without any fault {how}:\n{run.ended.output}".rstrip(":\n"))
                 seen = [
                     BaselineRequest(point, await _refusal(cluster.cluster, request))
@@ -165,9 +165,9 @@ class _Trial:
         self._before, self._wanted = first.before, first.after
         if not self._comparison.same(first.after, second.after):
             lines = "\n".join(self._comparison.difference(second.after, first.after))
-            raise BaselineFailedError(f"without any fault, a second run left another state than the first:\n{lines}")
+            raise BaselineFailedError(f"without any fault, two runs left different states:\n{lines}")
         if not seen:
-            raise BaselineFailedError("it asked nothing of the cluster")
+            raise BaselineFailedError("it sent no request to the cluster")
         return seen
 
     async def _case(self, case: Case) -> Result:

@@ -63,7 +63,7 @@ class FaultInjector:
         if fault is None:
             return self._controller.answer(context)
         fault.hit()
-        logger.info("%s: %s v%d meets a fault: %s", request.peer, request.api, request.api_version, fault)
+        logger.info("%s: %s v%d triggers a fault: %s", request.peer, request.api, request.api_version, fault)
         return self._meet(fault, context)
 
     async def _meet(self, fault: Fault, context: RequestContext) -> Reply:
@@ -123,5 +123,5 @@ class FaultInjector:
             logger.warning("the fault %s changed nothing: %s", fault, error)
 
     def _refuse(self, context: RequestContext, code: ErrorCode) -> Reply:
-        body = error_response(self._controller.schema_set, context.request, code, "the mock was told to refuse this")
+        body = error_response(self._controller.schema_set, context.request, code, "error injected by the mock")
         return Reply(body, context.request.api_version)

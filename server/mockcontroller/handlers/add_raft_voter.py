@@ -66,7 +66,7 @@ def add_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult
 
 def _decide(node: NodeState, request: AddRaftVoterRequest, found: ApiVersionsResponse | None) -> ControllerResult:
     if found is None or found.error_code:
-        return _refuses(ErrorCode.REQUEST_TIMED_OUT, f"nobody answers as controller {request.voter_id} there")
+        return _refuses(ErrorCode.REQUEST_TIMED_OUT, f"controller {request.voter_id} does not respond at that endpoint")
     lowest, highest = next(
         (
             (feature.min_version, feature.max_version)
@@ -79,7 +79,7 @@ def _decide(node: NodeState, request: AddRaftVoterRequest, found: ApiVersionsRes
     if not lowest <= level <= highest:
         return _refuses(
             ErrorCode.INVALID_REQUEST,
-            f"controller {request.voter_id} runs kraft.version {lowest} to {highest}, and {level} is finalized",
+            f"controller {request.voter_id} supports kraft.version {lowest} to {highest}, and {level} is finalized",
         )
     voter = Voter(request.voter_id, request.voter_directory_id, changes.endpoints(request.listeners), (lowest, highest))
     voters = [*node.live_voters(), voter]

@@ -48,7 +48,7 @@ QUOTAS: Mapping[frozenset[str], Mapping[str, int | None]] = {
 NEARLY = 1e-6
 
 
-@writes(ApiKey.ALTER_CLIENT_QUOTAS, left_out="their effect: nobody is slowed down; addresses are not looked up")
+@writes(ApiKey.ALTER_CLIENT_QUOTAS, left_out="enforcement: no client is throttled; host names are not resolved")
 def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerResult:
     """Set and remove the quotas that can be."""
     request = context.request.body
@@ -83,13 +83,13 @@ def _check(entry: EntryData, *, again: bool) -> None:
     known = QUOTAS.get(types)
     fault = ""
     if again:
-        fault = "the entity stands twice in the request"
+        fault = "duplicate entity in the request"
     elif known is None:
-        fault = f"there are no quotas for {' and '.join(sorted(types)) or 'nobody'}"
+        fault = f"invalid quota entity: {' and '.join(sorted(types)) or 'empty'}"
     elif any(component.entity_name == "" for component in entry.entity):
         fault = "a name is empty"
     elif len({op.key for op in entry.ops}) < len(entry.ops):
-        fault = "a quota stands twice"
+        fault = "duplicate quota key"
     else:
         fault = next(_wrong(entry.ops, known), "")
     if fault:
@@ -101,14 +101,14 @@ def _wrong(ops: list[OpData], known: Mapping[str, int | None]) -> Iterator[str]:
         if op.remove:
             continue
         if op.key not in known:
-            yield f"such an entity has no quota {op.key}"
+            yield f"invalid quota key {op.key} for this entity type"
         elif op.value <= 0:
-            yield f"{op.key} has to be above 0"
+            yield f"{op.key} must be positive"
         elif (highest := known[op.key]) is not None:
             if op.value > highest:
-                yield f"{op.key} is {highest} at most"
+                yield f"{op.key} must be at most {highest}"
             if abs(round(op.value) - op.value) > NEARLY:
-                yield f"{op.key} is a whole number"
+                yield f"{op.key} must be an integer"
 
 
 def _records(node: NodeState, entry: EntryData) -> Iterator[ClientQuotaRecord]:

@@ -50,7 +50,7 @@ def check_and_forward(node: NodeState, context: RequestContext) -> ControllerRes
 
     def check(resource: Resource, asked: AlterConfigsResource) -> None:
         if resource.type == ConfigResourceType.BROKER_LOGGER:
-            raise ApiError(ErrorCode.INVALID_REQUEST, "levels of loggers are not altered by this request")
+            raise ApiError(ErrorCode.INVALID_REQUEST, "this API cannot alter logger levels")
         check_names(resource, asked.configs)
         check_broker(node, resource, lambda: {config.name: config.value for config in asked.configs})
 
@@ -73,7 +73,7 @@ def _values(node: NodeState, resource: Resource, configs: Sequence[AlterableConf
         counts = Counter(config.name for config in configs)
         for config in configs:
             if counts[config.name] > 1:
-                raise ApiError(ErrorCode.INVALID_REQUEST, f"{config.name} stands twice")
+                raise ApiError(ErrorCode.INVALID_REQUEST, f"duplicate config {config.name}")
             if config.value is None:
                 raise ApiError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")
     named: dict[str, str | None] = {config.name: config.value for config in configs}

@@ -93,5 +93,5 @@ def _given_up(partition: PartitionRecord, election: Election) -> PartitionChange
 def _check_number(partition: PartitionRecord, replicas: Sequence[int]) -> None:
     now = len(set(partition.replicas) - set(partition.removing_replicas))
     if len(replicas) != now:
-        text = f"the partition has {now} replicas, and the request doesn't allow another number"
+        text = f"the partition has {now} replicas, and the request forbids changing the replication factor"
         raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, text)

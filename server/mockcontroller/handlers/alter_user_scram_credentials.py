@@ -69,16 +69,16 @@ def alter_user_scram_credentials(node: NodeState, context: RequestContext) -> Co
 
 def _check(node: NodeState, name: str, before: Message | None) -> None:
     if before is not None:
-        raise ApiError(ErrorCode.DUPLICATE_RESOURCE, "the user stands twice in the request")
+        raise ApiError(ErrorCode.DUPLICATE_RESOURCE, "duplicate user in the request")
     if not node.pending.features.at_least(SCRAM_LEVEL):
-        raise ApiError(ErrorCode.UNSUPPORTED_VERSION, f"metadata.version {SCRAM_LEVEL} is the first with these")
+        raise ApiError(ErrorCode.UNSUPPORTED_VERSION, f"SCRAM credentials require metadata.version {SCRAM_LEVEL}")
     if not name:
         raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "the name is empty")
 
 
 def _check_mechanism(mechanism: int) -> None:
     if mechanism not in HASHES:
-        raise ApiError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, f"there is no mechanism {mechanism}")
+        raise ApiError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, f"unknown SCRAM mechanism {mechanism}")
 
 
 def _deleted(node: NodeState, deletion: ScramCredentialDeletion) -> Message:
@@ -92,7 +92,7 @@ def _deleted(node: NodeState, deletion: ScramCredentialDeletion) -> Message:
 def _set(upsertion: ScramCredentialUpsertion) -> Message:
     _check_mechanism(upsertion.mechanism)
     if upsertion.iterations not in ITERATIONS:
-        text = f"{ITERATIONS.start} to {ITERATIONS.stop - 1} iterations, not {upsertion.iterations}"
+        text = f"expected {ITERATIONS.start} to {ITERATIONS.stop - 1} iterations, got {upsertion.iterations}"
         raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, text)
     keys = ScramKeys.of_salted(upsertion.salted_password, upsertion.mechanism, upsertion.salt, upsertion.iterations)
     return UserScramCredentialRecord(name=upsertion.name, mechanism=upsertion.mechanism, **keys._asdict())

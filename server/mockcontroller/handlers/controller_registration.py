@@ -53,15 +53,15 @@ def controller_registration(node: NodeState, context: RequestContext) -> Control
     if not node.pending.features.at_least(CONTROLLER_REGISTRATION_LEVEL):
         return _error(
             ErrorCode.UNSUPPORTED_VERSION,
-            f"controllers register from metadata.version {CONTROLLER_REGISTRATION_LEVEL} (3.7-IV0) on; "
-            f"it is {node.pending.features.metadata_version}",
+            f"controller registration requires metadata.version {CONTROLLER_REGISTRATION_LEVEL} (3.7-IV0); it is "
+            f"{node.pending.features.metadata_version}",
         )
     unrecordable = unrecordable_listener(request.listeners)
     if unrecordable is not None:
         return _error(
             ErrorCode.UNKNOWN_SERVER_ERROR,
-            f"listener {unrecordable.name}: no record can hold security protocol {unrecordable.security_protocol}, "
-            f"host {unrecordable.host!r}, port {unrecordable.port}",
+            f"invalid listener {unrecordable.name}: security protocol {unrecordable.security_protocol}, host "
+            f"{unrecordable.host!r}, port {unrecordable.port}",
         )
     registration = ControllerRegistration(
         request.controller_id,

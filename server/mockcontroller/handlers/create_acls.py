@@ -127,21 +127,21 @@ def _is_filter(creation: AclCreation) -> bool:
 
 def _wrong_name(creation: AclCreation) -> Refusal | None:
     if creation.resource_type == AclResourceType.CLUSTER and creation.resource_name != CLUSTER_NAME:
-        return _invalid(f"a resource of type CLUSTER has no other name than {CLUSTER_NAME}")
+        return _invalid(f"a CLUSTER resource must be named {CLUSTER_NAME}")
     return None if creation.resource_name else _invalid("the name of the resource is empty")
 
 
 def _refusal(node: NodeState, creation: AclCreation) -> Refusal | None:
     if normalize_code(AclResourceType, creation.resource_type) == AclResourceType.UNKNOWN:
-        return _invalid(f"there is no resource type {creation.resource_type}")
+        return _invalid(f"invalid resource type {creation.resource_type}")
     if normalize_code(PatternType, creation.resource_pattern_type) == PatternType.UNKNOWN:
-        return _invalid(f"there is no pattern type {creation.resource_pattern_type}")
+        return _invalid(f"invalid pattern type {creation.resource_pattern_type}")
     if acl_codes.normalize_operation(node, creation.operation) == AclOperation.UNKNOWN:
-        return _invalid(f"there is no operation {creation.operation}")
+        return _invalid(f"invalid operation {creation.operation}")
     if normalize_code(AclPermission, creation.permission_type) == AclPermission.UNKNOWN:
-        return _invalid(f"there is no permission {creation.permission_type}")
+        return _invalid(f"invalid permission type {creation.permission_type}")
     if ":" not in creation.principal:
-        return _invalid(f"the principal {creation.principal!r} has no type, as in User:alice")
+        return _invalid(f"invalid principal {creation.principal!r}: expected TYPE:NAME, as in User:alice")
     if not is_since(node.config.release, FIRST_RELEASE_WITH_HOST_RANGES):
         return None
     return _wrong_host(node, creation.host)
@@ -159,7 +159,7 @@ def _wrong_host(node: NodeState, host: str) -> Refusal | None:
     try:
         parse_range(host)
     except ValueError as error:
-        return _invalid(f"the host is no range: {error}")
+        return _invalid(f"invalid host: {error}")
     return None
 
 

@@ -36,7 +36,7 @@ from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.state.node import NodeState
 
 
-@writes(ApiKey.CREATE_PARTITIONS, left_out="quotas for changes")
+@writes(ApiKey.CREATE_PARTITIONS, left_out="mutation quotas")
 def create_partitions(node: NodeState, context: RequestContext) -> ControllerResult:
     """Add partitions to the topics that can have more."""
     request = context.request.body
@@ -61,7 +61,7 @@ def create_partitions(node: NodeState, context: RequestContext) -> ControllerRes
 
 def _check(node: NodeState, context: RequestContext, name: str, count: int) -> None:
     if count > 1:
-        raise ApiError(ErrorCode.INVALID_REQUEST, "the name stands twice in the request")
+        raise ApiError(ErrorCode.INVALID_REQUEST, "duplicate topic in the request")
     if not node.permits(context, AclOperation.ALTER, AclPattern(AclResourceType.TOPIC, name)):
         raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not alter this topic")
 

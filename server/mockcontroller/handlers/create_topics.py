@@ -68,7 +68,7 @@ class NewTopic(NamedTuple):
     configs: Mapping[str, str]
 
 
-@decides_itself(ApiKey.CREATE_TOPICS, left_out="policies, quotas for changes")
+@decides_itself(ApiKey.CREATE_TOPICS, left_out="policies, mutation quotas")
 def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     """Create the topics that can be."""
     request = context.request.body
@@ -128,9 +128,9 @@ def _refusal_at_once(
 ) -> Refusal | None:
     """Make the checks that come before the one whether the node is active."""
     if count > 1:
-        return ErrorCode.INVALID_REQUEST, "the name stands twice in the request"
+        return ErrorCode.INVALID_REQUEST, "duplicate topic in the request"
     if name == METADATA_TOPIC:
-        return ErrorCode.INVALID_REQUEST, f"{name} is the cluster's own"
+        return ErrorCode.INVALID_REQUEST, f"{name} is reserved for the metadata log"
     if not any_topic and not node.permits(context, AclOperation.CREATE, AclPattern(AclResourceType.TOPIC, name)):
         return ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not create this topic"
     return None
@@ -141,10 +141,10 @@ def _new_topic(node: NodeState, creatable: CreatableTopic, placer: ReplicaPlacer
     if fault is not None:
         raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, fault)
     if node.pending.topics.id_of(creatable.name) is not None:
-        raise ApiError(ErrorCode.TOPIC_ALREADY_EXISTS, f"there is a topic {creatable.name}")
+        raise ApiError(ErrorCode.TOPIC_ALREADY_EXISTS, f"a topic named {creatable.name} already exists")
     other = node.pending.topics.find_collision(creatable.name)
     if other is not None:
-        text = f"{creatable.name} and {other}, which is there, have one name in metrics"
+        text = f"{creatable.name} would have the same metric name as the existing topic {other}"
         raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, text)
     configs: dict[str, str] = {}
     for config in creatable.configs:
@@ -158,23 +158,28 @@ def _new_topic(node: NodeState, creatable: CreatableTopic, placer: ReplicaPlacer
 
 def _assigned(placer: ReplicaPlacer, creatable: CreatableTopic) -> list[list[int]]:
     if creatable.replication_factor != DEFAULT or creatable.num_partitions != DEFAULT:
-        raise ApiError(ErrorCode.INVALID_REQUEST, "an assignment says how many partitions and replicas there are")
+        raise ApiError(
+            ErrorCode.INVALID_REQUEST,
+            "with a replica assignment, the partition count and replication factor must be -1",
+        )
     found = {}
     for assignment in creatable.assignments:
         placer.check(assignment.partition_index, assignment.broker_ids)
         found[assignment.partition_index] = list(assignment.broker_ids)
     if sorted(found) != list(range(len(creatable.assignments))):
-        raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "partitions are numbered from 0, each once")
+        raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "partitions must be numbered consecutively from 0")
     if len({len(replicas) for replicas in found.values()}) > 1:
-        raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "not all partitions have as many replicas")
+        raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "all partitions must have the same number of replicas")
     return [found[index] for index in range(len(found))]
 
 
 def _placed(node: NodeState, placer: ReplicaPlacer, creatable: CreatableTopic) -> list[list[int]]:
     if creatable.replication_factor < DEFAULT or creatable.replication_factor == 0:
-        raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, "1 replica or more, or -1 for the default")
+        raise ApiError(
+            ErrorCode.INVALID_REPLICATION_FACTOR, "expected a replication factor of at least 1, or -1 for the default"
+        )
     if creatable.num_partitions < DEFAULT or creatable.num_partitions == 0:
-        raise ApiError(ErrorCode.INVALID_PARTITIONS, "1 partition or more, or -1 for the default")
+        raise ApiError(ErrorCode.INVALID_PARTITIONS, "expected a partition count of at least 1, or -1 for the default")
     replicas = creatable.replication_factor
     if replicas == DEFAULT:
         replicas = node.config.values["default_replication_factor"]

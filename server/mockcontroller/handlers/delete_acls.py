@@ -77,9 +77,9 @@ def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
 
 def _unknown(wanted: AclFilter) -> str | None:
     if wanted.resource_type == AclResourceType.UNKNOWN or wanted.pattern_type == PatternType.UNKNOWN:
-        return "the filter has a resource type or pattern type that is none"
+        return "the filter has an invalid resource type or pattern type"
     if wanted.operation == AclOperation.UNKNOWN or wanted.permission == AclPermission.UNKNOWN:
-        return "the filter has an operation or permission that is none"
+        return "the filter has an invalid operation or permission type"
     return None
 
 

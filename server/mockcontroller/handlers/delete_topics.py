@@ -46,7 +46,7 @@ class TopicReference(NamedTuple):
     topic_id: uuid.UUID
 
 
-@decides_itself(ApiKey.DELETE_TOPICS, left_out="delete.topic.enable, quotas for changes")
+@decides_itself(ApiKey.DELETE_TOPICS, left_out="delete.topic.enable, mutation quotas")
 def delete_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     """Remove the topics that exist."""
     request = context.request.body
@@ -62,7 +62,9 @@ def delete_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     counts = Counter(_identity(node, target) for target in named)
     alone = {target: counts[_identity(node, target)] == 1 for target in named}
     results += [
-        _result(*target, (ErrorCode.INVALID_REQUEST, "the topic stands twice")) for target in alone if not alone[target]
+        _result(*target, (ErrorCode.INVALID_REQUEST, "duplicate topic in the request"))
+        for target in alone
+        if not alone[target]
     ]
     once = [target for target in alone if alone[target]]
     if once and request.timeout_ms <= 0:
@@ -86,9 +88,9 @@ def _refused_as_one(asked: Iterable[TopicReference], refusal: Refusal) -> Delete
 
 def _fault(target: TopicReference) -> Refusal | None:
     if target.name is None and target.topic_id == ZERO_UUID:
-        return ErrorCode.INVALID_REQUEST, "neither a name nor an id"
+        return ErrorCode.INVALID_REQUEST, "expected a topic name or id"
     if target.name is not None and target.topic_id != ZERO_UUID:
-        return ErrorCode.INVALID_REQUEST, "a name and an id, where one is enough"
+        return ErrorCode.INVALID_REQUEST, "expected a topic name or id, not both"
     return None
 
 

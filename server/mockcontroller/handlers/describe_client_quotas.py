@@ -71,15 +71,18 @@ def _check(components: Sequence[ComponentData]) -> None:
     kinds: set[str] = set()
     for component in components:
         if not component.entity_type:
-            raise ApiError(ErrorCode.INVALID_REQUEST, "a type of entities is empty")
+            raise ApiError(ErrorCode.INVALID_REQUEST, "an entity type is empty")
         if component.entity_type in kinds:
-            raise ApiError(ErrorCode.INVALID_REQUEST, f"{component.entity_type} stands twice")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"duplicate entity type {component.entity_type}")
         if component.entity_type not in _TYPES:
-            raise ApiError(ErrorCode.UNSUPPORTED_VERSION, f"there are no quotas by {component.entity_type}")
+            raise ApiError(ErrorCode.UNSUPPORTED_VERSION, f"unknown entity type {component.entity_type}")
         if component.match_type not in (EXACT, DEFAULT, ANY):
-            raise ApiError(ErrorCode.INVALID_REQUEST, f"there is no match type {component.match_type}")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"unknown match type {component.match_type}")
         if (component.match is None) == (component.match_type == EXACT):
-            raise ApiError(ErrorCode.INVALID_REQUEST, "an exact match names the entity, and no other match does")
+            raise ApiError(
+                ErrorCode.INVALID_REQUEST,
+                "an exact match requires an entity name, and other match types must not have one",
+            )
         kinds.add(component.entity_type)
     if _IP in kinds and len(kinds) > 1:
-        raise ApiError(ErrorCode.INVALID_REQUEST, "addresses have quotas of their own, beside no user or client")
+        raise ApiError(ErrorCode.INVALID_REQUEST, "an ip filter cannot be combined with a user or client-id filter")

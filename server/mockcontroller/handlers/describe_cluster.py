@@ -41,11 +41,11 @@ def describe_cluster(node: NodeState, context: RequestContext) -> ReadResult:
     if not node.committed.features.at_least(CONTROLLER_REGISTRATION_LEVEL):
         found = node.committed.features.metadata_version
         state = "no metadata.version is finalized" if found is None else f"metadata.version is {found}"
-        text = f"controllers answer clients from metadata.version {CONTROLLER_REGISTRATION_LEVEL} (3.7-IV0) on; {state}"
+        text = f"controllers serve clients from metadata.version {CONTROLLER_REGISTRATION_LEVEL} (3.7-IV0) on; {state}"
         return _error(ErrorCode.UNSUPPORTED_VERSION, text)
     if not node.permits(context, AclOperation.ALTER):
         return _error(
-            ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "asking a controller for the cluster needs ALTER on CLUSTER"
+            ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "DescribeCluster at a controller requires ALTER on CLUSTER"
         )
     if request.endpoint_type != CONTROLLER_ENDPOINTS:
         return _wrong_endpoint_type(request.endpoint_type, context.request.api_version, "controllers")
@@ -103,9 +103,12 @@ def _endpoints(node: NodeState, listener: str) -> list[DescribeClusterBroker]:
 
 def _wrong_endpoint_type(endpoint_type: int, version: int, there: str) -> ReadResult:
     if endpoint_type in (BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS):
-        code, text = ErrorCode.MISMATCHED_ENDPOINT_TYPE, f"this listener has {there}, and others were asked for"
+        code, text = (
+            ErrorCode.MISMATCHED_ENDPOINT_TYPE,
+            f"this listener serves {there}, but the request names another endpoint type",
+        )
     else:
-        code, text = ErrorCode.UNSUPPORTED_ENDPOINT_TYPE, f"there is no endpoint type {endpoint_type}"
+        code, text = ErrorCode.UNSUPPORTED_ENDPOINT_TYPE, f"unknown endpoint type {endpoint_type}"
     # Version 0 is older than both errors.
     return _error(ErrorCode.INVALID_REQUEST if version == 0 else code, text)
 

@@ -120,7 +120,7 @@ def _describe_resources(
 
 def _check_asked(node: NodeState, context: RequestContext, resource: Resource, odd: Resource | None) -> None:
     if odd is not None:
-        raise ApiError(ErrorCode.INVALID_REQUEST, f"resource type {odd.type} is not described here")
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"unsupported resource type {odd.type}")
     refusal = check_permission(node, context, resource, AclOperation.DESCRIBE_CONFIGS)
     if refusal is not None:
         raise ApiError(*refusal)
@@ -201,7 +201,7 @@ def _entries(node: NodeState, resource: Resource, own: Mapping[str, str]) -> Ite
     assert broker_id is not None, "the name was checked"
     broker = image.brokers.get(broker_id)
     if broker is None or not node.config.configs.static_configs:
-        text = f"node {node.node_id} describes itself and the default of all brokers, not broker {resource.name}"
+        text = f"node {node.node_id} describes only itself and the cluster defaults, not broker {resource.name}"
         raise ApiError(ErrorCode.INVALID_REQUEST, text)
     told = {name: value for name, value in broker.static_configs if value is not None}
     return _node_configs(node, image.configs, broker.broker_id, told).entries()

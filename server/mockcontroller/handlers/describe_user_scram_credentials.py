@@ -53,7 +53,7 @@ def describe_users(node: NodeState, context: RequestContext) -> ReadResult:
     for name in asked or known:
         result = DescribeUserScramCredentialsResult(user=name)
         if asked[name] > 1:
-            result.error_code, result.error_message = int(ErrorCode.DUPLICATE_RESOURCE), "the user stands twice"
+            result.error_code, result.error_message = int(ErrorCode.DUPLICATE_RESOURCE), "duplicate user in the request"
         elif name not in known:
             result.error_code, result.error_message = int(ErrorCode.RESOURCE_NOT_FOUND), "the user has no credentials"
         else:

@@ -76,8 +76,8 @@ def _elected(node: NodeState, changes: PartitionChanges, election: Election, nam
     found = find_partition(node, name, index)
     leader, preferred = found.partition.leader, found.partition.replicas[:1]
     if [leader] == preferred if election is Election.PREFERRED else leader != NO_LEADER:
-        raise ApiError(ErrorCode.ELECTION_NOT_NEEDED, f"broker {leader} leads")
+        raise ApiError(ErrorCode.ELECTION_NOT_NEEDED, f"broker {leader} is already the leader")
     record = changes.change(found, PartitionChange(election=election))
     if record is None:
-        raise ApiError(NOT_AVAILABLE[election], "no replica that may lead is there")
+        raise ApiError(NOT_AVAILABLE[election], "no eligible replica is available")
     return record

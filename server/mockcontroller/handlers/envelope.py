@@ -31,7 +31,7 @@ from mockcontroller.handlers.registry import decides_itself, handler_of
 from mockcontroller.state.node import NodeState
 
 
-@decides_itself(ApiKey.ENVELOPE, left_out="principals in a form of their own")
+@decides_itself(ApiKey.ENVELOPE, left_out="custom principal serialization")
 def envelope(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
     """Take the request out, and put its answer in."""
     outer = context.request.body

@@ -112,8 +112,8 @@ def _find(
     if common.epoch != wanted.last_fetched_epoch or common.offset < offset:
         if common.offset < wanted.high_watermark < UNKNOWN_HIGH_WATERMARK:
             logger.warning(
-                "node %d has committed records that are not in this log, and ends over that: a log in memory is lost "
-                "with its mock; start the node again, or keep the log by --data-dir",
+                "node %d has committed records that this log lacks, and will exit: an in-memory log is lost when its "
+                "mock stops; restart the node, or keep the log with --data-dir",
                 request.replica_state.replica_id,
             )
         return _answers(node, diverging_epoch=EpochEndOffset(epoch=common.epoch, end_offset=common.offset))

@@ -50,7 +50,7 @@ def find_coordinator(node: NodeState, context: RequestContext) -> ReadResult:
 
 def _coordinator(node: NodeState, view: MetadataCache, key_type: int, key: str) -> Coordinator:
     if key_type not in range(len(TOPICS)):
-        return _nobody(key, ErrorCode.INVALID_REQUEST, f"there are no keys of type {key_type}")
+        return _nobody(key, ErrorCode.INVALID_REQUEST, f"unknown coordinator key type {key_type}")
     topic_id = node.committed.topics.id_of(TOPICS[key_type])
     partitions = {} if topic_id is None else node.committed.topics.partitions(topic_id)
     partition = partitions.get(_java_hash(key) % len(partitions)) if partitions else None

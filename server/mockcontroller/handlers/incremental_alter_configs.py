@@ -127,14 +127,16 @@ def _value(node: NodeState, resource: Resource, change: AlterableConfig, current
 
             key = rules_of(node.config.configs).list_of(resource.type, change.name)
             if key is None:
-                raise ApiError(ErrorCode.INVALID_CONFIG, f"{change.name} is no list, so nothing can be in it or not")
+                raise ApiError(
+                    ErrorCode.INVALID_CONFIG, f"{change.name} is not a list, so APPEND and SUBTRACT do not apply"
+                )
             if change.value is None:
                 raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, f"no value for {change.name}")
             before = key.default_text if current is None else current
             return _changed(
                 [part for part in (before or "").split(",") if part], change.value, ConfigOperation(operation)
             )
-    raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, f"there is no operation {change.config_operation}")
+    raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, f"unknown config operation {change.config_operation}")
 
 
 def _changed(parts: Sequence[str], text: str, operation: ConfigOperation) -> str:
@@ -160,9 +162,9 @@ def _split(text: str) -> list[str]:
 def _refuse_as_brokers_do(configs: Sequence[AlterableConfig]) -> None:
     twice = [name for name, count in Counter(config.name for config in configs).items() if count > 1]
     if twice:
-        raise ApiError(ErrorCode.INVALID_REQUEST, f"{twice[0]} stands twice")
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"duplicate config {twice[0]}")
     for config in configs:
         if config.config_operation not in set(ConfigOperation):
-            raise ApiError(ErrorCode.INVALID_REQUEST, f"there is no operation {config.config_operation}")
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"unknown config operation {config.config_operation}")
         if config.value is None and config.config_operation != ConfigOperation.DELETE:
             raise ApiError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")

@@ -23,7 +23,7 @@ from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 
-@reads(ApiKey.LIST_PARTITION_REASSIGNMENTS, left_out="the topics asked about, beside error 31")
+@reads(ApiKey.LIST_PARTITION_REASSIGNMENTS, left_out="the requested topics in a CLUSTER_AUTHORIZATION_FAILED response")
 def list_partition_reassignments(node: NodeState, context: RequestContext) -> ReadResult:
     """What is on its way. A success has no message."""
     request = context.request.body

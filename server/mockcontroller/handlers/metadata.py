@@ -68,7 +68,7 @@ def metadata(node: NodeState, context: RequestContext) -> ReadResult | DeferredR
     if IDS_FIRST_VERSION <= version < IDS_COUNT_FROM_VERSION and any(
         topic.topic_id != ZERO_UUID for topic in asked or ()
     ):
-        text = f"topics have ids from version {IDS_COUNT_FROM_VERSION} on"
+        text = f"topic ids require version {IDS_COUNT_FROM_VERSION}"
         return ReadResult(error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, text))
     view = MetadataCache(node, context)
     found = _Topics(node, context, view, request)

@@ -110,7 +110,7 @@ class Handler(NamedTuple, Generic[F]):
         """Registers a function as such a handler."""
         usual = USUAL_OPERATIONS.get(key) if listener == "controller" else None
         if operation is not None and usual is not None:
-            raise ValueError(f"{key.name} ({key}): USUAL_OPERATIONS has the operation; say it in one place")
+            raise ValueError(f"{key.name} ({key}): USUAL_OPERATIONS already defines the operation")
 
         def register(function: F) -> F:
             _add(key, listener, cls(function, operation or usual, refuses_at_once, left_out))
@@ -168,7 +168,9 @@ def _add(key: ApiKey, listener: ListenerKind, handler: Handler[Any]) -> None:
     # The newest release first: it has nearly every api, and the facts of the others are then not read.
     listed = (release_facts(release).apis.get(key) for release in reversed(RELEASES))
     if not any(api is not None and listener in api.listeners for api in listed):
-        raise ValueError(f"{key.name} ({key}) can't have a handler for {listener} listeners: no release takes it there")
+        raise ValueError(
+            f"{key.name} ({key}) can't have a handler for {listener} listeners: no release serves it there"
+        )
     known = HANDLERS[listener]
     if key in known and known[key].function is not forward_to_leader:
         raise ValueError(f"{key.name} ({key}) has a handler for {listener} listeners already")

@@ -19,5 +19,5 @@ from mockcontroller.state.node import NodeState
 @reads(ApiKey.SASL_AUTHENTICATE, listener="broker")
 def sasl_authenticate(node: NodeState, context: RequestContext) -> ReadResult:
     """Refuse."""
-    text = "this client has nothing to authenticate for"
+    text = "no SASL authentication is in progress"
     return ReadResult(SaslAuthenticateResponse(error_code=int(ErrorCode.ILLEGAL_SASL_STATE), error_message=text))

@@ -28,7 +28,7 @@ def _refuse(node: NodeState, context: RequestContext) -> ReadResult:
     request = context.request
     name = node.facts.apis[request.api_key].name if request.api_key in node.facts.apis else str(request.api_key)
     logger.warning(
-        "%s (api key %d, version %d) from %s is not served by this mock",
+        "%s (API key %d, version %d) from %s is not served by this mock",
         name,
         request.api_key,
         request.api_version,

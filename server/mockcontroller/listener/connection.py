@@ -166,7 +166,7 @@ class Connection:
         if self._state is _CLOSED:
             return
         if self._ended:
-            raise LocalProtocolError("bytes were given after the peer's end")
+            raise LocalProtocolError("bytes were received after the end of the stream")
         if not data:
             self._ended = True
             return
@@ -194,7 +194,7 @@ class Connection:
         if self._state is not _READING:
             if self._closed is not None:
                 return self._closed
-            raise LocalProtocolError("a request is out; the next one comes after its answer")
+            raise LocalProtocolError("the current request needs a response before the next is read")
         buffer, position = self._buffer, self._position
         came = len(buffer) - position
         if came < _HEAD_BYTES:
@@ -236,7 +236,7 @@ class Connection:
         answered. Raises LocalProtocolError if there is no request to answer.
         """
         if self._state is not _MUTED:
-            raise LocalProtocolError("no request is out to be answered")
+            raise LocalProtocolError("no request awaits a response")
         data = self._schema_set.encode_response(body, version, correlation_id=self._correlation_id)
         self._state = _READING
         self.unsupported_version = False
@@ -300,7 +300,7 @@ class Connection:
         if came == 0:
             return self._close("the peer closed the connection", by_peer=True)
         of = f"{came} of {wanted} bytes" if wanted > _LENGTH_BYTES else f"{came} bytes"
-        return self._close(f"the peer ended in the middle of a frame, after {of}")
+        return self._close(f"the peer disconnected in the middle of a frame, after {of}")
 
     def _refuse_length(self, length: int, start: bytes) -> str:
         if length > self.max_frame:

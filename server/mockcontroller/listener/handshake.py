@@ -141,7 +141,7 @@ class LimitedSession:
             elif now < self._expires:
                 return otherwise(context)
             else:
-                reason = f"{self._session.principal} had to log in again, and didn't"
+                reason = f"the session of {self._session.principal} expired without re-authentication"
                 return self._refuse(AuthenticationFailedError(reason), request, 0)
         try:
             reply = Reply(self._login.answer(request), request.api_version)

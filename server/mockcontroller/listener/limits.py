@@ -48,9 +48,9 @@ class Limits:
         if not idle_timeout > 0:
             raise ValueError(f"the idle timeout must be over 0 s, not {idle_timeout}")
         if not admission_timeout > 0:
-            raise ValueError(f"the time for a login must be over 0 s, not {admission_timeout}")
+            raise ValueError(f"the authentication timeout must be over 0 s, not {admission_timeout}")
         if not stop_grace >= 0:
-            raise ValueError(f"the grace of a stop can't be negative: {stop_grace}")
+            raise ValueError(f"the shutdown grace period cannot be negative: {stop_grace}")
         self.max_frame_bytes = max_frame_bytes
         self.max_connections = max_connections
         self.idle_timeout = idle_timeout

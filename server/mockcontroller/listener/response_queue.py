@@ -76,7 +76,7 @@ class ResponseQueue:
         try:
             await self._stream.send_all(data)
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            raise PeerGoneError(f"the peer is gone, and missed answers: {error.__cause__ or error}") from error
+            raise PeerGoneError(f"the peer is gone with responses unsent: {error.__cause__ or error}") from error
         finally:
             self.sending = False
             self._send_ended.unpark_all()

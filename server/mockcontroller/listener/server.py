@@ -170,7 +170,7 @@ class Server:
         """
         full = self._full(stream)
         if full and not await self._make_room(full):
-            logger.warning("%s: refused: %s", peer, full)
+            logger.warning("%s: rejected: %s", peer, full)
             return None
         if full and isinstance(stream, trio.SocketStream):
             stream = _with_lowest_number(stream)

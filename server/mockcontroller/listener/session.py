@@ -180,7 +180,7 @@ class ClientSession:
 
     async def make_room(self, why: str) -> None:
         """Close the connection, so that another one can come in. Returns once that is done."""
-        logger.warning("%s: closed: it had asked nothing yet, and made room for another connection: %s", self.peer, why)
+        logger.warning("%s: closed: it had sent no request, and was evicted for a new connection: %s", self.peer, why)
         self._ended = trio.Event()
         self._scope.cancel()
         await self._ended.wait()
@@ -202,7 +202,7 @@ class ClientSession:
             self._idle_since = now
         idle_since = max(self._idle_since, self._answers.last_send)
         if now >= idle_since + self._idle_timeout:
-            doing = "the peer did not take its answers" if sending else "idle"
+            doing = "the peer did not read its responses" if sending else "idle"
             logger.info("%s: closed: %s for %g s", self.peer, doing, self._idle_timeout)
             self._idle_since = idle_since = now
             self._scope.cancel()
@@ -235,7 +235,7 @@ class ClientSession:
             negotiate_tls,
         )
 
-        refused = Closed(f"it took more than {self._admission_timeout:g} s for the TLS handshake or its login")
+        refused = Closed(f"the TLS handshake or authentication took more than {self._admission_timeout:g} s")
         self._listening = True
         try:
             with trio.move_on_after(self._admission_timeout):
@@ -370,8 +370,8 @@ class ClientSession:
         return _TURN_OVER if connection.buffered else NEED_DATA
 
     def _log_failure(self, error: Exception) -> Closed:
-        logger.error("%s: a request could not be answered", self.peer, exc_info=error)
-        return Closed(f"a request could not be answered ({type(error).__name__})")
+        logger.error("%s: a request could not be handled", self.peer, exc_info=error)
+        return Closed(f"a request could not be handled ({type(error).__name__})")
 
     # -- The watch, which reads and answers while the conversation's own task sleeps
 

@@ -46,14 +46,14 @@ async def with_tls(stream: trio.abc.Stream, context: ssl.SSLContext) -> trio.SSL
         if not isinstance(cause, ssl.SSLError) or isinstance(cause, ssl.SSLEOFError):
             # Some clients say nothing when they refuse a certificate. Others only try whether the port is open.
             has_begun = seen.made is not None and bool(seen.made.shared_ciphers())
-            reason = "it left in the middle of the TLS handshake; it may not trust this listener's certificate"
+            reason = "it disconnected during the TLS handshake; it may not trust this listener's certificate"
             raise HandshakeError(reason, by_peer=not has_begun) from None
         # Trio doesn't send the alert that OpenSSL has written. Without it a client can't tell why it is refused.
         alert = seen.outgoing.read()
         speaks_tls = bool(alert) or cause.reason not in _NO_TLS
         with contextlib.suppress(trio.BrokenResourceError, trio.ClosedResourceError):
             await stream.send_all(alert if speaks_tls else _ALERT)
-        reason = _reason(cause) if speaks_tls else "it speaks no TLS, and this listener takes nothing else"
+        reason = _reason(cause) if speaks_tls else "it does not use TLS, which this listener requires"
         raise HandshakeError(reason) from None
     return secured
 
@@ -110,6 +110,6 @@ class _Witness:
 
 def _reason(error: ssl.SSLError) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"its certificate is refused: {error.verify_message}"
+        return f"its certificate is rejected: {error.verify_message}"
     name = error.reason or "unknown reason"
     return _REASONS.get(name) or f"the TLS handshake failed: {name.replace('_', ' ').lower()}"

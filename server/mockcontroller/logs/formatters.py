@@ -324,7 +324,7 @@ def configure(
         formatter = TextFormatter(colour=_wants_colour(stream) if colour is None else colour)
 
     def left_out(count: int) -> str:
-        text = "%d lines are missing here, because nobody read the log"
+        text = "%d lines were dropped because the log was not being read"
         record = _package.makeRecord(__name__, logging.WARNING, __file__, 0, text, (count,), None)
         return formatter.format(record) + "\n"
 

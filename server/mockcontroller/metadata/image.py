@@ -33,7 +33,7 @@ class UnknownRecordError(Exception):
 
     def __init__(self, message: Message, offset: int) -> None:
         self.record, self.offset = message, offset
-        super().__init__(f"the image has no part for {message.NAME} (offset {offset})")
+        super().__init__(f"the image cannot replay {message.NAME} (offset {offset})")
 
 
 class Image:

@@ -54,7 +54,7 @@ class BrokerConnection(Connection):
         if lowest > highest:
             name = request.schema().name.removesuffix("Request")
             raise UnsupportedByServerError(
-                self.address, name, f"it begins with version {lowest}, the highest allowed here is {highest}"
+                self.address, name, f"its lowest version is {lowest}, and the highest allowed here is {highest}"
             )
         return min(version, highest)
 

@@ -59,9 +59,9 @@ class RegistrationError(Exception):
 class ShutdownResult(Enum):
     """How the broker ended after `MockBroker.stop`."""
 
-    LET_GO = "the controller let it go"
+    LET_GO = "controlled shutdown completed"
     UNREGISTERED = "it was not registered any more"
-    NOT_LET_GO = "nobody let it go in time"
+    NOT_LET_GO = "controlled shutdown timed out"
     NEVER_REGISTERED = "it was not registered yet"
 
 
@@ -161,7 +161,7 @@ class MockBroker:
                 except ClientError as error:
                     hint = ""
                     if isinstance(error, AdminError) and self._controller.cluster_id is None:
-                        hint = "; it does not say which cluster it is: give --cluster-id"
+                        hint = "; the controller does not report its cluster id: pass --cluster-id"
                     raise RegistrationError(f"{error}{hint}") from error
                 if not answer.error_code:
                     return self._note(connection, answer.broker_epoch)
@@ -174,7 +174,7 @@ class MockBroker:
                 await trio.sleep(pause)
                 pause = min(pause * 2, _RETRY_BACKOFF_MAX_S)
         raise RegistrationError(
-            f"not registered within {seconds:g} s: {last or self._controller.trouble or 'no answer'}"
+            f"not registered within {seconds:g} s: {last or self._controller.trouble or 'no response'}"
         )
 
     def _note(self, connection: BrokerConnection, epoch: int) -> ReadyInfo:
@@ -249,13 +249,13 @@ class MockBroker:
             self._stale = True
             logger.warning(
                 "broker %d is not registered any more under the broker epoch %d (STALE_BROKER_EPOCH from %s); like a "
-                "real broker it does not register again by itself: start it anew",
+                "real broker it does not register again by itself: restart it",
                 ready.broker_id,
                 ready.broker_epoch,
                 connection.address,
             )
         elif code and code != _STALE:
-            logger.warning("heartbeat refused: %s (%d) from %s", error_name(code), code, connection.address)
+            logger.warning("heartbeat rejected: %s (%d) from %s", error_name(code), code, connection.address)
         return None if code else answer
 
     async def _cordoned(self, connection: BrokerConnection) -> list[uuid.UUID] | None:

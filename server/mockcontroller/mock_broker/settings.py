@@ -120,7 +120,7 @@ class BrokerSettings:
         if release_of(release) not in RELEASES:
             raise OptionError(f"--release: {release!r} is not one of {', '.join(RELEASES)}")
         if not 0 <= max_version <= NEWEST_REGISTRATION:
-            raise OptionError(f"--max-version: from 0 to {NEWEST_REGISTRATION}, not {max_version}")
+            raise OptionError(f"--max-version: expected 0 to {NEWEST_REGISTRATION}, got {max_version}")
         facts = release_facts(release)
         identity = _broker_id(properties)
         directories = tuple(_directories(properties, identity))
@@ -186,14 +186,14 @@ def _number(properties: Mapping[str, str], name: str, default: int, lowest: int 
     if text is None:
         return default
     if not re.fullmatch(r"[0-9]{1,10}", text.strip()) or not lowest <= int(text) <= _INT32_MAX:
-        raise OptionError(f"{name}: not a whole number from {lowest} to {_INT32_MAX}")
+        raise OptionError(f"{name}: expected an integer from {lowest} to {_INT32_MAX}")
     return int(text)
 
 
 def _broker_id(properties: Mapping[str, str]) -> int:
     node_id = ServerProperties(properties).node_id
     if node_id is None:
-        raise OptionError("which broker it is: give --id, or node.id in --config")
+        raise OptionError("a broker id is required: pass --id, or set node.id in --config")
     return node_id
 
 
@@ -279,5 +279,5 @@ def _cordoned(properties: Mapping[str, str], directories: Iterable[_Directory]) 
         named = dict.fromkeys(ids)
     for folder in named:
         if folder not in ids:
-            raise OptionError(f"{CORDONED_LOG_DIRS}: an entry is not among log.dirs, as each must be, or * alone")
+            raise OptionError(f"{CORDONED_LOG_DIRS}: expected entries of log.dirs, or * alone")
         yield ids[folder]

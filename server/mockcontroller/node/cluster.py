@@ -251,7 +251,7 @@ class Cluster:
         """
         controller = self._find(node_id).node.controller
         if not controller.state.may_lead:
-            why = "has no majority of the voters" if node_id in controller.state.voter_ids else "is no voter"
+            why = "has no majority of the voters" if node_id in controller.state.voter_ids else "is not a voter"
             raise ValueError(f"node {node_id} {why}, so it can't lead")
         await controller.lead()
 

@@ -30,10 +30,10 @@ def build_security(listeners: Sequence[ListenerConfig], said: Mapping[str, Any])
     if "tls" in said:
         listeners, files = _with_keys(listeners, users, said.get("tls_dir"))
     elif "tls_dir" in said:
-        raise OptionError("--tls-dir: there are files to keep only with --tls auto")
+        raise OptionError("--tls-dir requires --tls auto")
     found = {listener.name: ListenerSecurity(listener, users) for listener in listeners}
     if users and not any(access.wants_login for access in found.values()):
-        raise OptionError("--sasl-user: no listener has logins; listener.security.protocol.map says otherwise")
+        raise OptionError("--sasl-user: no listener uses SASL according to listener.security.protocol.map")
     return Security(
         {name: access for name, access in found.items() if access.tls is not None or access.wants_login},
         files,

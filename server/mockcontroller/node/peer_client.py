@@ -42,7 +42,7 @@ async def send_request(
             finally:
                 await connection.aclose()
         except (AuthenticationError, ConfigError) as error:
-            logger.warning("a node of the quorum can't be asked: %s", error)
+            logger.warning("a request to a quorum member failed: %s", error)
         except (OSError, ClientError):
             return None
     return None

@@ -173,7 +173,7 @@ def _stored(said: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConf
         store = _open_store(said, {**of_the_node, "listener_name": listener_name})
         return (store.config,), store
     if "data_dir" in said:
-        raise OptionError("--data-dir: a directory is one node's; with --nodes only --from is possible")
+        raise OptionError("--data-dir cannot be used with --nodes; use --from to start from existing metadata")
     from mockcontroller.storage.effective_options import FIRST_START_OPTIONS
 
     store = _open_store(said, {name: said.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)})
@@ -205,7 +205,7 @@ def _storage_options(said: Mapping[str, Any]) -> StorageOptions:
         return said.get(name, default_of(name))
 
     if {"from_", "from_controller"} <= said.keys():
-        raise OptionError("--from-controller: only one cluster can be copied; leave out --from")
+        raise OptionError("--from-controller cannot be used with --from")
     if "from_controller" in said:
         try:
             parse_addresses(said["from_controller"])

@@ -47,7 +47,7 @@ def node_configs(
         raise OptionError(f"--nodes: expected 1 to {NODES_MAX} nodes, got {len(parsed):,}")
     ids = [spec.node_id for spec in parsed]
     if len(set(ids)) != len(ids):
-        raise OptionError(f"--nodes: an id stands twice among {', '.join(ids)}")
+        raise OptionError(f"--nodes: duplicate id in {', '.join(ids)}")
     stale = StaleRegistration.parse_all(register)
     for registration in stale:
         if str(registration.node_id) in ids:
@@ -87,14 +87,14 @@ class _Node:
             raise OptionError(f"--nodes {text}: {_FORM}")
         release = release_of(release)
         if release not in RELEASES:
-            raise OptionError(f"--nodes {text}: no release {release!r}; there are {', '.join(RELEASES)}")
+            raise OptionError(f"--nodes {text}: unknown release {release!r}; expected one of {', '.join(RELEASES)}")
         behaviour = more.pop(0) if more and "=" not in more[0] else "patched"
         settings: dict[str, str] = {}
         for entry in more:
             name, equals, value = entry.partition("=")
             if not equals or name not in _SETTINGS:
                 raise OptionError(
-                    f"--nodes {text}: {entry!r} is no setting of a node; there are {', '.join(_SETTINGS)}"
+                    f"--nodes {text}: unknown node setting {entry!r}; expected one of {', '.join(_SETTINGS)}"
                 )
             settings[name] = value
         return cls(node_id.strip(), release, behaviour, settings)

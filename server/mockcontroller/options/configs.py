@@ -56,7 +56,7 @@ class ConfigSettings(NamedTuple):
             raise OptionError(f"--config-validation {validation}: must be on or off")
         checks = constraints is not None if validation is None else validation in (True, "on")
         if constraints is not None and not checks:
-            raise OptionError("--config-constraints: with --config-validation off nothing looks at them")
+            raise OptionError("--config-constraints has no effect with --config-validation off")
         topic = options.get("topic") or ()
         return cls(
             static_configs=bool(options.get("static_configs")),
@@ -87,7 +87,7 @@ def _topics(texts: Iterable[str]) -> tuple[InitialTopic, ...]:
         if colon and not (re.fullmatch("[0-9]{1,10}", count) and 1 <= int(count) <= PARTITIONS_MAX):
             raise OptionError(f"--topic {text}: partitions must be a number from 1 to {PARTITIONS_MAX}")
         if name in found:
-            raise OptionError(f"--topic {text}: {name} stands twice")
+            raise OptionError(f"--topic {text}: duplicate topic {name}")
         found[name] = InitialTopic(name, int(count) if colon else 1)
     total = sum(topic.partitions for topic in found.values())
     if total > TOTAL_PARTITIONS_MAX:
@@ -104,5 +104,5 @@ def check_topic_name(name: str) -> str | None:
     if len(name) > TOPIC_NAME_MAX:
         return f"the name of a topic has at most {TOPIC_NAME_MAX} characters"
     if re.fullmatch(_NAME, name) is None:
-        return f"the name of a topic has letters and digits of ASCII, '.', '_' and '-' alone, unlike {name!r}"
+        return f"invalid topic name {name!r}: expected only ASCII letters, digits, '.', '_' and '-'"
     return None

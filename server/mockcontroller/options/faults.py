@@ -47,7 +47,7 @@ class FaultParameter(NamedTuple):
 
 def _text(given: object) -> str:
     if not isinstance(given, str) or not given:
-        raise ValueError("a text is needed")
+        raise ValueError("expected a string")
     return given
 
 
@@ -56,7 +56,7 @@ def _yes(given: object) -> bool:
         return True
     if given is False or given == "false":
         return False
-    raise ValueError("it is true or false")
+    raise ValueError("expected true or false")
 
 
 def _number(lowest: int) -> Callable[[object], int]:
@@ -64,7 +64,7 @@ def _number(lowest: int) -> Callable[[object], int]:
         if isinstance(given, str) and re.fullmatch(r"-?\d{1,10}", given):
             given = int(given)
         if not isinstance(given, int) or isinstance(given, bool) or given < lowest:
-            raise ValueError(f"a number from {lowest} on is needed")
+            raise ValueError(f"expected an integer of at least {lowest}")
         return given
 
     return read
@@ -80,7 +80,7 @@ def _seconds(given: object) -> float:
     except (TypeError, ValueError):
         seconds = -1.0
     if isinstance(given, bool) or not 0 <= seconds < float("inf"):
-        raise ValueError("a number of seconds is needed")
+        raise ValueError("expected a number of seconds")
     return seconds
 
 
@@ -92,7 +92,7 @@ def _node(given: object) -> int | bool:
 def _one_of(*choices: str) -> Callable[[object], str]:
     def read(given: object) -> str:
         if given not in choices:
-            raise ValueError(f"it is one of {', '.join(choices)}{suggest_name(given, choices)}")
+            raise ValueError(f"expected one of {', '.join(choices)}{suggest_name(given, choices)}")
         return str(given)
 
     return read
@@ -105,7 +105,7 @@ def _api(given: object) -> str:
     key = int(given) if isinstance(given, str) and given.isdecimal() else given
     found = next((name for name in keys if not isinstance(key, (str, bool)) and keys[name] == key), None)
     if found is None:
-        raise ValueError(f"Kafka has no such api{suggest_name(given, keys)}")
+        raise ValueError(f"unknown API{suggest_name(given, keys)}")
     return found
 
 
@@ -118,14 +118,14 @@ def _error(given: object) -> str:
     code = int(given) if isinstance(given, str) and re.fullmatch(r"-?\d{1,5}", given) else given
     found = next((name for name in names if not isinstance(code, (str, bool)) and names[name] == code), None)
     if found is None:
-        raise ValueError(f"Kafka has no such error{suggest_name(given, names)}")
+        raise ValueError(f"unknown error code{suggest_name(given, names)}")
     return found
 
 
 def _where(given: object) -> object:
     if callable(given) or (isinstance(given, Mapping) and given):
         return given
-    raise ValueError('fields of the request\'s JSON form are needed, as {"controllerId": 9990}')
+    raise ValueError('expected fields of the request\'s JSON form, such as {"controllerId": 9990}')
 
 
 PARAMETERS: Mapping[str, FaultParameter] = {
@@ -134,8 +134,8 @@ PARAMETERS: Mapping[str, FaultParameter] = {
         FaultParameter(
             "api",
             "NAME",
-            "only requests of this api: its name in Kafka, or its key. 94 is UnregisterController and "
-            "DecommissionController. A first word alone is the api",
+            "only requests of this API, by name or key. 94 is both UnregisterController and DecommissionController. "
+            "A bare first argument is the API",
             _api,
             "str | int",
             otherwise="any",
@@ -149,19 +149,19 @@ PARAMETERS: Mapping[str, FaultParameter] = {
         FaultParameter(
             "where",
             "JSON",
-            'only requests that have these fields in their JSON form, as {"controllerId": 9990}; in Python also a '
-            "function that gets the request as received has it",
+            'only requests with these fields in their JSON form, such as {"controllerId": 9990}; in Python also a '
+            "predicate on the received request",
             _where,
             "Mapping[str, object] | Callable[[ReceivedRequest], object]",
             otherwise="any",
         ),
         FaultParameter(
-            "skip", "N", "let so many such requests pass first", _number(0), "int", default=0, otherwise="0"
+            "skip", "N", "let this many matching requests pass first", _number(0), "int", default=0, otherwise="0"
         ),
         FaultParameter(
             "times",
             "N",
-            "meet so many requests; always (None in Python) is no end",
+            "trigger this many times; always (None in Python) means no limit",
             _times,
             "int | None",
             default=1,
@@ -170,62 +170,62 @@ PARAMETERS: Mapping[str, FaultParameter] = {
         FaultParameter(
             "optional",
             "",
-            "it may go without meeting any request; else that fails the test that set it",
+            "the fault need not trigger; otherwise a fault that never triggers fails its test",
             _yes,
             "bool",
             default=False,
         ),
-        FaultParameter("delay", "SECONDS", "handle the request only after so long", _seconds, "float", default=0),
+        FaultParameter("delay", "SECONDS", "delay the request by this many seconds", _seconds, "float", default=0),
         FaultParameter("hold", "", "handle the request only after the fault's release()", _yes, "bool", default=False),
         FaultParameter(
             "elect",
             "[ID]",
-            "let that node lead, or without an id the next voter, before the request is handled",
+            "before the request is handled, elect this node, or without an id the next voter",
             _node,
             "int | bool",
         ),
         FaultParameter(
             "kill",
             "[ID]",
-            "let that node crash, or without an id the one that leads, before the request is handled",
+            "before the request is handled, crash this node, or without an id the leader",
             _node,
             "int | bool",
         ),
         FaultParameter(
             "commit",
             "hold|fail",
-            "hold: commit the changes of the request only after the fault's release(); fail: never, so that they are "
-            "undone and the answer is NOT_CONTROLLER",
+            "hold: commit the request's records only after the fault's release(); fail: roll them back and respond "
+            "with NOT_CONTROLLER",
             _one_of("hold", "fail"),
             "str",
         ),
         FaultParameter(
             "error",
             "NAME",
-            "refuse the request with this error, in the form that its api has for that; nothing changes",
+            "reject the request with this error, in its API's response format; nothing changes",
             _error,
             "str | int",
         ),
         FaultParameter(
             "drop",
             "before|after|within",
-            "close the connection: before the request is handled; after it was, with its changes committed, but "
-            "without an answer; or within the answer, of which one half is sent",
+            "close the connection: before the request is handled; after its records are committed, without a "
+            "response; or within the response, after half of it",
             _one_of("before", "after", "within"),
             "str",
         ),
         FaultParameter(
             "throttle_time_ms",
             "N",
-            "tell the client in the answer that it is throttled for so long, and read nothing from it meanwhile, as a "
-            "broker over quota does",
+            "report this throttle time in the response and mute the connection for as long, as a broker does for a "
+            "client over its quota",
             _number(1),
             "int",
         ),
         FaultParameter(
-            "corrupt", "N", "damage so many bytes of the answer, from its correlation id on", _number(1), "int"
+            "corrupt", "N", "corrupt this many bytes of the response, starting at its correlation id", _number(1), "int"
         ),
-        FaultParameter("truncate", "N", "leave out so many bytes at the end of the answer", _number(1), "int"),
+        FaultParameter("truncate", "N", "omit this many bytes from the end of the response", _number(1), "int"),
     )
 }
 """By name, in the order in which they take effect."""
@@ -255,7 +255,8 @@ def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
         word = PARAMETERS.get(name)
         if word is None:
             raise OptionError(
-                f"a fault has no word {name!r}{suggest_name(name, PARAMETERS)}; it has {', '.join(PARAMETERS)}"
+                f"unknown fault parameter {name!r}{suggest_name(name, PARAMETERS)}; expected one of "
+                f"{', '.join(PARAMETERS)}"
             )
         if value is None and word.default is None:
             continue
@@ -265,12 +266,12 @@ def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
             shown = "" if name == "where" else f"={value}"
             raise OptionError(f"fault: {name}{shown}: {error}") from None
     if not ACTIONS & words.keys():
-        raise OptionError(f"a fault has to say what happens: {', '.join(key for key in PARAMETERS if key in ACTIONS)}")
+        raise OptionError(f"a fault needs an action: {', '.join(key for key in PARAMETERS if key in ACTIONS)}")
     drop = f"drop={words.get('drop')}"
     for name in _WITHOUT_EFFECT.keys() & {drop, *words}:
         vain = [candidate for candidate in _WITHOUT_EFFECT[name] if candidate in words]
         if vain:
-            raise OptionError(f"fault: {', '.join(vain)}: without effect beside {name}")
+            raise OptionError(f"fault: {', '.join(vain)}: has no effect with {name}")
     return words
 
 
@@ -303,7 +304,7 @@ def format_parameter_help() -> str:
     """All words, for the help of a command."""
     import textwrap
 
-    lines = ["the words of a fault, as in --fault 'UnregisterController error=NOT_CONTROLLER':"]
+    lines = ["fault parameters, as in --fault 'UnregisterController error=NOT_CONTROLLER':"]
     for word in PARAMETERS.values():
         form = f"  {word.form}"
         space = " " * 24
@@ -330,7 +331,7 @@ def split_parameters(text: str) -> dict[str, object]:
             except (ValueError, RecursionError):
                 raise OptionError(f"fault: {name}: invalid or too deeply nested JSON") from None
         if name in words:
-            raise OptionError(f"fault: {name} is said twice")
+            raise OptionError(f"fault: duplicate parameter {name}")
         words[name] = value
     return words
 

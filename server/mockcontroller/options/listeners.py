@@ -71,10 +71,12 @@ class ListenerAddresses(NamedTuple):
         by, advertise_by = self.said_by
         if is_wildcard(found.advertised.host):
             by = by if self.advertise is None else advertise_by
-            raise OptionError(f"{by}: clients can't connect to {found.advertised}; name an address by {advertise_by}")
+            raise OptionError(f"{by}: clients can't connect to {found.advertised}; set an address with {advertise_by}")
         if several_nodes and self.advertise is not None and self.advertise.port:
             host = self.advertise.host
-            raise OptionError(f"{advertise_by}: each of --nodes is told its own port; name the host alone, as {host}:0")
+            raise OptionError(
+                f"{advertise_by}: each of --nodes advertises its own port; give only the host, as in {host}:0"
+            )
         return found
 
 
@@ -97,7 +99,7 @@ def listeners_of(said: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
             places.insert(0, ListenerAddresses(names[index], _address(said, listen), None, options))
         if advertise in said:
             if not places:
-                raise OptionError(f"{flag(advertise)}: there is no such listener without {flag(listen)} HOST:PORT")
+                raise OptionError(f"{flag(advertise)} requires {flag(listen)} HOST:PORT")
             by = places[0].said_by[0], flag(advertise)
             places[0] = places[0]._replace(advertise=_address(said, advertise), said_by=by)
         found += [place.config(kind, several_nodes="nodes" in said) for place in places]

@@ -199,7 +199,7 @@ def _authorizer(options: Mapping[str, Any]) -> AuthorizerConfig | None:
     if name != "none":
         raise OptionError(f"--authorizer {name}: must be standard or none")
     if principals or allow_everyone:
-        raise OptionError("--super-users and --allow-everyone-if-no-acl-found are for --authorizer standard")
+        raise OptionError("--super-users and --allow-everyone-if-no-acl-found require --authorizer standard")
     return None
 
 
@@ -243,17 +243,17 @@ def _registrations(
 def _release(text: str, option: str, known: tuple[str, ...] = RELEASES) -> str:
     release = release_of(str(text))
     if release not in known:
-        raise OptionError(f"{option}: no release {text!r}; there are {', '.join(known)}")
+        raise OptionError(f"{option}: unknown release {text!r}; expected one of {', '.join(known)}")
     return release
 
 
 def _node_id(value: int | str, option: str) -> int:
     text = str(value).strip()
     if not text.isascii() or not text.removeprefix("-").isdigit():
-        raise OptionError(f"{option}: {value!r} is no node id")
+        raise OptionError(f"{option}: invalid node id {value!r}: expected an integer")
     number = int(text)
     if not 0 <= number <= NODE_ID_MAX:
-        raise OptionError(f"{option}: node ids lie between 0 and {NODE_ID_MAX}")
+        raise OptionError(f"{option}: node ids must be between 0 and {NODE_ID_MAX}")
     return number
 
 
@@ -266,7 +266,7 @@ def ids_of(values: str | Iterable[int], option: str) -> tuple[int, ...]:
         raise OptionError(f"{option}: {len(parts):,} nodes; the limit is {NODES_MAX}")
     ids = tuple(_node_id(re.sub(r"@[^@\s]+:\d+\s*$", "", str(part)), f"{option} {_text(parts)}") for part in parts)
     if len(set(ids)) != len(ids):
-        raise OptionError(f"{option} {_text(ids)}: an id stands twice")
+        raise OptionError(f"{option} {_text(ids)}: duplicate id")
     return ids
 
 

@@ -48,14 +48,14 @@ def read_scenario(name: str) -> dict[str, Any]:
         from mockcontroller.options.faults import suggest_name
 
         known = [path.stem for path in sorted(FOLDER.glob("*.toml"))]
-        hint = suggest_name(name, known) or f"; there are {', '.join(known)}, and files"
-        raise OptionError(f"--scenario {name}: there is none of that name{hint}") from None
+        hint = suggest_name(name, known) or f"; expected a file or one of {', '.join(known)}"
+        raise OptionError(f"--scenario {name}: unknown scenario{hint}") from None
     except (OSError, ValueError) as error:
         raise OptionError(f"--scenario {name}: {error}") from None
     unknown = found.keys() - {"about", "options"}
     options = found.get("options", {})
     if unknown or not isinstance(options, dict) or "scenario" in options:
-        raise OptionError(f"--scenario {name}: it has 'about', and the table [options] without another scenario")
+        raise OptionError(f"--scenario {name}: expected only 'about' and an [options] table without another scenario")
     if not options:
         logging.getLogger("mockcontroller.options").warning("--scenario %s sets no options", name)
     for option, value in options.items():

@@ -11,7 +11,9 @@ its value is found.
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterable, Mapping
+import re
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from os import PathLike
 from typing import Any, Literal, NamedTuple
 
@@ -72,7 +74,7 @@ ON_OR_OFF = Type("str | bool")
 class Option(NamedTuple):
     """One option.
 
-    * ``name`` is that in a program; ``metavar`` and ``help`` are for people.
+    * ``name`` is the Python keyword. ``help`` begins with a summary, which ends at the first semicolon.
     * ``default`` is the value without the option.  Where that depends on something it is ``None``, and ``otherwise``
       says what happens.
     * ``lowest`` is the lowest number allowed, ``choices`` are the only texts.
@@ -110,67 +112,66 @@ def flag(name: str) -> str:
 S, N, D = Scope.SERVER, Scope.NODE, Scope.STORAGE
 
 GROUPS: Mapping[str, tuple[Option, ...]] = {
-    "where it listens": (
+    "listeners": (
         Option(
             "listen", "HOST:PORT",
-            "address of the controller listener; port 0 is any free one, an IPv6 host is written [::1]",
+            "address of the controller listener; port 0 picks a free port, and an IPv6 host is written [::1]",
             scope=S, default="127.0.0.1:9093",
         ),
         Option(
             "advertise", "HOST:PORT",
-            "address that clients are told, since they connect to it next; port 0 is the one listened on, and with "
-            "--nodes the only one possible",
+            "address advertised to clients; port 0 stands for the bound port, and is required with --nodes",
             scope=S, otherwise="the address listened on",
         ),
         Option(
             "broker_listen", "HOST:PORT",
-            "address of a broker's listener over the same state, for clients that can't talk to a controller; with "
+            "address of a broker listener over the same state; for clients that cannot use a controller; with "
             "--nodes each node has one",
             scope=S, otherwise="no such listener",
         ),
         Option(
             "broker_advertise", "HOST:PORT",
-            "as --advertise, for --broker-listen",
+            "advertised address of the broker listener; see --advertise",
             scope=S, otherwise="the address listened on",
         ),
     ),
-    "how clients get in": (
+    "TLS and authentication": (
         Option(
             "config", "FILE",
-            "a node's server.properties, for its listeners and their security: listeners, advertised.listeners, "
-            "controller.listener.names, listener.security.protocol.map, ssl.*, sasl.*, listener.name.*, "
-            "connections.max.reauth.ms; nothing else in it counts, least of all log.dirs; --listen and --broker-listen "
-            "go before the addresses of the first listeners",
+            "a node's server.properties; only listeners and their security are used: listeners, "
+            "advertised.listeners, controller.listener.names, listener.security.protocol.map, ssl.*, sasl.*, "
+            "listener.name.*, connections.max.reauth.ms; log.dirs is never touched; --listen and --broker-listen "
+            "replace the addresses of the first listeners",
             PATH, scope=S, otherwise="none",
         ),
         Option(
             "override", "NAME=VALUE",
-            "a setting that goes before --config's; may be repeated",
+            "override a property of --config; may be repeated",
             REPEATED, scope=S, otherwise="none",
         ),
         Option(
             "tls", "auto",
-            "auto: listeners that no setting says more of have TLS, with a certificate that is made on the spot; the "
-            "ready line has ca_file, the certificate to trust (PEM), and client_properties, a file that Kafka's tools "
-            "take",
+            "enable TLS with a generated certificate; applies to listeners without security settings of their own; "
+            "the ready line has ca_file, the certificate to trust (PEM), and client_properties, a file for Kafka's "
+            "tools",
             scope=S, otherwise="plain text", choices=("auto",),
         ),
         Option(
             "tls_dir", "DIR",
-            "keep the files of --tls auto there, so that clients trust the next mock too",
-            PATH, scope=S, otherwise="they go with the mock",
+            "directory that keeps the files of --tls auto; clients then trust the next mock too",
+            PATH, scope=S, otherwise="a temporary directory",
         ),
         Option(
             "sasl_user", "NAME=PASSWORD",
-            "have clients log in, by PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, and let this user in; may be repeated; "
-            "client_properties logs in as the first one",
-            REPEATED, scope=S, otherwise="everybody may come in",
+            "require SASL authentication and add this user; PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512 are enabled; may "
+            "be repeated; client_properties authenticates as the first user",
+            REPEATED, scope=S, otherwise="no authentication",
         ),
     ),
-    "which node it is": (
+    "node identity": (
         Option(
             "node_id", "ID",
-            "id of the node that it plays",
+            "id of the simulated node",
             NUMBER_OR_TEXT, scope=N, default=3000,
         ),
         Option(
@@ -180,42 +181,42 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "release", "RELEASE",
-            "release of Kafka that it plays: 4.0, 4.1, 4.2, 4.3 or 4.4",
+            "Kafka release to simulate; 3.9, 4.0, 4.1, 4.2, 4.3 or 4.4",
             RELEASE, scope=N, default="4.4",
         ),
         Option(
             "nodes", "ID=RELEASE[/BEHAVIOUR],...",
-            "play several nodes of one quorum, as 3000=4.2/patched,3001=4.2/vanilla, instead of the one that "
-            "--node-id, --release and --behaviour name; the first voter leads; --listen is for the first node, the "
-            "others take the next free ports (each any free one where it is 0); settings of its own follow a node, "
-            "lists with a plus: /static-voters=3000+3001/guards=static+live/encoding=A/escalate=off",
+            "simulate several nodes of one quorum; for example 3000=4.2/patched,3001=4.2/vanilla; replaces "
+            "--node-id, --release and --behaviour; the first voter leads; the first node uses --listen and the "
+            "others the next free ports (any free ports if it is 0); per-node settings follow a node, with + in "
+            "lists: /static-voters=3000+3001/guards=static+live/encoding=A/escalate=off",
             TEXTS, otherwise="one node",
         ),
         Option(
             "metadata_version", "VERSION",
-            "finalized metadata.version, as a level (15), a name (3.7-IV0) or a release (3.7)",
+            "finalized metadata.version; a level (15), a name (3.7-IV0) or a release (3.7)",
             NUMBER_OR_TEXT, otherwise="the latest of the release, with --nodes that of the oldest one",
         ),
         Option(
             "register", "ID=RELEASE[@HOST:PORT]",
-            "start with a registration that a controller of that release (3.7 to 4.4) left behind, at 127.0.0.1:1 "
-            "unless an address is given; may be repeated; refused below metadata.version 15, which has none",
+            "start with a stale controller registration of that release (3.7 to 4.4); its address defaults to "
+            "127.0.0.1:1; may be repeated; requires metadata.version 15",
             REPEATED, otherwise="none",
         ),
     ),
-    "what has happened": (
+    "scenarios": (
         Option(
             "scenario", "NAME|FILE",
-            "start in a situation that operators meet, as stale-controllers or lost-majority (docs/scenarios has all), "
-            "or by a TOML file with options; options beside it count more",
+            "start from a built-in scenario or a TOML file of options; for example stale-controllers or "
+            "lost-majority; other options take precedence",
             scope=S, otherwise="a healthy cluster",
         ),
     ),
     "the quorum": (
         Option(
             "quorum", "dynamic|static",
-            "dynamic: kraft.version 1, the voters are in the log; static: kraft.version 0, they are "
-            "controller.quorum.voters",
+            "kind of quorum; dynamic: kraft.version 1, with the voters in the log; static: kraft.version 0, with the "
+            "voters in controller.quorum.voters",
             default="dynamic",
         ),
         Option(
@@ -225,125 +226,123 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "absent_voters", "up|down",
-            "what voters that are named but never started count as; up: they acknowledge every record; down: they are "
-            "dead, and where that leaves no majority of the voters nobody leads, and writes get NOT_CONTROLLER (41)",
+            "how voters that never start behave; up: they acknowledge every record; down: they are dead, and without "
+            "a majority there is no leader and writes get NOT_CONTROLLER (41)",
             default="up",
         ),
         Option(
             "killed", "ID,...",
-            "of --nodes: those that crash once all have registered; a program can start them again",
+            "nodes of --nodes that crash once all have registered; a program can restart them",
             IDS, scope=S, otherwise="none",
         ),
         Option(
             "static_voters", "ID,...",
-            "this node's own controller.quorum.voters: in a static quorum the voter set, in a dynamic one it may "
-            "differ from that",
+            "this node's controller.quorum.voters; it is the voter set of a static quorum, and may differ from that "
+            "of a dynamic one",
             IDS,
             otherwise="in a static quorum --voters, or what the last election in a log named; none in a dynamic one",
             in_nodes=True,
         ),
         Option(
             "controller_quorum_fetch_timeout_ms", "N",
-            "so long the other voters go on naming a leader that was killed; then they elect another one",
+            "how long followers wait for a dead leader before they start an election",
             NUMBER, default=2_000, lowest=1,
         ),
     ),
-    "the log on a disk": (
+    "storage": (
         Option(
             "data_dir", "DIR",
-            "keep the log there, in Kafka's own form, and answer only what is on the disk; a second start goes on "
-            "with it, under the ids that its meta.properties says, and options that say how a log begins are then not "
-            "looked at",
+            "keep the log in this directory, in Kafka's format; a write is acknowledged once it is on disk; a "
+            "restart continues the log with the ids in its meta.properties, and ignores the options for a new log",
             PATH, scope=D, otherwise="in memory",
         ),
         Option(
             "from_", "DIR",
-            "start with a copy of a cluster's metadata, in memory or in a new --data-dir. DIR is the log directory "
-            "of a controller or broker of 3.3 to 4.4, running or not, its parent, a tar or zip archive of it, or a "
-            "single snapshot; it is only read. Cluster id, features and a dynamic quorum's voters are the cluster's; "
-            "without --node-id it is the node whose folder it is, if a voter, else the last leader; with one that no "
-            "node of the cluster has, it takes the place of all voters; without --release the newest that can run what "
-            "is finalized; without --static-voters a static quorum's voters are those that its last election named",
+            "start with a copy of a cluster's metadata; it is kept in memory or in a new --data-dir. DIR is the log "
+            "directory of a controller or broker of 3.3 to 4.4, running or not, its parent, a tar or zip archive of "
+            "it, or a single snapshot; it is only read. The cluster id, features and a dynamic quorum's voters come "
+            "from the copy. --node-id defaults to the directory's node if that is a voter, else to the last leader; "
+            "an id unknown to the cluster replaces all voters. --release defaults to the newest that supports the "
+            "finalized features, and --static-voters to the voters of the last election",
             PATH, scope=D, otherwise="an empty log",
         ),
         Option(
             "from_controller", "HOST:PORT,...",
-            "as --from, with the metadata of a running cluster, which is read over the wire from its leader; these are "
-            "controllers to ask first, and the right that it takes is CLUSTER_ACTION; below metadata.version 3.7-IV0 "
-            "controllers don't tell the cluster id, so give --cluster-id",
+            "start with a copy of a running cluster's metadata; it is fetched from the leader through these "
+            "bootstrap controllers, which requires CLUSTER_ACTION; below metadata.version 3.7-IV0 also pass "
+            "--cluster-id",
             scope=D, otherwise="an empty log",
         ),
         Option(
             "metadata_log_segment_bytes", "N",
-            "a new segment is begun before one grows beyond",
+            "maximum size of a log segment",
             NUMBER, scope=D, default=1024 * MIB, lowest=1024,
         ),
         Option(
             "metadata_log_max_record_bytes_between_snapshots", "N",
-            "a snapshot is written after so much of the log",
+            "bytes of log after which a snapshot is written",
             NUMBER, scope=D, default=20 * MIB, lowest=1,
         ),
         Option(
             "metadata_log_max_snapshot_interval_ms", "N",
-            "a snapshot is written after so long, if anything came; 0 is never",
+            "time after which a snapshot is written if the log has grown; 0 disables it",
             NUMBER, scope=D, default=3_600_000, lowest=0,
         ),
         Option(
             "metadata_max_retention_bytes", "N",
-            "most that snapshots and log may have; beyond it the oldest snapshot but the last goes, and the log before "
-            "the next",
+            "maximum size of log and snapshots; above it the oldest are deleted, but never the latest snapshot",
             NUMBER, scope=D, default=104_857_600, lowest=1,
         ),
     ),
     "brokers and their partitions": (
         Option(
             "broker_session_timeout_ms", "N",
-            "a broker that is not heard of for so long is fenced; brokers send a heartbeat every 2 s",
+            "time without a heartbeat after which a broker is fenced; brokers send one every 2 s",
             NUMBER, default=9_000, lowest=1,
         ),
         Option(
             "auto_leader_rebalance_enable", "",
-            "give leadership back to the first replica of a partition once that is in sync again",
+            "move leadership back to the preferred replica once it is in sync",
             YES_OR_NO, default=True, otherwise="on",
         ),
         Option(
             "leader_imbalance_check_interval_seconds", "N",
-            "how often it is given back",
+            "interval of preferred leader elections",
             NUMBER, default=300, lowest=1,
         ),
         Option(
             "unclean_leader_election_interval_ms", "N",
-            "how often a leader that is not in sync is elected for partitions without one, if their topic has "
-            "unclean.leader.election.enable",
+            "interval of unclean elections; they apply to leaderless partitions with unclean.leader.election.enable",
             NUMBER, default=300_000, lowest=1,
         ),
         Option(
             "num_partitions", "N",
-            "partitions of a new topic that names no number",
+            "default partition count of a new topic",
             NUMBER, default=1, lowest=1,
         ),
         Option(
             "default_replication_factor", "N",
-            "replicas of a new topic that names no number",
+            "default replication factor of a new topic",
             NUMBER, default=1, lowest=1,
         ),
     ),
-    "how it retires controllers (api key 94)": (
+    "decommissioning and unregistering (API key 94)": (
         Option(
             "behaviour", "patched|vanilla",
-            "patched: with the decommission patch, which works from metadata.version 15 on; vanilla: as the release "
-            "was published",
+            "fork or stock Kafka; patched: with the decommission patch, which works from metadata.version 15 on; "
+            "vanilla: as released",
             scope=N, default="patched",
         ),
         Option(
             "encoding", "A+G|A",
-            "A: mark the registration; A+G: and give it permissive ranges, for unpatched nodes",
+            "how a registration is decommissioned; A: add the marker; A+G: also widen its feature ranges, for "
+            "unpatched nodes",
             otherwise="A+G", in_nodes=True, of_patched=True,
         ),
         Option(
             "guards", "static,live|none",
-            "static: refuse ids of this node's controller.quorum.voters; live: refuse voters; none: refuse neither, "
-            "as Kafka 4.4",
+            "which controllers cannot be removed; static: those in this node's controller.quorum.voters; live: "
+            "voters; none: no guard, as in Kafka 4.4; a vanilla node accepts only live",
             TEXTS, otherwise="static,live", in_nodes=True, of_patched=True,
         ),
         Option(
@@ -352,63 +351,63 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             YES_OR_NO, otherwise="on where the release knows that version", in_nodes=True, of_patched=True,
         ),
     ),
-    "who may do what": (
+    "authorization": (
         Option(
             "authorizer", "none|standard",
-            "none: everybody may do everything, and there are no ACLs; standard: Kafka's StandardAuthorizer, by the "
-            "ACLs of the metadata log; on PLAINTEXT every client is User:ANONYMOUS, who may do nothing then until an "
-            "ACL says so",
+            "the authorizer; none: everything is allowed and there are no ACLs; standard: Kafka's StandardAuthorizer "
+            "with the ACLs of the metadata log; on PLAINTEXT every client is User:ANONYMOUS, which has no permission "
+            "until an ACL grants it",
             default="none",
         ),
         Option(
             "super_users", "PRINCIPAL;...",
-            "who may do everything, as super.users: User:alice;User:bob",
+            "principals with every permission; as in super.users: User:alice;User:bob",
             TEXTS, otherwise="nobody",
         ),
         Option(
             "allow_everyone_if_no_acl_found", "",
-            "as allow.everyone.if.no.acl.found: what no ACL is about is open to all",
+            "allow access to resources that have no ACL",
             SWITCH,
         ),
     ),
     "configs and topics": (
         Option(
             "static_configs", "",
-            "take BrokerRegistration up to version 6, by which a broker tells its static configs (draft KIP), and "
-            "keep them in RegisterBrokerRecord 5 from metadata.version 30 (4.3-IV0) on; no release of Kafka reads "
-            "such a record: a real controller or broker that is given this log stops with an error",
+            "accept the static configs of brokers (draft KIP); they arrive in BrokerRegistration version 6, and are "
+            "stored in RegisterBrokerRecord version 5 from metadata.version 30 (4.3-IV0) on; a real node cannot read "
+            "that record and stops with an error",
             SWITCH, otherwise="version 4, as Kafka 4.4",
         ),
         Option(
-            "overlay", "FOLDER|JAR",
-            "take messages that Kafka doesn't have yet, as a proposal defines them: clients see the versions of its "
-            "requests, and what no handler knows is left out, or answered with defaults",
+            "overlay", "DIR|JAR",
+            "add the message definitions of a proposal; their versions are advertised, and fields that no handler "
+            "knows are ignored in requests and have their defaults in responses",
             PATH, otherwise="Kafka's own messages",
         ),
         Option(
             "config_validation", "on|off",
-            "on: values of broker and topic configs are checked when they are altered, and all of them when "
-            "metadata.version changes, by Kafka's rules and the constraints of that level; off: as Kafka 4.4, which "
-            "checks those of topics alone",
+            "validate configs against metadata.version; on: broker and topic configs are checked when altered, and "
+            "all of them when metadata.version changes, by Kafka's rules and the constraints of that level; off: "
+            "only topic configs are checked, as in Kafka 4.4",
             ON_OR_OFF, otherwise="off, on with --config-constraints",
         ),
         Option(
             "config_constraints", "FILE",
-            "what values configs may have from which metadata.version on, in TOML or Python",
-            PATH, otherwise="no more than Kafka's own rules",
+            "TOML or Python file of config constraints by metadata.version",
+            PATH, otherwise="only Kafka's own rules",
         ),
         Option(
             "topic", "NAME[:PARTITIONS]",
-            "start with that topic, to have configs on, unless the log has it; may be repeated; its partitions (1 "
-            "unless said) have no replicas, as there are no brokers yet",
+            "start with this topic unless the log has it; may be repeated; PARTITIONS defaults to 1; with "
+            "--broker-listen each has a leader and one replica, otherwise no replica",
             REPEATED, otherwise="none",
         ),
     ),
     "faults": (
         Option(
-            "fault", "'API WORD=VALUE ...'",
-            "have requests meet a fault, as 'UnregisterController error=NOT_CONTROLLER times=2'; may be repeated; "
-            "docs/faults.md has its words, and --help too",
+            "fault", "'API PARAMETER=VALUE ...'",
+            "inject a fault; for example 'UnregisterController error=NOT_CONTROLLER times=2'; may be repeated; "
+            "mock-controller --help lists the parameters",
             FAULTS, scope=S, otherwise="none",
         ),
     ),
@@ -420,7 +419,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "max_connections", "N",
-            "connections open at once; one more is closed",
+            "maximum open connections; at the limit the oldest one that has sent no request is closed, or else the "
+            "new one",
             NUMBER, scope=S, default=2_000,
         ),
         Option(
@@ -432,13 +432,12 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
     "control": (
         Option(
             "control", "HOST:PORT",
-            "address of a port that programs in any language control the mock by, with HTTP and JSON; port 0 is any "
-            "free one, and the ready line has its URL",
+            "address of the HTTP control port; port 0 picks a free port, and the ready line has the URL",
             scope=Scope.PROCESS, otherwise="no such port",
         ),
         Option(
             "control_token", "TEXT",
-            "what those who use --control have to know; needed where that isn't a loopback address",
+            "bearer token of the control port; required unless it is on loopback",
             scope=Scope.PROCESS, otherwise="none",
         ),
         Option(
@@ -448,25 +447,25 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "end_with_stdin", "",
-            "end when stdin is closed, so that no mock is left over when the program is gone that started it",
+            "exit when stdin is closed; the mock then cannot outlive the program that started it",
             SWITCH, scope=Scope.PROCESS, default=False,
         ),
     ),
-    "log and repetition": (
+    "logging and reproducibility": (
         Option(
             "log_format", "text|json",
-            "form of the log on stderr",
+            "format of the log on stderr",
             scope=Scope.PROCESS, default="text", choices=("text", "json"),
         ),
         Option(
             "log_level", "debug|info|warning|error",
-            "requests are lines of level info",
+            "lowest level that is logged; requests are logged at info",
             scope=Scope.PROCESS, default="info", choices=("debug", "info", "warning", "error"),
         ),
         Option(
             "seed", "N",
-            "makes what is random the same at each start: the cluster id, incarnation ids",
-            NUMBER, scope=S, otherwise="another at each start",
+            "seed for random values; the cluster id and incarnation ids are then the same at each start",
+            NUMBER, scope=S, otherwise="random",
         ),
     ),
 }  # fmt: skip
@@ -488,6 +487,21 @@ class OptionError(ValueError):
 
 class UnknownOptionError(OptionError, TypeError):
     """There is no option of that name; a TypeError too, as for any function."""
+
+
+@contextmanager
+def name_keywords() -> Iterator[None]:
+    """Make an `OptionError` from the block name options by their keywords instead of their flags."""
+    try:
+        yield
+    except OptionError as error:
+        keywords = {option.flag: name for name, option in OPTIONS.items()}
+        error.args = (
+            re.sub(
+                r"(?<!\S)--[a-z-]+(?![a-z-]| is spelled)", lambda match: keywords.get(match[0], match[0]), str(error)
+            ),
+        )
+        raise
 
 
 def default_of(name: str) -> Any:
@@ -517,15 +531,15 @@ def check(said: Mapping[str, Any]) -> None:
     for name, value in said.items():
         option = OPTIONS[name]
         if option.scope is Scope.NODE and "nodes" in said:
-            raise OptionError(f"{option.flag}: with --nodes each node says its own, as 3000=4.2/patched")
+            raise OptionError(f"{option.flag}: with --nodes, set it for each node, as in 3000=4.2/patched")
         if option.scope is Scope.STORAGE and option.type is NUMBER and "data_dir" not in said:
-            raise OptionError(f"{option.flag}: without --data-dir there is no log on a disk that it could be about")
+            raise OptionError(f"{option.flag} requires --data-dir")
         misfit = option.type.misfit(value)
         if misfit is not None:
             # The value itself may be a secret.
             raise OptionError(f"{option.flag}: must be of type {option.type.annotation}, not {misfit.__name__}")
         if option.lowest is not None and value < option.lowest:
-            raise OptionError(f"{option.flag}: at least {option.lowest}, not {value}")
+            raise OptionError(f"{option.flag}: expected at least {option.lowest}, got {value}")
         if option.choices and value not in option.choices:
             raise OptionError(f"{option.flag}: must be {' or '.join(option.choices)}")
 
@@ -538,7 +552,6 @@ def check_names(said: Iterable[str], known: Iterable[str]) -> None:
         if meant is not None:
             raise UnknownOptionError(f"unknown option {name!r}; here {flag(meant)} is spelled {meant!r}")
     if unknown:
-        from kafkaproto.tools.arguments import unrecognized
+        from mockcontroller.options.faults import suggest_name
 
-        words = ["--" + candidate.replace("_", "-") for candidate in unknown]
-        raise UnknownOptionError(unrecognized(words, [flag(candidate) for candidate in known]))
+        raise UnknownOptionError(f"unknown option {unknown[0]!r}{suggest_name(unknown[0], known)}")

@@ -75,7 +75,7 @@ class StandardAuthorizer:
             return Decision(True, "a super user")
         about = acls.about(resource.resource_type, resource.name)
         if not about:
-            return Decision(self.allow_everyone_if_no_acl_found, "there is no ACL about it")
+            return Decision(self.allow_everyone_if_no_acl_found, "no ACL matches the resource")
         hosts = (requester.host, WILDCARD, *(ranges_around(requester.host, acls.ranges) if self.host_ranges else ()))
         counting = [
             acl

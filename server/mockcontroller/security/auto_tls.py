@@ -81,7 +81,7 @@ def _kept(folder: Path) -> trustme.CA:
     try:
         return trustme.CA.from_pem(data, data)
     except ValueError:
-        raise OptionError(f"--tls-dir: {path} is damaged; without it a new authority is made") from None
+        raise OptionError(f"--tls-dir: {path} is damaged; delete it to create a new certificate authority") from None
 
 
 def _write_once(path: Path, data: bytes) -> None:

@@ -85,7 +85,7 @@ def java_host(host: str) -> str:
 def _ipv4_range(text: str) -> HostRange:
     match = _IPV4_RANGE.fullmatch(text)
     if match is None:
-        raise ValueError(f"{text!r} is no range of addresses (expected a form like 10.0.0.0/8)")
+        raise ValueError(f"invalid address range {text!r}: expected CIDR notation, such as 10.0.0.0/8")
     *parts, prefix_length = map(int, match.groups())
     if max(parts) > _BYTE_MAX:
         raise ValueError(f"{text!r}: a part of the address is over {_BYTE_MAX}")
@@ -103,5 +103,5 @@ def _ipv6_range(text: str) -> HostRange:
     parsed = IPv6Address(address)
     zone = parsed.scope_id
     if (zone is not None and not _ZONE.fullmatch(zone)) or parsed.ipv4_mapped is not None:
-        raise ValueError(f"{text!r}: a range has no zone by name, and holds IPv6 addresses of their own")
+        raise ValueError(f"{text!r}: a range must not have a named zone or an IPv4-mapped address")
     return HostRange(IPv6Address(int(parsed)), int(prefix_length))

@@ -115,12 +115,12 @@ class ListenerSecurity:
         if name != PLAIN and name not in MECHANISMS:
             raise ConfigError(ENABLED_MECHANISMS, f"must have {PLAIN}, {', '.join(MECHANISMS)} or {OAUTHBEARER}")
         if settings.get(HANDLER):
-            raise ConfigError(HANDLER, "is a class for Java, and can't be used here")
+            raise ConfigError(HANDLER, "names a Java class, which cannot be used here")
         passwords = {**self._passwords_in_jaas(name, settings), **self._users}
         if name != PLAIN:
             return lambda in_log: ScramExchange(name, partial(self._keys_of, in_log, passwords, MECHANISMS[name]))
         if not passwords:
-            raise ConfigError(self._jaas_name(name), "is missing, or has no users, who stand there as user_NAME=…")
+            raise ConfigError(self._jaas_name(name), "is missing, or defines no users as user_NAME=…")
         return lambda _: PlainExchange(passwords)
 
     def _passwords_in_jaas(self, name: str, settings: Mapping[str, str]) -> Mapping[str, str]:
@@ -164,5 +164,5 @@ def _tls(settings: Mapping[str, str]) -> SSLContext:
 def _number(settings: Mapping[str, str], name: str, default: int) -> int:
     text = settings.get(name) or str(default)
     if not text.isdecimal():
-        raise ConfigError(name, "must be a whole number")
+        raise ConfigError(name, "must be an integer")
     return int(text)

@@ -54,7 +54,7 @@ class TokenRules:
         claim = settings.get("sasl.oauthbearer.sub.claim.name") or "sub"
         leeway = settings.get("sasl.oauthbearer.clock.skew.seconds") or "30"
         if not leeway.isdecimal():
-            raise ConfigError("sasl.oauthbearer.clock.skew.seconds", "must be a whole number")
+            raise ConfigError("sasl.oauthbearer.clock.skew.seconds", "must be an integer")
         handler = settings.get(HANDLER) or SECURED
         if handler not in (SECURED, UNSECURED):
             raise ConfigError(HANDLER, f"must be {SECURED} or {UNSECURED}")
@@ -63,8 +63,8 @@ class TokenRules:
         if not settings.get(_KEYS):
             raise ConfigError(
                 _KEYS,
-                f"is missing: name the file with the keys (JWKS or PEM) as file:///…; or, for tokens that nobody "
-                f"signed, set {HANDLER}={UNSECURED}",
+                "is missing: give the key file (JWKS or PEM) as file:///…, or for unsigned tokens set "
+                f"{HANDLER}={UNSECURED}",
             )
         audiences = _expected(settings, "audience").split(",")
         return cls(
@@ -83,13 +83,13 @@ class TokenRules:
         try:
             claims = self._claims(token)
         except (jwt.ExpiredSignatureError, jwt.ImmatureSignatureError, jwt.MissingRequiredClaimError) as error:
-            raise InvalidCredentialsError(f"its token is refused: {error}") from None
+            raise InvalidCredentialsError(f"its token is rejected: {error}") from None
         except jwt.PyJWTError as error:
             # The text may have parts of the token (C8).
-            raise InvalidCredentialsError(f"its token is refused: {type(error).__name__}") from None
+            raise InvalidCredentialsError(f"its token is rejected: {type(error).__name__}") from None
         user = claims.get(self.user_claim)
         if not isinstance(user, str) or not user:
-            raise InvalidCredentialsError(f"its token has no text as its claim {self.user_claim}")
+            raise InvalidCredentialsError(f"its token has no string claim {self.user_claim}")
         return Authenticated(user, float(claims["exp"]))
 
     def _claims(self, token: str) -> dict[str, Any]:
@@ -104,7 +104,7 @@ class TokenRules:
         header = jwt.get_unverified_header(token)
         if not self.keys:
             if header.get("alg") != "none" or not token.endswith("."):
-                raise InvalidCredentialsError("its token is signed, and this listener takes unsecured ones")
+                raise InvalidCredentialsError("its token is signed, and this listener expects unsecured ones")
             timely = {"verify_exp": True, "verify_iat": True, "verify_nbf": True}
             options.update(timely, verify_signature=False)
             return jwt.decode(token, options=options, **checks)

@@ -78,7 +78,7 @@ class _Rule(NamedTuple):
         try:
             return cls(re.compile(pattern), name, case)
         except re.error:
-            raise ConfigError(SETTING, "one of the rules has a pattern that is no regular expression") from None
+            raise ConfigError(SETTING, "a rule has an invalid regular expression") from None
 
     def apply(self, subject: str) -> str:
         name = self.name

@@ -29,7 +29,7 @@ class InvalidCredentialsError(Exception):
     The client never hears whether the user exists.
     """
 
-    def __init__(self, reason: str, told: str = "the user name or the password is wrong") -> None:
+    def __init__(self, reason: str, told: str = "the user name or password is invalid") -> None:
         super().__init__(reason)
         self.told = told
 
@@ -71,7 +71,7 @@ class PlainExchange:
                 f"there is no user {user!r}" if known is None else f"{user!r} gave no password"
             )
         if not is_right:
-            raise InvalidCredentialsError(f"{user!r} gave a wrong password")
+            raise InvalidCredentialsError(f"{user!r} sent an invalid password")
         _check_wanted(wanted, user)
         self.proved = Authenticated(user)
         return b""
@@ -118,8 +118,8 @@ class ScramExchange:
         if code is ServerError.UNKNOWN_USER:
             return InvalidCredentialsError(f"there is no user {self._user!r} with a password for this mechanism")
         if code is ServerError.INVALID_PROOF:
-            return InvalidCredentialsError(f"{self._user!r} gave a wrong password")
-        return InvalidCredentialsError(f"its SCRAM message is refused: {error}")
+            return InvalidCredentialsError(f"{self._user!r} sent an invalid password")
+        return InvalidCredentialsError(f"its SCRAM message is rejected: {error}")
 
 
 class BearerExchange:
@@ -156,5 +156,5 @@ def _check_wanted(wanted: str, user: str) -> None:
 
 
 def _malformed() -> InvalidCredentialsError:
-    text = "what the client sent is not of the form that the mechanism has"
+    text = "the client's SASL message is malformed"
     return InvalidCredentialsError(text, text)

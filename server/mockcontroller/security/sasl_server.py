@@ -97,9 +97,9 @@ class SaslServer:
         if self._exchange is not None or api_key == ApiKey.SASL_HANDSHAKE:
             return
         if api_key != ApiKey.API_VERSIONS:
-            raise NotAuthenticatedError(f"it sent {format_api(api_key)} without logging in")
+            raise NotAuthenticatedError(f"it sent {format_api(api_key)} before authenticating")
         if self._knows_versions:
-            raise NotAuthenticatedError("it asked for ApiVersions twice without logging in")
+            raise NotAuthenticatedError("it sent ApiVersions twice before authenticating")
 
     def versions_told(self) -> None:
         """Say that ApiVersions was answered without an error."""
@@ -112,9 +112,9 @@ class SaslServer:
             assert isinstance(body, SaslHandshakeRequest)
             return self._begin(body.mechanism, request.api_version)
         if not self._in_requests:
-            raise AuthenticationFailedError("it began to log in again by another mechanism")
+            raise AuthenticationFailedError("it tried to re-authenticate with another mechanism")
         if not isinstance(body, SaslAuthenticateRequest):
-            text = f"{format_api(request.api_key)} came in the middle of a login"
+            text = f"{format_api(request.api_key)} arrived during authentication"
             refusal = error_response(self._schema_set, request, ErrorCode.ILLEGAL_SASL_STATE, text)
             raise AuthenticationFailedError(text, refusal)
         try:
@@ -139,7 +139,7 @@ class SaslServer:
         mechanism = self._mechanisms.get(name)
         if mechanism is None:
             answer.error_code = int(ErrorCode.UNSUPPORTED_SASL_MECHANISM)
-            reason = f"it wants to log in by {name!r}, and there are {', '.join(self._mechanisms)}"
+            reason = f"it requested the SASL mechanism {name!r}; enabled: {', '.join(self._mechanisms)}"
             raise AuthenticationFailedError(reason, None if self._before else answer)
         self._name, self._exchange = name, mechanism.start()
         # A client can't change its mechanism. It hears of that only afterwards.
@@ -152,7 +152,7 @@ class SaslServer:
             return answer
         principal = f"User:{exchange.proved.user}"
         if self._before is not None and self._before.principal != principal:
-            text = "a client can't become another user"
+            text = "re-authentication cannot change the principal"
             raise InvalidCredentialsError(
                 f"{text}: it was {self._before.principal}, and gave the password of {principal}", text
             )
@@ -164,4 +164,4 @@ class SaslServer:
         return answer
 
     def _failure(self, error: InvalidCredentialsError) -> str:
-        return f"its login by {self._name} failed: {error}"
+        return f"its {self._name} authentication failed: {error}"

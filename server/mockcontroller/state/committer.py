@@ -90,7 +90,7 @@ class HeldCommitter:
 
 
 def _refused(end_offset: int) -> CommitFailedError:
-    return CommitFailedError(f"the commit up to offset {end_offset} was refused")
+    return CommitFailedError(f"the commit up to offset {end_offset} failed")
 
 
 class _Held:

@@ -46,13 +46,13 @@ def _check(target: Path, *, copying: bool) -> None:
     found = MetadataDirectory(target, target / METADATA_PARTITION)
     if (target / UNFINISHED_COPY).exists():
         if not copying:
-            reason = "holds a copy that isn't finished: repeat the command with --from, or remove the directory"
+            reason = "holds an unfinished copy: repeat the command with --from, or remove the directory"
             raise DirectoryError(target, reason)
     elif found.meta_file.exists():
         if copying:
-            raise DirectoryError(target, "holds a log already; leave out --from to go on with it")
+            raise DirectoryError(target, "already holds a log; omit --from to continue it")
     elif found.holds_records:
-        reason = "is missing, and nothing else says whose log this is: put it back, or copy the log by --from"
+        reason = "is missing, so the log's owner is unknown: restore it, or copy the log with --from"
         raise DirectoryError(found.meta_file, reason)
     elif target.exists():
         in_the_way = sorted(child.name for child in target.iterdir() if child.name not in _NOT_IN_THE_WAY)

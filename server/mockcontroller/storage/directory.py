@@ -138,7 +138,7 @@ def _locate(path: Path) -> tuple[Path, Path]:
     if not path.exists():
         raise DirectoryError(path, "there is no such directory")
     if not path.is_dir():
-        raise DirectoryError(path, "is no directory")
+        raise DirectoryError(path, "is not a directory")
     if (path / METADATA_PARTITION).is_dir():
         return path, path / METADATA_PARTITION
     if path.name == METADATA_PARTITION or snapshots(path) or log_segments(path):
@@ -151,4 +151,4 @@ def _locate(path: Path) -> tuple[Path, Path]:
         raise DirectoryError(path, f"holds more than one metadata directory; name one of them: {names}")
     if (path / BOOTSTRAP_SNAPSHOT).exists():
         raise DirectoryError(path, f"was formatted, but no node has run on it: there is no {METADATA_PARTITION}")
-    raise DirectoryError(path, f"is no metadata directory: there is no {METADATA_PARTITION} in it")
+    raise DirectoryError(path, f"is not a metadata directory: it has no {METADATA_PARTITION}")

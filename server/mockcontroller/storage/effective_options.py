@@ -137,8 +137,8 @@ class EffectiveOptions:
                 "be one of the voters"
             )
         raise OptionError(
-            f"--node-id {config.node_id}: no voter of the quorum in {self.directory.root}, so it can't lead; "
-            f"the voters are {', '.join(map(str, self.voters))}"
+            f"--node-id {config.node_id}: not a voter of the quorum in {self.directory.root}, so it can't lead; the "
+            f"voters are {', '.join(map(str, self.voters))}"
         )
 
     def unheard(self, given: Mapping[str, Any]) -> list[str]:
@@ -151,7 +151,7 @@ class EffectiveOptions:
     def check_cluster_id(self, given: str | None) -> None:
         """Raise ``OptionError`` if the directory has another cluster id than the given one."""
         if given is not None and self.cluster_id is not None and given != self.cluster_id:
-            raise OptionError(f"--cluster-id {given}: that of {self.directory.root} is {self.cluster_id}")
+            raise OptionError(f"--cluster-id {given}: the cluster id of {self.directory.root} is {self.cluster_id}")
 
     def newest_release(self) -> str:
         """The newest release that supports the finalized features. Raises ``DirectoryError`` if none does."""
@@ -203,7 +203,7 @@ def _unable(release: str, features: Mapping[str, int]) -> str:
         else:
             lowest = highest = 0
         if not lowest <= level <= highest:
-            return f"release {release} runs {name} {lowest} to {highest}, not {level}"
+            return f"release {release} supports {name} {lowest} to {highest}, not {level}"
     return ""
 
 

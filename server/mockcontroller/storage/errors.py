@@ -35,7 +35,7 @@ class DamagedLogError(LoadError):
 
     def __init__(self, error: LogError) -> None:
         self.position = error.position
-        super().__init__(error.file, f"{_without_file(error)}; no crash leaves this")
+        super().__init__(error.file, f"{_without_file(error)}; a crash cannot cause this damage")
 
 
 def _without_file(error: FileError) -> str:

@@ -153,7 +153,7 @@ class _Opening:
 
     def _said_by_copy(self, option: str) -> OptionError:
         copying = flag("from_controller" if self._options.source is None else "from_")
-        return OptionError(f"{flag(option)}: with {copying}, that is what the copied log says")
+        return OptionError(f"{flag(option)}: with {copying}, the copied log determines this")
 
     def _copied_directory(self) -> tuple[MetadataDirectory, LoadResult]:
         assert self._options.source is not None
@@ -183,7 +183,7 @@ class _Opening:
     def _take_target(self, source: MetadataDirectory, target: Path) -> None:
         inside = {source.root.resolve(), source.partition.resolve()}
         if target.resolve() in inside or inside & set(target.resolve().parents):
-            raise OptionError(f"--data-dir {target}: lies in the directory that --from copies, which is left as it is")
+            raise OptionError(f"--data-dir {target}: must not be inside the directory that --from copies")
         self._lock = lock_data_directory(target, copying=True)
 
     def _copy_into(self, target: Path, config: NodeConfig, facts: EffectiveOptions, loaded: LoadResult) -> Store:
@@ -246,10 +246,10 @@ class _Opening:
         meta = self._complete(found, config)
         start = align(found, loaded)
         remove_leftovers(found)
-        _told(f"going on with {found.partition}", loaded, found)
+        _told(f"continuing {found.partition}", loaded, found)
         unheard = [f"--{name.replace('_', '-')}" for name in facts.unheard(self._given)]
         if unheard and facts.level is not None:
-            logger.info("%s: said how a new log begins, and this one has begun", ", ".join(unheard))
+            logger.info("%s: ignored, since it applies only to a new log", ", ".join(unheard))
         if not (found.partition / PARTITION_METADATA_FILE).exists():
             write_partition_metadata(found.partition / PARTITION_METADATA_FILE, METADATA_TOPIC_ID)
         log = self._disk_log(found.partition, config, loaded, start, epochs)
@@ -292,8 +292,10 @@ class _Opening:
             if self._options.source is None:
                 way_on = f"keep a copy of the directory, and run: {cut_command(error)}"
             else:
-                way_on = "start with a copy of the directory as --data-dir, which says how"
-            raise DirectoryError(error.path, f"{error.reason}. To go on without the rest of the log {way_on}") from None
+                way_on = "start with a copy of the directory as --data-dir, which prints the command"
+            raise DirectoryError(
+                error.path, f"{error.reason}. To continue without the rest of the log, {way_on}"
+            ) from None
 
     def _named(self, config: NodeConfig) -> NodeConfig:
         """Draw a cluster id if there is none yet."""
@@ -387,8 +389,8 @@ def _check_directory_id(found: MetadataDirectory, loaded: LoadResult) -> None:
             said = "no directory.id" if own is None else f"directory.id={uuid_to_text(own)}"
             raise DirectoryError(
                 found.meta_file,
-                f"says {said}, but the voter {voter.voter_id} in the log has {uuid_to_text(voter.directory_id)}: it is "
-                "another directory of that node",
+                f"has {said}, but the voter {voter.voter_id} in the log has {uuid_to_text(voter.directory_id)}: this "
+                "is a different directory of that node",
             )
 
 

@@ -77,7 +77,7 @@ class Store:
                 # Acknowledged records are on the disk already. Truncated ones may still have to be removed there.
                 log.flush()
             except OSError as error:
-                logger.error("the log could not be written at the end: %s", os_reason(error))  # noqa: TRY400
+                logger.error("the log could not be written at shutdown: %s", os_reason(error))  # noqa: TRY400
             log.close()
         if self._lock is not None:
             self._lock.release()

@@ -89,10 +89,10 @@ def test_a_broker_s_listener_and_a_login() -> None:
 @pytest.mark.parametrize(
     ("words", "text"),
     [
-        (["--register", "9990=4.0"], "behind two dashes"),
+        (["--register", "9990=4.0"], "after two dashes"),
         (["--", TOOL, "cluster-id", "--bootstrap-controller", "127.0.0.1:9093"], "{bootstrap_controller}"),
         (["--", "no-such-program", "{bootstrap_controller}"], "no-such-program: No such file"),
-        (["--", TOOL, "cluster-id", "{bootstrap_controller}"], "without any fault it ends with 1"),
+        (["--", TOOL, "cluster-id", "{bootstrap_controller}"], "without any fault it exits with 1"),
         (["--", TOOL, "{bootstrap_controller}", "{client_properties}"], "--tls auto"),
         (["--", TOOL, "{bootstrap_controller}", "{directory:9}"], "{directory:9}: the voters are 3000, 3001, 3002"),
         (["--faults", "elekt", "--", *RETIRE], "did you mean elect"),

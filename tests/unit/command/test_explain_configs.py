@@ -128,7 +128,7 @@ def test_a_rehearsal_says_the_same(directory: Path, rules: tuple[str, str], caps
     ("options", "says"),
     [
         (("--config-validation", "maybe"), "--config-validation maybe: must be on or off"),
-        (("--config-validation", "off", "--config-constraints", "rules.py"), "nothing looks at them"),
+        (("--config-validation", "off", "--config-constraints", "rules.py"), "has no effect"),
         (("--config-constraints", "no.such.toml"), "--config-constraints no.such.toml: "),
         (("--config-constraints", "."), "--config-constraints .: "),
     ],

@@ -97,13 +97,13 @@ def test_a_signal_before_it_is_ready_is_exit_0_too() -> None:
     ("options", "says"),
     [
         (["--nonsense"], "unrecognized arguments: --nonsense"),
-        (["extra"], "there is no such command"),
+        (["extra"], "unknown command"),
         (["--listen"], "--listen: expected one argument"),
         (["--listen", "9093"], "--listen: '9093' has no port"),
         (["--listen", "::1:9093"], "--listen: '::1:9093': an IPv6 address is written in brackets"),
         (["--listen", "127.0.0.1:99999"], "--listen: '127.0.0.1:99999': the port must be a number from 0 to 65535"),
         (["--listen", "0.0.0.0:9093"], "--listen: clients can't connect to 0.0.0.0:9093"),
-        (["--listen", ":9093"], "name an address by --advertise"),
+        (["--listen", ":9093"], "set an address with --advertise"),
         (["--advertise", "x"], "--advertise: 'x' has no port"),
         (["--advertise", "[::]:1"], "--advertise: clients can't connect to [::]:1"),
         (["--node-id", "x"], "--node-id"),
@@ -293,7 +293,7 @@ def test_limits_are_options() -> None:
             second.sendall(b"\x00\x00\x00\x06")
             assert second.recv(1) == b""
         log = mock.end().stderr
-    assert "made room for another connection: 1 connections are open" in log
+    assert "was evicted for a new connection: 1 connections are open" in log
     assert "frame length 6 is over the limit of 5 bytes" in log
 
 
@@ -470,4 +470,4 @@ def test_a_mock_is_controlled_over_http() -> None:
 def test_a_control_port_for_other_machines_needs_a_token() -> None:
     ended = run("serve", "--control", "0.0.0.0:0")
     assert (ended.returncode, ended.stdout) == (2, "")
-    assert "--control 0.0.0.0:0: other machines can reach that; give a --control-token too" in ended.stderr
+    assert "--control 0.0.0.0:0: a non-loopback address requires --control-token" in ended.stderr

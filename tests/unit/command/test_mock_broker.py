@@ -48,7 +48,7 @@ def test_its_life(number: signal.Signals) -> None:
         last = next(one.body for one in reversed(mock.received))
         assert isinstance(last, BrokerHeartbeatRequest)
         assert last.want_shut_down
-        assert "stopped: the controller let it go" in process.log()
+        assert "stopped: controlled shutdown completed" in process.log()
 
 
 def test_one_that_stays_fenced() -> None:
@@ -67,7 +67,7 @@ def test_nobody_lets_it_go() -> None:
         process.ready()
         mock.hold_commits()
         assert process.end()[0] == 1
-        assert "stopped: nobody let it go in time" in process.log()
+        assert "stopped: controlled shutdown timed out" in process.log()
 
 
 def test_stopped_before_it_is_registered() -> None:
@@ -211,7 +211,7 @@ def test_at_a_secured_controller(tmp_path: Path) -> None:
         code, out, error = run(*options, str(wrong))
         assert (code, out) == (1, "")
         assert "settings that have no effect: acme.colour" in error.splitlines()[0]
-        assert "refuses the login by SCRAM-SHA-512" in error.splitlines()[-1]
+        assert "rejected authentication with SCRAM-SHA-512" in error.splitlines()[-1]
         assert "looking-glass" not in error
 
 

@@ -105,12 +105,12 @@ def test_a_seed_repeats_what_is_random() -> None:
     ("options", "says"),
     [
         (["--nodes", "3000"], "expected ID=RELEASE"),
-        (["--nodes", "3000=4.2,3000=4.3"], "stands twice"),
-        (["--nodes", "3000=4.2", "--release", "4.3"], "--release: with --nodes each node says its own"),
+        (["--nodes", "3000=4.2,3000=4.3"], "duplicate"),
+        (["--nodes", "3000=4.2", "--release", "4.3"], "--release: with --nodes, set it for each node"),
         (["--nodes", "3000=4.2", "--node-id", "1"], "--node-id: with --nodes"),
         (["--nodes", "3000=4.2", "--voters", "5"], "must lead"),
         (["--absent-voters", "away"], "--absent-voters away: must be up or down"),
-        (["--nodes", "3000=4.2", "--advertise", "x:5"], "name the host alone, as x:0"),
+        (["--nodes", "3000=4.2", "--advertise", "x:5"], "give only the host, as in x:0"),
     ],
 )
 def test_wrong_options(options: list[str], says: str) -> None:

@@ -77,7 +77,7 @@ def test_nothing_of_a_login_is_shown(form: str, tmp_path: Path) -> None:
         assert trio.run(log_in, mock.port) == 5
         ended = mock.end()
         output = json.dumps(mock.ready) + ended.stdout + ended.stderr
-    assert output.count("closed: its login by") == 5
+    assert output.count("authentication failed") == 5
     assert [one for one in secrets() if one in output] == []
 
 

@@ -49,10 +49,10 @@ def test_who_has_the_token_is_served() -> None:
         ("POST", "/clusters", b"\xff", 400, "invalid UTF-8"),
         ("POST", "/clusters", b" " * (2**22 + 1), 413, "longer than"),
         ("GET", "/cluster", None, 404, "/openapi.json"),
-        ("PUT", "/clusters", None, 405, "no such request"),
-        ("GET", "/clusters/one", None, 400, "number=one: a number"),
+        ("PUT", "/clusters", None, 405, "unknown route"),
+        ("GET", "/clusters/one", None, 400, "number=one: expected an integer"),
         ("GET", "/clusters/999999", None, 404, "there is no cluster 999999"),
-        ("GET", "/clusters?wait=1", None, 400, "wait: not a word"),
+        ("GET", "/clusters?wait=1", None, 400, "wait: unknown or repeated query parameter"),
     ],
 )
 def test_wrong_requests_are_told_what_is_wrong(

@@ -77,11 +77,11 @@ def test_what_blocks_an_upgrade_is_told(port: Port) -> None:
 def test_wrong_options_are_told_as_in_a_program(port: Port) -> None:
     assert port.ask("POST", "/clusters", {"nods": NODES}) == (
         400,
-        {"error": "unrecognized arguments: --nods (did you mean --nodes?)"},
+        {"error": "unknown option 'nods' (did you mean nodes?)"},
     )
     assert port.ask("POST", "/clusters", {"log_level": "debug"}) == (
         400,
-        {"error": "--log-level: for the command alone"},
+        {"error": "log_level: available only on the command line"},
     )
 
 
@@ -110,4 +110,4 @@ async def test_a_cluster_that_fails_takes_no_other_along(caplog: pytest.LogCaptu
             await trio.lowlevel.checkpoint()
         assert clusters[other].active_id == 3000
         nursery.cancel_scope.cancel()
-    assert "cluster 1 has failed; the others go on" in caplog.text
+    assert "cluster 1 failed; the others keep running" in caplog.text

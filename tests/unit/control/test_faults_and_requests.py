@@ -52,7 +52,7 @@ def test_requests_are_waited_for(port: Port) -> None:
     assert record["data"] == {"controllerId": 9990}
     after = f"/clusters/{made['id']}/records?offset={record['offset'] + 1}"
     assert port.ask("GET", after).body == []
-    assert port.ask("GET", f"{after}&wait=0.01") == (408, {"error": "no record came in 0.01 s"})
+    assert port.ask("GET", f"{after}&wait=0.01") == (408, {"error": "no record arrived within 0.01 s"})
 
     assert port.ask("DELETE", path).status == 204
     assert port.ask("GET", path).body == []

@@ -259,7 +259,7 @@ async def test_a_handler_that_fails_answers_minus_1(
         with pytest.raises(UnknownRecordError, match="EndTxnMarker"):
             await peer.controller.append(PendingBatch.data(EndTxnMarker()))
         assert await peer.listed() == [SELF]
-    assert "api key 63" in caplog.text
+    assert "API key 63" in caplog.text
     caplog.clear()
 
 

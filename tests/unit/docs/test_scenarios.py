@@ -50,12 +50,12 @@ def test_options_beside_a_scenario_count_more() -> None:
 @pytest.mark.parametrize(
     ("text", "says"),
     [
-        (None, "there is none of that name (did you mean lost-majority?)"),
-        ("about = 1 = 2", "--scenario"),
-        ("options = 3", "the table [options]"),
-        ("[options]\nnodes = '3000=4.4'\nnods = 3", "--nods (did you mean --nodes?)"),
-        ("steps = []", "it has 'about', and the table [options]"),
-        ("[options]\nnodes = '3000=4.4'\nkilled = [3007]", "--killed 3007: the nodes are 3000"),
+        (None, "unknown scenario (did you mean lost-majority?)"),
+        ("about = 1 = 2", "scenario"),
+        ("options = 3", "an [options] table"),
+        ("[options]\nnodes = '3000=4.4'\nnods = 3", "'nods' (did you mean nodes?)"),
+        ("steps = []", "expected only 'about' and an [options] table"),
+        ("[options]\nnodes = '3000=4.4'\nkilled = [3007]", "killed 3007: the nodes are 3000"),
     ],
 )
 def test_a_wrong_one_is_told(text: str | None, says: str, tmp_path: Path) -> None:

@@ -126,7 +126,7 @@ def test_forked_and_reset() -> None:
 def test_without_such_a_listener() -> None:
     with running() as mock, pytest.raises(LookupError, match="broker_listen"):
         mock.bootstrap_server  # noqa: B018 – it raises
-    with pytest.raises(OptionError, match="--broker-advertise: there is no such listener without --broker-listen"):
+    with pytest.raises(OptionError, match="broker_advertise requires broker_listen"):
         running(broker_advertise=ANYWHERE).__enter__()
 
 

@@ -105,7 +105,7 @@ def test_a_node_started_after_a_dead_one_was_told_to_lead_never_came_up(make_moc
 
 def test_who_can_not_lead(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4", voters="3000,3002")
-    with pytest.raises(ValueError, match="no voter"):
+    with pytest.raises(ValueError, match="not a voter"):
         cluster.elect(3001)
     with pytest.raises(ValueError, match="does not run"):
         cluster.elect(3002)
@@ -145,7 +145,7 @@ def test_a_copy_of_a_real_cluster(make_mock_cluster: MakeMockCluster, tmp_path: 
     cluster.elect(3)
     assert set(cluster.registrations) == {1, 2, 3, STALE, 9991}
     assert fingerprints(root) == before
-    with pytest.raises(OptionError, match="--data-dir"):
+    with pytest.raises(OptionError, match=r"data.dir"):
         make_mock_cluster(nodes="2=4.2", data_dir=tmp_path / "new")  # type: ignore[call-arg]
 
 

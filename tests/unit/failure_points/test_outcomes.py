@@ -86,7 +86,7 @@ async def test_who_never_tries_again(autojump_clock: trio.testing.MockClock) -> 
     assert again["drop=before@UnregisterController#1"] is True
     # It ends at the first one, which is gone already.
     assert again["drop=before@UnregisterController#2"] is False
-    assert "too much: RegisterControllerRecord controller=9991" in str(report)
+    assert "unexpected: RegisterControllerRecord controller=9991" in str(report)
 
 
 async def test_who_doesnt_care(autojump_clock: trio.testing.MockClock) -> None:
@@ -147,7 +147,7 @@ async def test_nothing_is_tried_with_a_client_that_fails_anyway(autojump_clock: 
     async def fickle(cluster: AsyncMockCluster) -> None:
         await unregister(cluster, next(turns))
 
-    with pytest.raises(BaselineFailedError, match="another state"):
+    with pytest.raises(BaselineFailedError, match="different states"):
         await aevery_fault(fickle, register=BOTH)
     with pytest.raises(BaselineFailedError, match="the async function itself"):
         await aevery_fault(lambda one: unregister(one, 9990), register=BOTH)
@@ -164,7 +164,7 @@ async def test_nothing_is_tried_with_a_client_that_fails_anyway(autojump_clock: 
     [
         ({"faults": "elekt"}, "did you mean elect"),
         ({"faults": "elect@UnregisterControler"}, "did you mean UnregisterController"),
-        ({"faults": "elect skip=1"}, "behind an @"),
+        ({"faults": "elect skip=1"}, "after @"),
         ({"faults": "elect@CreateTopics"}, "UnregisterController#2"),
         ({"fault": "elect"}, "--fault"),
         ({"data_dir": "/nowhere"}, "--data-dir"),

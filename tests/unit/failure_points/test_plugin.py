@@ -36,5 +36,5 @@ def test_each_point_is_a_subtest(pytester: pytest.Pytester) -> None:
     text = done.stdout.str()
     assert text.count("SUBFAIL") >= 3
     assert "drop=after@UnregisterController#1" in text
-    assert "it failed, though the change was made" in text
+    assert "it failed although the change was made" in text
     assert "test_trio PASSED" in text or "test_trio SUBPASS" in text

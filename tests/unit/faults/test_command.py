@@ -17,8 +17,8 @@ def test_requests_meet_the_faults_of_the_command_line() -> None:
         ended = mock.end()
     assert ["NOT_CONTROLLER" in str(one) for one in failures] == [True, True]
     assert ended.returncode == 0
-    assert ended.stderr.count(f"UnregisterController v0 meets a fault: {first}") == 1
-    assert "WARNING no request met the fault Envelope hold" in ended.stderr
+    assert ended.stderr.count(f"UnregisterController v0 triggers a fault: {first}") == 1
+    assert "WARNING no request triggered the fault Envelope hold" in ended.stderr
 
 
 def test_a_wrong_one_is_one_line() -> None:

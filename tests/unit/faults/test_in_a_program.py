@@ -90,7 +90,7 @@ def test_from_a_thread_beside() -> None:
         assert STALE in mock.registrations
         fault.remove()
         assert client.result() == []
-        with pytest.raises(TimeoutError, match="1 requests met the fault UnregisterController hold"):
+        with pytest.raises(TimeoutError, match="1 requests triggered the fault UnregisterController hold"):
             fault.wait(0, hits=2)
 
 
@@ -123,13 +123,13 @@ def test_a_fault_of_one_node() -> None:
         ("UnregisterController eror=NOT_CONTROLLER", "did you mean error"),
         ("UnregisterController error=NOT_CONTROLER", "did you mean NOT_CONTROLLER"),
         ("UnregisterController drop=befor", "did you mean before"),
-        ("UnregisterController", "what happens: delay, hold"),
-        ("UnregisterController hold times=0", "a number from 1 on"),
-        ("UnregisterController hold hold", "said twice"),
+        ("UnregisterController", "needs an action: delay, hold"),
+        ("UnregisterController hold times=0", "an integer of at least 1"),
+        ("UnregisterController hold hold", "duplicate parameter"),
         ("UnregisterController delay=soon", "number of seconds"),
         ("UnregisterController hold where={", "no JSON"),
-        ("UnregisterController error=41 commit=hold", "commit: without effect beside error"),
-        ("UnregisterController drop=after corrupt=4 truncate=1", "corrupt, truncate: without effect beside drop=after"),
+        ("UnregisterController error=41 commit=hold", "commit: has no effect with error"),
+        ("UnregisterController drop=after corrupt=4 truncate=1", "corrupt, truncate: has no effect with drop=after"),
     ],
 )
 async def test_what_is_misspelt_is_told(text: str, reason: str) -> None:
@@ -146,7 +146,7 @@ def test_a_block_whose_fault_met_nothing_fails() -> None:
             trio.run(unregister, mock.bootstrap)
 
     with pytest.raises(
-        FaultNotTriggeredError, match=r"no request met the fault UnregisterBroker hold; what came: .* \(1\)"
+        FaultNotTriggeredError, match=r"no request triggered the fault UnregisterBroker hold; received: .* \(1\)"
     ):
         block()
 
@@ -169,7 +169,7 @@ def test_what_came_can_be_waited_for() -> None:
         assert mock.wait_for(lambda: STALE not in mock.registrations)
         client.result()
         mock.clear()
-        with pytest.raises(TimeoutError, match=r"no UnregisterController came; what came: nothing \(after 0 s\)"):
+        with pytest.raises(TimeoutError, match=r"no UnregisterController arrived; received: nothing \(after 0 s\)"):
             mock.wait_for(KEY, timeout=0)
         with pytest.raises(TimeoutError, match="no UnregisterControllerRecord was committed"):
             mock.wait_for("UnregisterControllerRecord", timeout=0)
@@ -184,5 +184,5 @@ async def test_what_came_can_be_waited_for_in_trio(autojump_clock: trio.testing.
         await cluster.wait_for(lambda: STALE not in cluster.registrations)
         nursery.start_soon(cluster.elect, 3002)
         assert await cluster.wait_for(lambda: cluster.active_id == 3002)
-        with pytest.raises(TimeoutError, match="what was waited for didn't come"):
+        with pytest.raises(TimeoutError, match="the condition did not become true"):
             await cluster.wait_for(lambda: False, timeout=5)

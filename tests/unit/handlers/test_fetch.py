@@ -110,7 +110,7 @@ async def test_a_node_that_knows_a_lost_log_is_told_of_in_the_log(caplog: pytest
     """Its process ends over the answer, and its own log doesn't say why."""
     async with running() as peer:
         await fetch(peer, 1, 100, 0, high_watermark=90)
-        assert "node 9991 has committed records that are not in this log" in caplog.text
+        assert "node 9991 has committed records that this log lacks" in caplog.text
         caplog.clear()
         await fetch(peer, 1, 100, 0)
         assert caplog.text == ""

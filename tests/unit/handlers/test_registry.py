@@ -156,5 +156,5 @@ def test_the_right_that_an_api_asks_for_stands_once() -> None:
     handler = handler_of(ApiKey.LIST_PARTITION_REASSIGNMENTS)
     assert handler is not None
     assert handler.operation is AclOperation.DESCRIBE
-    with pytest.raises(ValueError, match=r"BEGIN_QUORUM_EPOCH \(53\): USUAL_OPERATIONS has the operation"):
+    with pytest.raises(ValueError, match=r"BEGIN_QUORUM_EPOCH \(53\): USUAL_OPERATIONS already defines the operation"):
         reads(ApiKey.BEGIN_QUORUM_EPOCH, operation=AclOperation.ALTER)

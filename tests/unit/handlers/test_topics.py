@@ -215,7 +215,7 @@ async def test_topics_of_the_start() -> None:
     [
         ({"topic": ["a b"]}, "--topic a b"),
         ({"topic": ["t:0"]}, "--topic t:0"),
-        ({"topic": ["t", "t:2"]}, "stands twice"),
+        ({"topic": ["t", "t:2"]}, "duplicate"),
         ({"config_validation": "maybe"}, "--config-validation maybe"),
         ({"config_constraints": "/nowhere/rules.toml"}, "--config-constraints /nowhere"),
         ({"config_constraints": "x.toml", "config_validation": "off"}, "--config-constraints"),

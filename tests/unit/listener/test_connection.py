@@ -88,8 +88,8 @@ def test_any_correlation_id_is_echoed(correlation_id: int) -> None:
 @pytest.mark.parametrize(
     ("bad", "says"),
     [
-        (frame("00c8 0000 00000007 0003 726177 00 00"), "api key 200 is not served"),
-        (frame("ffff 0000 00000007 0003 726177 00 00"), "api key -1 is not served"),
+        (frame("00c8 0000 00000007 0003 726177 00 00"), "API key 200 is not served"),
+        (frame("ffff 0000 00000007 0003 726177 00 00"), "API key -1 is not served"),
         (frame("0000 000d 00000007 0003 726177 00"), "PRODUCE (0) is not served"),
         (frame("0003 000c 00000007 0003 726177 00"), "METADATA (3) is not served"),
         (frame("003c 0009 00000007 0003 726177 00 00 02 00 00"), "(60) version 9 is not supported (0 to 2 are)"),
@@ -109,7 +109,7 @@ def test_any_correlation_id_is_echoed(correlation_id: int) -> None:
         (frame("005e 0000 00000007 0003 726177 00 0000270f 01 00 7f 6162"), "UNREGISTER_CONTROLLER (94) version 0: "),
         (frame("005e 0000 00000007 0003 726177 01 00 7f 61 0000270f 00"), "UNREGISTER_CONTROLLER (94) version 0: "),
         (frame("005e 0000 00000007 0003 726177 80808080808000 0000270f 00"), "UNREGISTER_CONTROLLER (94) version 0: "),
-        (frame("deadbeef cafebabe 0102030405060708"), "api key -8531 is not served"),
+        (frame("deadbeef cafebabe 0102030405060708"), "API key -8531 is not served"),
         (frame("0012 0063 00000007 0003 726177"), "API_VERSIONS (18) version 99: "),
         (bytes.fromhex("0000000e 0032 3030 30303030 0000 30303030"), "(50) version 12336 is not"),
         (frame("0013 0007 00000007 ffff 00 7fffffff"), "CREATE_TOPICS (19) version 7: "),

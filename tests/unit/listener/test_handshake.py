@@ -124,7 +124,7 @@ async def test_each_wrong_password_is_answered_after_the_same_time(autojump_cloc
         async with client_of(server) as client:
             start = trio.current_time()
             await client.send(handshake() + authenticate(BAD))
-            told = authenticated(error_code=58, error_message="the user name or the password is wrong")
+            told = authenticated(error_code=58, error_message="the user name or password is invalid")
             assert await client.receive_exactly(len(HANDSHAKE_ANSWER + told)) == HANDSHAKE_ANSWER + told
             times.append(trio.current_time() - start)
             assert await client.receive_rest() == b""
@@ -138,14 +138,14 @@ async def test_each_wrong_password_is_answered_after_the_same_time(autojump_cloc
 @pytest.mark.parametrize(
     ("data", "line"),
     [
-        (unregisters(1), "it sent UNREGISTER_CONTROLLER (94) without logging in"),
-        (VERSIONS + VERSIONS, "it asked for ApiVersions twice without logging in"),
-        (handshake() + authenticate(BAD), "its login by PLAIN failed: 'alice' gave a wrong password"),
-        (handshake() + VERSIONS, "API_VERSIONS (18) came in the middle of a login"),
+        (unregisters(1), "it sent UNREGISTER_CONTROLLER (94) before authenticating"),
+        (VERSIONS + VERSIONS, "it sent ApiVersions twice before authenticating"),
+        (handshake() + authenticate(BAD), "its PLAIN authentication failed: 'alice' sent an invalid password"),
+        (handshake() + VERSIONS, "API_VERSIONS (18) arrived during authentication"),
         (bytes.fromhex("1603010200010001fc0303"), "it looks like TLS (a ClientHello), and this listener is plaintext"),
         ((524_289).to_bytes(4, "big"), "frame length 524289 is over the limit of 524288 bytes"),
-        (b"\0", "it took more than 10 s for the TLS handshake or its login"),
-        (handshake()[:-1], "it took more than 10 s for the TLS handshake or its login"),
+        (b"\0", "the TLS handshake or authentication took more than 10 s"),
+        (handshake()[:-1], "the TLS handshake or authentication took more than 10 s"),
     ],
 )
 async def test_one_line_says_why_a_client_may_not_come_in(
@@ -183,7 +183,7 @@ async def test_a_session_that_ends(autojump_clock: trio.testing.MockClock, caplo
         assert await client.receive_rest() == b""
     assert controller.handled == [1, 2]
     assert [one.getMessage() for one in caplog.records] == [
-        "client:1: closed: User:alice had to log in again, and didn't"
+        "client:1: closed: the session of User:alice expired without re-authentication"
     ]
 
 
@@ -193,6 +193,6 @@ async def test_who_fails_to_log_in_again_is_out(autojump_clock: trio.testing.Moc
     async with client_of(server_of(controller, connections_max_reauth_ms="3000")) as client:
         await client.send(handshake() + authenticate(GOOD) + handshake() + authenticate(BAD) + unregisters(1))
         answer = await client.receive_rest()
-    refusal = authenticated(error_code=58, error_message="the user name or the password is wrong")
+    refusal = authenticated(error_code=58, error_message="the user name or password is invalid")
     assert answer == HANDSHAKE_ANSWER + authenticated(session_lifetime_ms=3000) + HANDSHAKE_ANSWER + refusal
     assert controller.handled == []

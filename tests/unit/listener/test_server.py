@@ -90,7 +90,7 @@ async def test_over_the_limit_a_connection_is_closed_with_one_line(
         async with await connect(port) as third:
             assert await receive_rest(third) == b""
         assert server.connections == 2
-        assert ["refused: 2 connections are open" in record.getMessage() for record in caplog.records] == [True]
+        assert ["rejected: 2 connections are open" in record.getMessage() for record in caplog.records] == [True]
         await second.aclose()
         await trio.testing.wait_all_tasks_blocked(0.01)
         async with await connect(port) as fourth:
@@ -326,7 +326,7 @@ def test_where_a_listener_is_reached(bound: str, reached: str) -> None:
     ],
 )
 def test_limits_that_nothing_satisfies_are_refused(wrong: dict[str, float]) -> None:
-    with pytest.raises(ValueError, match=r"must|can't"):
+    with pytest.raises(ValueError, match=r"must|cannot"):
         Limits(**wrong)  # type: ignore[arg-type]
 
 

@@ -160,7 +160,7 @@ async def test_a_failing_handler_ends_its_own_connection_only(caplog: pytest.Log
         await other.send(unregisters(8))
         assert await other.receive_exactly(len(answers(8))) == answers(8)
     errors = [record for record in caplog.records if record.levelno == logging.ERROR]
-    assert [record.getMessage() for record in errors] == ["client:1: a request could not be answered"]
+    assert [record.getMessage() for record in errors] == ["client:1: a request could not be handled"]
     assert errors[0].exc_info is not None
     assert isinstance(errors[0].exc_info[1], LookupError)
     assert controller.handled == [5, 6, 8]
@@ -190,8 +190,8 @@ async def test_a_peer_that_misses_early_answers_is_not_served_any_more(caplog: p
         await client.stream.aclose()
         await client.ended.wait()
     assert controller.handled == [10, 11]
-    assert [record.getMessage().partition(":1: ")[2][:46] for record in caplog.records] == [
-        "closed: the peer is gone, and missed answers: "
+    assert [record.getMessage().partition(":1: ")[2][:48] for record in caplog.records] == [
+        "closed: the peer is gone with responses unsent: "
     ]
 
 
@@ -200,7 +200,7 @@ async def test_a_peer_that_misses_early_answers_is_not_served_any_more(caplog: p
     [
         (b"GET / HTTP/1.1\r\nHost: x\r\n\r\n", "it looks like HTTP"),
         (bytes.fromhex("16030100c8010000c40303"), "it looks like TLS"),
-        (frame("00c8 0000 00000007 0003 726177 00"), "api key 200 is not served"),
+        (frame("00c8 0000 00000007 0003 726177 00"), "API key 200 is not served"),
         (bytes.fromhex("0000000e 0032 3030 30303030 0000 30303030"), "version 12336 is not supported"),
     ],
 )
@@ -269,7 +269,7 @@ async def test_a_peer_that_does_not_read_is_closed(
         await client.send(unregisters(1))
         await client.ended.wait()
         assert trio.current_time() < 25
-    assert "did not take its answers for 10 s" in caplog.records[-1].getMessage()
+    assert "did not read its responses for 10 s" in caplog.records[-1].getMessage()
 
 
 async def test_a_peer_that_does_not_read_early_answers_is_closed(
@@ -285,7 +285,7 @@ async def test_a_peer_that_does_not_read_early_answers_is_closed(
         await client.ended.wait()
         assert trio.current_time() - start == pytest.approx(10, abs=0.1)
     assert [record.getMessage() for record in caplog.records] == [
-        "client:1: closed: the peer did not take its answers for 10 s"
+        "client:1: closed: the peer did not read its responses for 10 s"
     ]
 
 

@@ -80,7 +80,7 @@ async def test_a_client_without_tls_is_told_so_as_by_a_real_node(
             assert await client.receive_rest() == ALERT
             await client.stream.send_eof()
             await client.ended.wait()
-        lines = ["client:1: closed: it speaks no TLS, and this listener takes nothing else"]
+        lines = ["client:1: closed: it does not use TLS, which this listener requires"]
         assert [one.getMessage() for one in caplog.records] == lines
 
 
@@ -94,8 +94,8 @@ def expired(certificates: Certificates) -> trustme.LeafCert:
     ("who", "told", "line"),
     [
         ("nobody", "", "it has no certificate, and this listener requires one (ssl.client.auth)"),
-        ("stranger", "UNKNOWN_CA", "its certificate is refused: unable to get local issuer certificate"),
-        ("expired", "CERTIFICATE_EXPIRED", "its certificate is refused: certificate has expired"),
+        ("stranger", "UNKNOWN_CA", "its certificate is rejected: unable to get local issuer certificate"),
+        ("expired", "CERTIFICATE_EXPIRED", "its certificate is rejected: certificate has expired"),
     ],
 )
 async def test_a_refused_certificate(
@@ -132,7 +132,7 @@ async def test_a_refused_certificate(
     ("says_why", "line"),
     [
         (True, "it doesn't trust the authority of this listener's certificate"),
-        (False, "it left in the middle of the TLS handshake; it may not trust this listener's certificate"),
+        (False, "it disconnected during the TLS handshake; it may not trust this listener's certificate"),
     ],
 )
 async def test_a_client_that_does_not_trust_the_listener(

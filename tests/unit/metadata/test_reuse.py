@@ -56,7 +56,7 @@ async def change(cluster, source, alive):
 @pytest.mark.parametrize("options", [{}, acls.STANDARD])
 async def test_reused_results_equal_fresh_ones(options, autojump_clock, monkeypatch):
     source, clones = random.Random(SEED), []
-    async with running(HERE, **options) as peer:
+    async with running({**HERE, **options}) as peer:
         cluster, state, alive = Cluster(peer), peer.controller.state, set(BROKERS)
         for broker_id in BROKERS:
             await cluster.start(broker_id, log_dirs=_directories(broker_id))

@@ -113,7 +113,7 @@ async def test_version_6_tells_static_configs(autojump_clock: trio.testing.MockC
 async def test_no_version_in_common(nursery: trio.Nursery, autojump_clock: trio.testing.MockClock) -> None:
     cluster = Cluster(registration_versions=(3, 4))
     with pytest.raises(
-        RegistrationError, match=r"BrokerRegistration.*begins with version 3, the highest allowed here is 2"
+        RegistrationError, match=r"BrokerRegistration.*lowest version is 3, and the highest allowed here is 2"
     ):
         await broker(cluster, nursery, max_version=2).run()
 
@@ -230,7 +230,7 @@ async def test_controllers_that_describe_nothing_are_tried_in_turn(
 async def test_without_a_description_the_cluster_id_is_wanted(
     nursery: trio.Nursery, autojump_clock: trio.testing.MockClock
 ) -> None:
-    with pytest.raises(RegistrationError, match=r"UNSUPPORTED_VERSION.*give --cluster-id"):
+    with pytest.raises(RegistrationError, match=r"UNSUPPORTED_VERSION.*pass --cluster-id"):
         await broker(Cluster(describe_code=35), nursery).run()
 
 

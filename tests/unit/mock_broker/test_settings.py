@@ -133,7 +133,7 @@ def test_cordoned_directories(tmp_path: Path, text: str, places: list[int]) -> N
 @pytest.mark.parametrize("text", ["/n/z", "/n/a/", "*,/n/a", CANARY])
 def test_cordoned_directories_must_be_log_directories(tmp_path: Path, text: str) -> None:
     """By the very text, as at a real 4.4.0 broker; C8."""
-    with pytest.raises(ValueError, match=r"cordoned\.log\.dirs: an entry is not among log\.dirs") as told:
+    with pytest.raises(ValueError, match=r"cordoned\.log\.dirs: expected entries of log\.dirs") as told:
         of_file(tmp_path, f"node.id=1\nlog.dirs=/n/a\ncordoned.log.dirs={text}\n", **C)
     assert CANARY not in str(told.value)
 
@@ -150,18 +150,18 @@ def test_every_start_is_another_incarnation() -> None:
 @pytest.mark.parametrize(
     ("options", "text"),
     [
-        (C, "which broker it is: give --id"),
+        (C, "a broker id is required: pass --id"),
         ({"broker_id": 1}, "--bootstrap-controller (-C) is required"),
         ({"broker_id": 1, "bootstrap_controller": "x"}, "--bootstrap-controller: 'x' has no port"),
         (C | {"broker_id": 1, "listener": ["x"]}, "--listener: 'x' has no port"),
-        (C | {"broker_id": 1, "max_version": 7}, "--max-version: from 0 to 6, not 7"),
+        (C | {"broker_id": 1, "max_version": 7}, "--max-version: expected 0 to 6, got 7"),
         (C | {"broker_id": 1, "release": "3.8"}, "--release: '3.8' is not one of 3.9"),
         (C | {"broker_id": 1, "config": "/none/there"}, "--config: /none/there: No such file"),
         (C | {"override": [f"node.id={CANARY}"]}, "node.id: expected an integer from 0"),
         (C | {"broker_id": 1, "override": [CANARY]}, "--override: expected NAME=VALUE"),
         (
             C | {"broker_id": 1, "max_version": 4, "override": [f"broker.heartbeat.interval.ms={CANARY}"]},
-            "broker.heartbeat.interval.ms: not a whole number from 1",
+            "broker.heartbeat.interval.ms: expected an integer from 1",
         ),
         (C | {"broker_id": 1, "override": [f"log.segment.bytes={CANARY}"]}, "log.segment.bytes: "),
         (

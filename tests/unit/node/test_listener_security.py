@@ -143,7 +143,7 @@ async def test_nodes_get_in_at_one_another(tmp_path: Path, caplog: pytest.LogCap
             assert answer is not None
             assert answer.api_keys
             assert await probe_api_versions({**other, **password("PLAIN", "wrong")}, "127.0.0.1", mock.port, 5) is None
-            assert "a node of the quorum can't be asked: " in caplog.text
+            assert "a request to a quorum member failed: " in caplog.text
 
 
 async def test_passwords_in_the_log_count_from_their_commit_on() -> None:
@@ -179,10 +179,10 @@ async def test_a_refusal_is_a_line_in_the_log_at_once(tmp_path: Path, caplog: py
     tls = ["listener.security.protocol.map=CONTROLLER:SSL", *(f"{name}={value}" for name, value in server.items())]
     wrong = {"security.protocol": "SASL_PLAINTEXT", **password("PLAIN", "wrong")}
     cases: list[tuple[dict[str, Any], Mapping[str, str], str]] = [
-        ({"sasl_user": USER}, wrong, "its login by PLAIN failed: 'alice' gave a wrong password"),
+        ({"sasl_user": USER}, wrong, "its PLAIN authentication failed: 'alice' sent an invalid password"),
         ({"tls": "auto"}, {}, "the TLS handshake; it may not trust this listener's certificate"),
-        ({"override": tls}, {**company.trust(), **expired}, "its certificate is refused: certificate has expired"),
-        ({"tls": "auto"}, {"security.protocol": "PLAINTEXT"}, "it speaks no TLS, and this listener takes nothing else"),
+        ({"override": tls}, {**company.trust(), **expired}, "its certificate is rejected: certificate has expired"),
+        ({"tls": "auto"}, {"security.protocol": "PLAINTEXT"}, "it does not use TLS, which this listener requires"),
         ({}, {}, "it looks like TLS (a ClientHello), and this listener is plaintext"),
     ]
     for options, settings, line in cases:
@@ -202,7 +202,7 @@ async def test_a_refusal_is_a_line_in_the_log_at_once(tmp_path: Path, caplog: py
     ("options", "text"),
     [
         ({"tls": "yes"}, "--tls: must be auto"),
-        ({"tls_dir": "x"}, "--tls-dir: there are files to keep only with --tls auto"),
+        ({"tls_dir": "x"}, "--tls-dir requires --tls auto"),
         ({"sasl_user": SECRET}, "--sasl-user: expected NAME=PASSWORD"),
         ({"sasl_user": f"={SECRET}"}, "--sasl-user: expected NAME=PASSWORD"),
         (

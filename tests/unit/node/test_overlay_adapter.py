@@ -74,11 +74,11 @@ def test_wrong_definitions_are_told(
     path = folder / "UnregisterControllerRequest.json"
     changed = {**json.loads(path.read_text("utf-8")), **change}
     path.write_text(json.dumps({name: value for name, value in changed.items() if value is not None}), "utf-8")
-    with pytest.raises(OptionError, match=r"^--overlay") as error, running(overlay=folder, **options):
+    with pytest.raises(OptionError, match=r"^overlay") as error, running(overlay=folder, **options):
         pytest.fail("it started")
     assert says in str(error.value)
 
 
 def test_a_folder_that_is_not_there_is_told() -> None:
-    with pytest.raises(OptionError, match="--overlay nowhere"), running(overlay="nowhere"):
+    with pytest.raises(OptionError, match="overlay nowhere"), running(overlay="nowhere"):
         pytest.fail("it started")

@@ -94,7 +94,7 @@ def test_options_go_before_a_file(tmp_path: Path) -> None:
         ({"override": "listeners=X://h"}, "listeners: 'h' has no port"),
         (
             {"override": ["listeners=SSL://h:1", "advertised.listeners=SSL://0.0.0.0:1"]},
-            "advertised.listeners: clients can't connect to 0.0.0.0:1; name",
+            "advertised.listeners: clients can't connect to 0.0.0.0:1; set",
         ),
         (
             {"override": "listener.security.protocol.map=X:SSL"},
@@ -110,7 +110,7 @@ def test_options_go_before_a_file(tmp_path: Path) -> None:
         ),
         (
             {"broker_advertise": "h:1"},
-            "--broker-advertise: there is no such listener without",
+            "--broker-advertise requires",
         ),
     ],
 )

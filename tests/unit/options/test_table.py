@@ -41,23 +41,24 @@ def on_a_command_line(options: dict[str, Any], capsys: pytest.CaptureFixture[str
         ({"metadataversion": 15}, "unrecognized arguments: --metadataversion (did you mean --metadata-version?)"),
         ({"nonsense": 1}, "unrecognized arguments: --nonsense"),
         ({**SEVERAL, "behavior": "vanilla"}, "unrecognized arguments: --behavior (did you mean --behaviour?)"),
-        ({**SEVERAL, "behaviour": "vanilla"}, "--behaviour: with --nodes each node says its own, as 3000=4.2/patched"),
-        ({**SEVERAL, "release": "4.4"}, "--release: with --nodes each node says its own, as 3000=4.2/patched"),
-        ({**SEVERAL, "node_id": 3000}, "--node-id: with --nodes each node says its own, as 3000=4.2/patched"),
+        ({**SEVERAL, "behaviour": "vanilla"},
+         "--behaviour: with --nodes, set it for each node, as in 3000=4.2/patched"),
+        ({**SEVERAL, "release": "4.4"}, "--release: with --nodes, set it for each node, as in 3000=4.2/patched"),
+        ({**SEVERAL, "node_id": 3000}, "--node-id: with --nodes, set it for each node, as in 3000=4.2/patched"),
         (
             {**SEVERAL, "data_dir": "/nowhere"},
-            "--data-dir: a directory is one node's; with --nodes only --from is possible",
+            "--data-dir cannot be used with --nodes; use --from to start from existing metadata",
         ),
         (
             {**SEVERAL, "advertise": "h.example:9093"},
-            "--advertise: each of --nodes is told its own port; name the host alone, as h.example:0",
+            "--advertise: each of --nodes advertises its own port; give only the host, as in h.example:0",
         ),
         ({"metadata_log_segment_bytes": 2000},
-         "--metadata-log-segment-bytes: without --data-dir there is no log on a disk that it could be about"),
+         "--metadata-log-segment-bytes requires --data-dir"),
         ({"from_": "/nowhere", "metadata_max_retention_bytes": 2000},
-         "--metadata-max-retention-bytes: without --data-dir there is no log on a disk that it could be about"),
+         "--metadata-max-retention-bytes requires --data-dir"),
         ({"data_dir": "/nowhere", "metadata_log_segment_bytes": 5},
-         "--metadata-log-segment-bytes: at least 1024, not 5"),
+         "--metadata-log-segment-bytes: expected at least 1024, got 5"),
         ({"listen": "9093"}, "--listen: '9093' has no port (expected HOST:PORT, as 127.0.0.1:9093 or [::1]:9093)"),
     ],
     ids=lambda one: "+".join(one) if isinstance(one, dict) else "",
@@ -65,17 +66,18 @@ def on_a_command_line(options: dict[str, Any], capsys: pytest.CaptureFixture[str
 def test_the_same_refusal_in_a_program_and_on_a_command_line(
     options: dict[str, Any], says: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert in_a_program(options) == says
+    keywords = re.sub(r"unrecognized arguments: --(\w+)", r"unknown option '\1'", says).replace("--from", "from_")
+    assert in_a_program(options) == re.sub(r"--([\w-]+)", lambda match: match[1].replace("-", "_"), keywords)
     assert on_a_command_line(options, capsys) == says
 
 
 def test_what_only_one_of_them_has() -> None:
-    with pytest.raises(OptionError, match="running takes one node"), running(**SEVERAL):  # type: ignore[arg-type]
+    with pytest.raises(OptionError, match="starts one node"), running(**SEVERAL):  # type: ignore[arg-type]
         pytest.fail("it started")
-    with pytest.raises(OptionError, match="--nodes: say which"), running_cluster():
+    with pytest.raises(OptionError, match="nodes is required"), running_cluster():
         pytest.fail("it started")
     for name in (name for name, one in OPTIONS.items() if one.scope is Scope.PROCESS):
-        assert in_a_program({name: "x"}) == f"{flag(name)}: for the command alone"
+        assert in_a_program({name: "x"}) == f"{name}: available only on the command line"
 
 
 def test_an_option_that_is_none_is_as_if_it_were_not_there() -> None:

@@ -85,7 +85,7 @@ def test_claims(keys: str) -> None:
         ({"exp": EXPIRES - 25 * 3600}, "expired"),
         ({"exp": None}, '"exp"'),
         ({"nbf": EXPIRES}, "not yet valid"),
-        ({"sub": None}, "no text as its claim sub"),
+        ({"sub": None}, "no string claim sub"),
     ):
         token = jwt.encode(
             {name: value for name, value in {**good, **changed}.items() if value is not None}, EC, "ES256"
@@ -113,7 +113,7 @@ def test_settings_that_make_no_rules(tmp_path: Path, keys: str) -> None:
         ({URL: (tmp_path / "none").as_uri(), **ANYBODY}, "No such file"),
         ({URL: (tmp_path / "bad").as_uri(), **ANYBODY}, "neither a JSON web key set nor a public key"),
         ({URL: keys}, "sasl.oauthbearer.expected.audience: is missing; for tokens with any audience, set"),
-        ({URL: keys, **ANYBODY, "sasl.oauthbearer.clock.skew.seconds": "x"}, "must be a whole number"),
+        ({URL: keys, **ANYBODY, "sasl.oauthbearer.clock.skew.seconds": "x"}, "must be an integer"),
     ):
         with pytest.raises(ConfigError) as refused:
             TokenRules.of(settings)

@@ -109,14 +109,14 @@ def test_nothing_but_three_apis_comes_before_a_login() -> None:
     made.versions_told()
     made.check(17)
     for key in (*range(-1, 17), 18, *range(19, 100)):
-        with pytest.raises(NotAuthenticatedError, match="without logging in"):
+        with pytest.raises(NotAuthenticatedError, match="before authenticating"):
             made.check(key)
 
 
 @pytest.mark.parametrize("body", [SaslHandshakeRequest(mechanism="PLAIN"), DescribeClusterRequest()])
 def test_a_login_is_not_left_for_anything_else(body: Message) -> None:
     made = begun()
-    with pytest.raises(AuthenticationFailedError, match="in the middle of a login") as refused:
+    with pytest.raises(AuthenticationFailedError, match="during authentication") as refused:
         made.answer(request(body, 1))
     answer = refused.value.answer
     assert isinstance(answer, SaslHandshakeResponse | DescribeClusterResponse)
@@ -124,7 +124,7 @@ def test_a_login_is_not_left_for_anything_else(body: Message) -> None:
 
 
 def test_an_unknown_mechanism_is_answered_with_those_there_are() -> None:
-    with pytest.raises(AuthenticationFailedError, match="'GSSAPI', and there are PLAIN, SCRAM-SHA-256,") as refused:
+    with pytest.raises(AuthenticationFailedError, match="'GSSAPI'; enabled: PLAIN, SCRAM-SHA-256,") as refused:
         login().answer(handshake("GSSAPI"))
     answer = refused.value.answer
     assert isinstance(answer, SaslHandshakeResponse)
@@ -141,16 +141,16 @@ def test_plain(data: bytes) -> None:
 @pytest.mark.parametrize(
     ("data", "reason"),
     [
-        (b"\0alice\0x", "'alice' gave a wrong password"),
-        (b"\0alice\0" + PASSWORD.encode() + b"x", "'alice' gave a wrong password"),
+        (b"\0alice\0x", "'alice' sent an invalid password"),
+        (b"\0alice\0" + PASSWORD.encode() + b"x", "'alice' sent an invalid password"),
         (b"\0alice\0", "'alice' gave no password"),
         (b"\0nobody\0x", "there is no user 'nobody'"),
         (b"\0\0x", "there is no user ''"),
         (b"\0\xff\0x", "there is no user '\ufffd'"),
         (b"bob" + ALICE, "'alice' wants to act as another user"),
-        (b"alice\0x", "not of the form"),
-        (ALICE + b"\0", "not of the form"),
-        (b"", "not of the form"),
+        (b"alice\0x", "malformed"),
+        (ALICE + b"\0", "malformed"),
+        (b"", "malformed"),
     ],
 )
 def test_plain_refused(data: bytes, reason: str) -> None:
@@ -166,7 +166,7 @@ def test_version_0_has_the_mechanisms_bytes_alone() -> None:
     assert made.takes_token
     assert made.answer_token(ALICE) == b""
     assert made.session == Session("User:alice", "PLAIN")
-    with pytest.raises(AuthenticationFailedError, match="wrong password") as refused:
+    with pytest.raises(AuthenticationFailedError, match="invalid password") as refused:
         begun(version=0).answer_token(b"\0alice\0x")
     assert refused.value.answer is None
 
@@ -189,13 +189,13 @@ def test_scram(mechanism: str) -> None:
 def test_scram_refused() -> None:
     made, client = begun("SCRAM-SHA-512"), scramp.ScramClient(["SCRAM-SHA-512"], "alice", "wrong")
     client.set_server_first(say(made, client.get_client_first()))
-    assert "'alice' gave a wrong password" in refusal_of(made, client.get_client_final().encode())[0]
+    assert "'alice' sent an invalid password" in refusal_of(made, client.get_client_final().encode())[0]
     for data, reason in {
         b"n,,n=nobody,r=abc": "there is no user 'nobody' with a password for this mechanism",
-        b"hello": "its SCRAM message is refused",
-        b"": "its SCRAM message is refused",
-        b"\xff": "not of the form",
-        b"p=tls-unique,,n=alice,r=abc": "its SCRAM message is refused",
+        b"hello": "its SCRAM message is rejected",
+        b"": "its SCRAM message is rejected",
+        b"\xff": "malformed",
+        b"p=tls-unique,,n=alice,r=abc": "its SCRAM message is rejected",
     }.items():
         assert reason in refusal_of(begun("SCRAM-SHA-512"), data)[0]
 
@@ -221,7 +221,7 @@ def test_a_client_acknowledges_that_its_token_is_refused() -> None:
     assert "it is bad" in reason
     assert answer.error_message == '{"status":"invalid_token"}'
     assert "another user" in refusal_of(begun("OAUTHBEARER"), b"n,a=bob,\1auth=Bearer good\1\1")[0]
-    assert "not of the form" in refusal_of(begun("OAUTHBEARER"), b"hello")[0]
+    assert "malformed" in refusal_of(begun("OAUTHBEARER"), b"hello")[0]
 
 
 def test_a_session_is_limited_by_the_listener() -> None:
@@ -238,8 +238,8 @@ def test_who_logs_in_again_stays_who_it_is() -> None:
     made = begun(session_ms=3000, before=before)
     made.answer(authenticate(ALICE))
     assert made.session == before
-    assert "can't become another user: it was User:alice" in refusal_of(begun(before=before), BOB)[0]
-    with pytest.raises(AuthenticationFailedError, match="by another mechanism") as refused:
+    assert "cannot change the principal: it was User:alice" in refusal_of(begun(before=before), BOB)[0]
+    with pytest.raises(AuthenticationFailedError, match="with another mechanism") as refused:
         begun("SCRAM-SHA-512", before=before).answer(authenticate(b"n,,n=alice,r=abc"))
     assert refused.value.answer is None
     with pytest.raises(AuthenticationFailedError, match="'GSSAPI'") as refused:

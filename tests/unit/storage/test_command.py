@@ -47,7 +47,7 @@ def test_a_process_goes_on_where_another_ended(tmp_path: Path) -> None:
             assert client.listed() == {7: again.port, 9990: 1, 5: 55}
         ended = again.end()
         assert ended.returncode == 0
-        assert "going on with" in ended.stderr
+        assert "continuing" in ended.stderr
         assert "Traceback" not in ended.stderr
 
 
@@ -80,8 +80,8 @@ def test_wrong_options(tmp_path: Path) -> None:
     see = " (see mock-controller --help)"
     assert refused("--data-dir", root, "--node-id", "3000", code=2) == f"--node-id 3000: {meta} says node.id=1{see}"
     assert refused("--from", root, "--metadata-version", "15", code=2).startswith("--metadata-version: with --from")
-    assert "with --nodes only --from" in refused("--data-dir", root, "--nodes", "1=4.2", code=2)
-    assert "at least 1, not 0" in refused("--data-dir", root, "--metadata-max-retention-bytes", "0", code=2)
+    assert "cannot be used with --nodes" in refused("--data-dir", root, "--nodes", "1=4.2", code=2)
+    assert "at least 1, got 0" in refused("--data-dir", root, "--metadata-max-retention-bytes", "0", code=2)
     assert refused("--from", tmp_path / "nowhere", code=1) == f"{tmp_path / 'nowhere'}: there is no such directory"
     assert "is neither empty nor a metadata directory" in refused("--data-dir", tmp_path, code=1)
     lock = DirectoryLock(root)

@@ -58,7 +58,9 @@ def test_one_flipped_bit_took_the_whole_cluster(tmp_path: Path, segments: int) -
     data = bytearray(segment.read_bytes())
     data[at + batch.size - 1] ^= 1
     segment.write_bytes(data)
-    with pytest.raises(DirectoryError, match="start with a copy of the directory as --data-dir, which says how"):
+    with pytest.raises(
+        DirectoryError, match="start with a copy of the directory as --data-dir, which prints the command"
+    ):
         open_store({}, StorageOptions(source=partition.parent))
     line = refused(partition.parent)
     assert line.startswith(f"{segment}: at byte {at}: ")
@@ -72,14 +74,14 @@ def test_one_flipped_bit_took_the_whole_cluster(tmp_path: Path, segments: int) -
 @pytest.mark.parametrize("dynamic", [True, False])
 def test_a_log_without_its_meta_properties_went_on_as_another_cluster(tmp_path: Path, dynamic: bool) -> None:
     root = cluster_directory(tmp_path, dynamic=dynamic, meta=False)
-    assert refused(root).startswith(f"{root / 'meta.properties'}: is missing, and nothing else says whose log this is")
+    assert refused(root).startswith(f"{root / 'meta.properties'}: is missing, so the log's owner is unknown")
     assert not (root / ".lock").exists()
 
 
 def test_a_directory_id_that_is_missing_was_made_up_and_then_blamed(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path)
     write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 1))
-    assert "says no directory.id, but the voter 1 in the log has " in refused(root)
+    assert "has no directory.id, but the voter 1 in the log has " in refused(root)
 
 
 def damaged(data: bytes, source: random.Random) -> bytes:

@@ -212,7 +212,7 @@ def test_folders_that_are_none(tmp_path: Path) -> None:
     with pytest.raises(DirectoryError, match="file: expected a log directory"):
         MetadataDirectory.find(tmp_path / "file")
     (tmp_path / "empty").mkdir()
-    with pytest.raises(DirectoryError, match="is no metadata directory: there is no __cluster_metadata-0 in it"):
+    with pytest.raises(DirectoryError, match="is not a metadata directory: it has no __cluster_metadata-0"):
         MetadataDirectory.find(tmp_path / "empty")
     (tmp_path / "empty" / "bootstrap.checkpoint").write_bytes(b"")
     with pytest.raises(DirectoryError, match="was formatted, but no node has run on it"):

@@ -103,8 +103,8 @@ def test_a_directory_that_is_gone_on_with(tmp_path: Path, caplog: pytest.LogCapt
         assert (store.raft.epoch, store.raft.high_watermark, store.raft.log.end_offset) == (5, 9, 9)
         assert store.raft.image is not None
         assert list(store.raft.image.registrations) == [1, 2, 3, 9990, 9991]
-    assert "--metadata-version, --register: said how a new log begins" in caplog.text
-    assert "going on with" in caplog.text
+    assert "--metadata-version, --register: ignored, since it applies only to a new log" in caplog.text
+    assert "continuing" in caplog.text
 
 
 def test_a_static_quorum_is_gone_on_with(tmp_path: Path) -> None:
@@ -152,7 +152,7 @@ def test_a_static_quorums_voters_in_a_copy(tmp_path: Path) -> None:
             assert node_id in store.config.voters
     assert refused(source=root, static_voters="2,3", node_id=1).startswith("--static-voters 2,3: this node (1) leads")
     assert refused(source=root, quorum="static", static_voters="1") == (
-        "--quorum: with --from, that is what the copied log says"
+        "--quorum: with --from, the copied log determines this"
     )
     with opened(tmp_path / "copy", root, static_voters="1"):
         pass
@@ -175,9 +175,9 @@ def test_ids_that_the_directory_contradicts(tmp_path: Path, option: str, value: 
 def test_directories_that_can_not_be_gone_on_with(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path / "a")
     write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 1, uuid.UUID(int=5)))
-    assert "it is another directory of that node" in refused(root)
+    assert "this is a different directory of that node" in refused(root)
     write_meta_properties(root / "meta.properties", MetaProperties(CLUSTER_ID, 4, uuid.UUID(int=5)))
-    assert "--node-id 4: no voter of the quorum in" in refused(root)
+    assert "--node-id 4: not a voter of the quorum in" in refused(root)
     (root / "meta.properties").write_text("version=2\nnode.id=1\ncluster.id=c\n")
     assert "version 2, not 1" in refused(root)
     home = tmp_path / "home"
@@ -346,7 +346,7 @@ def test_which_voter_a_copy_is(tmp_path: Path, options: dict[str, Any], chosen: 
     with opened(source=tmp_path, node_id="3") as store:
         assert store.config.node_id == 3
     assert refused(source=tmp_path, node_id=9990) == (
-        f"--node-id 9990: no voter of the quorum in {tmp_path}, so it can't lead; the voters are 1, 2, 3"
+        f"--node-id 9990: not a voter of the quorum in {tmp_path}, so it can't lead; the voters are 1, 2, 3"
     )
 
 
@@ -373,8 +373,8 @@ def test_options_that_a_copy_contradicts(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path, level=33)
     for option, value in (("metadata_version", 15), ("quorum", "static"), ("voters", "1"), ("register", ["5=4.0"])):
         name, given = option.replace("_", "-"), dict[str, Any]([(option, value)])
-        assert refused(source=root, **given) == (f"--{name}: with --from, that is what the copied log says")
-    assert refused(source=root, cluster_id="x") == f"--cluster-id x: that of {root} is {CLUSTER_ID}"
+        assert refused(source=root, **given) == (f"--{name}: with --from, the copied log determines this")
+    assert refused(source=root, cluster_id="x") == f"--cluster-id x: the cluster id of {root} is {CLUSTER_ID}"
     assert refused(source=root, release="4.2") == (
         f"--release 4.2: release 4.2 runs metadata.version 7 to 30, not 33, which is finalized in {root}"
     )
@@ -382,7 +382,7 @@ def test_options_that_a_copy_contradicts(tmp_path: Path) -> None:
 
 def test_features_that_no_release_here_runs(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path / "a", level=99)
-    assert "runs metadata.version 7 to" in refused(source=root)
+    assert "supports metadata.version 7 to" in refused(source=root)
     assert "not 99, which is finalized there, and 4.4 is the newest release known here" in refused(source=root)
     root = cluster_directory(tmp_path / "b", more=[feature("quantum.version", 1)])
     assert "runs quantum.version 0 to 0, not 1" in refused(source=root)
@@ -404,7 +404,7 @@ def test_a_copy_into_a_directory_of_its_own(tmp_path: Path, dynamic: bool) -> No
     assert meta.directory_id is not None
     assert (meta.directory_id == directory_id(2)) == dynamic
     assert (target / PARTITION / f"{ends:020}-0000000003.checkpoint").exists()
-    assert "holds a log already; leave out --from to go on with it" in refused(target, root)
+    assert "already holds a log; omit --from to continue it" in refused(target, root)
     with opened(target) as again:
         assert again.raft.image is not None
         assert original is not None
@@ -417,7 +417,7 @@ def test_a_copy_never_goes_into_its_source(tmp_path: Path) -> None:
     root = cluster_directory(tmp_path / "source")
     before = fingerprints(root)
     for target in (root, root / PARTITION, root / "copy", root / PARTITION / "copy", root / ".." / "source"):
-        assert "lies in the directory that --from copies" in refused(target, root)
+        assert "must not be inside the directory that --from copies" in refused(target, root)
     assert fingerprints(root) == before
 
 
@@ -458,7 +458,7 @@ def test_a_vote_is_known_after_a_restart(tmp_path: Path, dynamic: bool) -> None:
 def test_voters_that_are_real_are_known_after_a_restart(tmp_path: Path) -> None:
     """They are asked who leads, so a node that was removed from the voters may start to tell it.  A copy knows none."""
     root = cluster_directory(tmp_path / "d", voters=(2, 3), node_id=1)
-    assert "no voter of the quorum" in refused(root)
+    assert "not a voter of the quorum" in refused(root)
     MetadataDirectory.of(root).keep_real_voters({3, 2})
     with opened(root) as store:
         assert (store.config.node_id, store.config.voters, store.raft.real) == (1, (2, 3), {2, 3})

@@ -70,7 +70,7 @@ class ReplicaPlacer:
         """
         unfenced, fenced = self._takers
         if not unfenced or replicas > unfenced + fenced:
-            text = f"{replicas} replicas need as many brokers: {unfenced} are unfenced, {fenced} fenced"
+            text = f"replication factor {replicas} exceeds the usable brokers: {unfenced} unfenced, {fenced} fenced"
             raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, text)
         return [self._spread(index, replicas) for index in range(first, first + partitions)]
 
@@ -102,9 +102,9 @@ class ReplicaPlacer:
         if not replicas:
             fault = "no replica"
         elif not chosen <= self._registered:
-            fault = f"no broker {min(chosen - self._registered)} is registered"
+            fault = f"broker {min(chosen - self._registered)} is not registered"
         elif len(chosen) < len(replicas):
-            fault = "a broker stands twice"
+            fault = "duplicate broker"
         elif chosen & self._cordoned:
             fault = f"all log directories of broker {min(chosen & self._cordoned)} are cordoned"
         elif leads and not chosen & self._active:
