@@ -1,0 +1,18 @@
+"""Prints the runtime dependencies, pinned to the lowest versions that pyproject.toml allows."""
+
+import sys
+import tomllib
+from pathlib import Path
+
+
+def main() -> None:
+    project = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text("utf-8"))["project"]
+    for group in (project["dependencies"], *project["optional-dependencies"].values()):
+        for requirement in group:
+            if ">=" not in requirement:
+                sys.exit(f"pyproject.toml: {requirement} has no lower bound")
+            print(requirement.replace(">=", "=="))
+
+
+if __name__ == "__main__":
+    main()
