@@ -139,7 +139,7 @@ class DiscreetParser(argparse.ArgumentParser):
         for given in sorted(texts, key=len, reverse=True):
             name, _, value = given.partition("=")
             if value:
-                # The message may have the word as it is, or as Python quotes it. Only the value in it is hidden.
+                # The message may have the argument verbatim or quoted. Only its value is hidden.
                 for text in (given, repr(given)[1:-1]):
                     message = message.replace(text, f"{name}={HIDDEN}")
         self.refuse(message)

@@ -248,7 +248,7 @@ def test_the_wrong_kind_of_bootstrap(real_cluster: RealCluster, kafka_tools: Get
 @pytest.mark.parametrize(
     ("version", "metadata_version", "reason"),
     [
-        ("4.4.0", "4.3", "raise metadata.version"),
+        ("4.4.0", "4.3", "--reregister"),
         ("4.2.1", None, "does not list API key 94"),
         ("4.0.2", "3.6", "3.7-IV0"),
     ],

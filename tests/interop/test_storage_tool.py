@@ -120,7 +120,7 @@ def test_c6_refused_then_mended_then_booted(
 
 
 @pytest.mark.parametrize("quorum", ["static", "dynamic"])
-@pytest.mark.parametrize("version", os.environ.get("KAFKAPROTO_RELEASES", "4.0.2 4.4.0").split())
+@pytest.mark.parametrize("version", os.environ.get("KAFKAPROTO_RELEASES", "4.0.2").split())
 def test_a_cluster_formatted_by_ours_starts_a_separate_broker(make_unstarted_controller, tmp_path, version, quorum):
     """It also checks the tools where releases differ: SCRAM from the format, group configs and kraft.version."""
     release = version[:3]

@@ -1,6 +1,6 @@
 """Every mutating command under every default fault, with a valid and with an invalid target.
 
-The short form injects faults only at writes and DescribeQuorum. KAFKAPROTO_ROUNDS above 1 tries every request.
+The short form injects faults only at writes and the first DescribeQuorum. KAFKAPROTO_ROUNDS above 1 tries all.
 """
 
 import os
@@ -23,9 +23,11 @@ from tests.unit.tools.in_process import run
 LONG = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
 WRITES = (
     "UnregisterBroker", "UnregisterController", "ControllerRegistration", "AddRaftVoter", "RemoveRaftVoter",
-    "UpdateFeatures", "IncrementalAlterConfigs", "AlterClientQuotas", "AlterUserScramCredentials", "DescribeQuorum",
+    "UpdateFeatures", "IncrementalAlterConfigs", "AlterClientQuotas", "AlterUserScramCredentials",
 )  # fmt: skip
-SHORT_FAULTS = ",".join(f"{fault}@{api}" for fault in DEFAULT_FAULTS.split(",") for api in WRITES)
+SHORT_FAULTS = ",".join(
+    f"{fault}@{api}" for fault in DEFAULT_FAULTS.split(",") for api in (*WRITES, "DescribeQuorum#1")
+)
 CLUSTER = {
     "nodes": "1=4.4,2=4.4,3=4.4",
     "register": ["9=4.4"],

@@ -27,7 +27,7 @@ def parse_credential(text: str) -> UserScramCredentialRecord:
     iterations = whole_number(fields.get("iterations", str(ITERATIONS.start)), 32)
     if iterations is None or iterations not in ITERATIONS:
         raise ToolError(f"--add-scram: iterations must be from {ITERATIONS[0]} to {ITERATIONS[-1]}")
-    if "name" not in fields or ("password" in fields) == ("saltedpassword" in fields):
+    if "name" not in fields or not fields.keys() & {"password", "saltedpassword"}:
         raise ToolError("--add-scram: expected name, and either password or saltedpassword")
     salt = _decode("salt", fields["salt"]) if "salt" in fields else None
     if "password" in fields:

@@ -1,0 +1,163 @@
+"""Generated command lines through our five tools and Kafka 4.4.0's, each side with a real cluster of its own.
+
+Compared are the exit code, the parsed output, the records that the line appended to the metadata log, and the records
+in the directories that it formatted. Each round has 70 lines. docs/tools.md lists the intended differences.
+"""
+
+import os
+import random
+import re
+import shlex
+import shutil
+from collections import Counter
+from importlib import import_module
+
+import pytest
+
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.records import iter_batches
+from kafkaproto.records.entries import read_entries
+from kafkaproto.records.snapshot import SnapshotReader
+from kafkaproto.sets import SchemaSet
+from tests.differential.command_lines import CREDENTIALS, DIRECTORY_ID, STALE_IDS, generate
+from tests.interop.real_kafka import RealCombined, stale_registration, wait_until
+from tests.interop.resident_tools import resident_tools
+from tests.seeding import SEED
+from tests.unit.tools import in_process
+
+pytestmark = pytest.mark.interop
+LINES = 70 * int(os.environ.get("KAFKAPROTO_ROUNDS", "1"))
+REGRESSIONS = (
+    "--alter --topic t --add-config retention.ms=1000,retention.bytes=5",
+    "--alter --topic t --delete-config retention.ms --delete-config retention.bytes",
+    "--alter --topic t --add-config retention.ms=1 --add-config retention.bytes=1",
+    "--alter --entity-type topics --entity-name nosuch --entity-name t --add-config retention.ms=1",
+    "--alter --client app --add-config producer_byte_rate=1",
+    "--alter --client app --delete-config producer_byte_rate",
+    "--alter --user alice --add-config SCRAM-SHA-256=[password=x]",
+    "-describe -user alice",
+    "--alter --user alice --delete-config SCRAM-SHA-256",
+)
+VOLATILE = (
+    (r"(?m)^(Could not|Can not) (\w+ \S+( to \d+)?\.)( .*)?$", r"\1 \2"),
+    (r"(?m)^The reason for each.*\n", ""),
+    (r"(?m)^.*deprecated.*$", "deprecated"),
+    (r"(?m)^The target cluster does not support.*$", "unsupported"),
+    (r"(?m)^(I/O error trying to read|Skipping an unreadable) log directory.*$", "skipped"),
+    (r"(salt|storedKey|serverKey)=\[.*?\]", r"\1"),
+    (r"(Epoch|HighWatermark): +\d+", r"\1"),
+    (r"\b\d{13}\b|\d+ ms ago", "TIME"),
+    (rf"(?<![\w.-])(?!{DIRECTORY_ID})[\w-]{{22}}(\"|\s+\d+)", "UUID"),
+    (r" *\t", "\t"),
+)
+
+
+def run_ours(tool, *arguments):
+    return in_process.run(import_module(f"kafkaproto.tools.kafka.{tool.replace('-', '_')}").main, *arguments)
+
+
+def record_text(record, ignored):
+    fields = SchemaSet.bundled().to_json(record, 0)
+    return re.sub(rf"'({ignored})': '[^']*'", "", f"{record.NAME} {fields}")
+
+
+class Side:
+    """One implementation of the tools, with its cluster and files."""
+
+    def __init__(self, run, node, admin):
+        self.run, self.node, self.admin = run, node, admin
+        self.dir = node.folder / "files"
+        self.dir.mkdir()
+        base = (
+            "process.roles=controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n"
+            "listeners=CONTROLLER://127.0.0.1:1\ncontroller.quorum.bootstrap.servers=127.0.0.1:1\n"
+            f"log.dirs={self.dir}/new\n"
+        )
+        files = {
+            "node": base,
+            "any-address": f"{base}listeners=CONTROLLER://0.0.0.0:1",
+            "failed-disk": f"{base}log.dirs={self.dir}/new,{self.dir}/arguments",
+            "voter": f"{base}log.dirs={self.dir}",
+            "lacks-listener": f"{base}log.dirs={self.dir}\ncontroller.listener.names=CONTROLLER,OTHER",
+            "meta.properties": f"version=1\nnode.id=1\ncluster.id={node.cluster_id}\ndirectory.id={DIRECTORY_ID}",
+            "arguments": "--standalone\n--ignore-formatted\n",
+        }
+        for name, text in files.items():
+            (self.dir / name).write_text(text)
+        for stale_id in STALE_IDS:
+            stale_registration(node, stale_id, features=admin.describe_features().supported_features)
+        self.position = 0
+        self.appended()
+
+    def appended(self):
+        """The new records of the metadata log, once the broker has published them."""
+        (segment,) = self.node.data_folder.glob("__cluster_metadata-0/*.log")
+        data = segment.read_bytes()[self.position :]
+        self.position += len(data)
+        entries = [entry for batch in iter_batches(data) for entry in read_entries(batch)]
+        if entries:
+            wait_until(lambda: self.admin.describe_features().finalized_features_epoch >= entries[-1].offset, "publish")
+        # The broker updates its registration by itself after an upgrade.
+        return [entry.message for entry in entries if not re.match("RegisterBroker|BrokerReg", entry.message.NAME)]
+
+    def formatted(self):
+        records = []
+        for path in self.dir.glob("new/**/*.checkpoint"):
+            with SnapshotReader(path) as reader:
+                records += [entry.message for entry in reader if not re.match("Snapshot|KRaft", entry.message.NAME)]
+        shutil.rmtree(self.dir / "new", ignore_errors=True)
+        return records
+
+    def parse(self, out):
+        for value, name in ((self.dir, "DIR"), (self.node.port, "PORT"), (self.node.broker_port, "PORT")):
+            out = re.sub(rf"{re.escape(str(value))}\b", name, out)
+        for pattern, replacement in VOLATILE:
+            out = re.sub(pattern, replacement, out)
+        # Java prints entities and their values in hash order.
+        lines = (line.partition(" are ") for line in out.splitlines())
+        return sorted((head, sorted(values.split(", "))) for head, _, values in lines)
+
+    def outcome(self, line):
+        places = {"controller": self.node.bootstrap, "broker": self.node.bootstrap_server, "dir": self.dir}
+        code, out, self.err = self.run(*(argument.format(**places) for argument in line))
+        output = self.parse(out)
+        # Only kafka-features reports its failures on stdout.
+        if code and line[0] != "kafka-features":
+            output = []
+        return {
+            "code": code,
+            "output": output,
+            "log": sorted(record_text(record, "salt|storedKey|serverKey") for record in self.appended()),
+            "disk": sorted(record_text(record, "voterDirectoryId") for record in self.formatted()),
+        }
+
+
+@pytest.mark.timeout(300 + LINES)
+def test_command_lines_mean_the_same(kafka_tools):
+    options = {"metadata_version": "4.0", "properties": {"metadata.max.idle.interval.ms": "0"}}
+    lines = [["kafka-configs", "--bootstrap-server", "{broker}", *line.split()] for line in REGRESSIONS]
+    format_ = ("kafka-storage", "format", "-c", "{dir}/node", "-t", DIRECTORY_ID, "-s")
+    lines += [[*format_, "-S", f"SCRAM-SHA-256=[{fields}]"] for fields in CREDENTIALS]
+    lines += generate(random.Random(SEED), LINES)
+    counts, differences = Counter(), []
+    with (
+        resident_tools(kafka_tools("4.4.0")) as run_java,
+        RealCombined("4.4.0", 1, **options) as first,
+        RealCombined("4.4.0", 1, **options) as second,
+        AdminClient(bootstrap_servers=first.bootstrap_server) as first_admin,
+        AdminClient(bootstrap_servers=second.bootstrap_server) as second_admin,
+    ):
+        for node in (first, second):
+            for topic in ("--topic=t", "--topic=-t"):
+                assert run_java("kafka-topics", "--bootstrap-server", node.bootstrap_server, "--create", topic)[0] == 0
+        java, python = Side(run_java, first, first_admin), Side(run_ours, second, second_admin)
+        for line in lines:
+            theirs, ours = java.outcome(line), python.outcome(line)
+            counts["rejected" if theirs["code"] else "changed" if theirs["log"] or theirs["disk"] else "read"] += 1
+            if key := next((key for key in theirs if theirs[key] != ours[key]), None):
+                differences.append(
+                    f"{shlex.join(line)}\n  Kafka: {theirs[key]} {java.err[:400]!r}\n  ours: {ours[key]} {python.err!r}"
+                )
+    print(f"\nseed {SEED}: {len(lines)} lines, {dict(counts)}")
+    assert not differences, "\n".join(differences)
+    assert len(counts) == 3
