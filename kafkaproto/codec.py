@@ -2,12 +2,12 @@
 
 There are three ways, each of them made from the layout of the version:
 
-* The codec in C, if it is there. It refuses unusual values, and bytes that are no message.
+* The C codec, if available. It rejects unusual values and invalid bytes.
 * Compiled Python. It does the same, but takes several times as long, and also accepts some unusual values.
-* The reference codec, which is slow, and says what is wrong, and where.
+* The reference codec, which is slow, but locates and describes errors.
 
-What one refuses goes to the next. But if bytes can't be read, there is a ``DecodeError`` at once, and the reference
-codec finds the reason when somebody asks for it. What each way needs is imported and made at its first use.
+What one rejects goes to the next. Invalid bytes raise ``DecodeError`` at once, and the reference codec finds the reason
+on demand. Each implementation is imported and built at its first use.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ Read = Callable[[bytes, int], tuple[Message, int]]
 Write = Callable[[Message], bytes]
 
 REFUSALS = (Refused, struct.error, IndexError)
-"""The errors of fast readers for bytes that they refuse."""
+"""The errors of fast readers for bytes that they reject."""
 
 
 class Codec:
@@ -52,7 +52,7 @@ class Codec:
 
     @cached_property
     def native(self) -> _native.Program | None:
-        """The codec in C, if it is there."""
+        """The C codec, if available."""
         if backend == "pure":
             return None
         from kafkaproto.native.program import program
@@ -115,7 +115,7 @@ class Codec:
             raise self.refusal(data, offset) from None
 
     def refusal(self, data: bytes, offset: int) -> DecodeError:
-        """The error for bytes that ``read`` refused."""
+        """The error for bytes that ``read`` rejected."""
         return DecodeError(partial(self._explain, data, offset), message=self.layout.message)
 
     def _explain(self, data: bytes, offset: int) -> tuple[str, Location]:
@@ -133,7 +133,7 @@ class Codec:
             return self.encode_unusual(message)
 
     def encode_unusual(self, message: Message) -> bytes:
-        """Write a message that ``write`` refused, or raise the error that says what is wrong with it."""
+        """Encode a message that ``write`` rejected, or raise a descriptive error."""
         if self.native:
             try:
                 return self.compiled_write(message)
@@ -159,7 +159,7 @@ def any_request_reader(
 ) -> Callable[[bytes], H]:
     """A function that reads the frame of any request.
 
-    ``readers`` has what ``frame_reader`` returned, by the api key and version as they are in a frame. More may come
+    ``readers`` has what ``frame_reader`` returned, by the API key and version as they are in a frame. More may come
     later. A frame that none of them takes goes to ``otherwise``.
     """
     if backend == "native":

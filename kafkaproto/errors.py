@@ -1,13 +1,13 @@
 """The errors that the codec raises. Each has its data as attributes, and makes its text from them.
 
 * ``KafkaProtoError`` is the base of all others.
-* ``SchemaError`` means that a definition is wrong, or that definitions don't fit together.
-* ``DecodeError`` means that bytes are not the message asked for.
+* ``SchemaError`` means that a definition is invalid, or that definitions conflict.
+* ``DecodeError`` means that bytes are not the expected message.
 * ``EncodeError`` means that a message can't be written.
 * ``JsonFormError`` means that JSON is not the form of a message.
 * ``UnsupportedVersionError`` means that the message doesn't have this version, or that a field is set which this
   version lacks.
-* ``UnknownMessageError`` means that the set of definitions has no message with this name or api key.
+* ``UnknownMessageError`` means that the set of definitions has no message with this name or API key.
 """
 
 from __future__ import annotations
@@ -17,8 +17,7 @@ from functools import partial
 from typing import Any
 
 Location = tuple[str, int]
-"""Where bytes are wrong: the path of the field, such as ``topics[3].name``, and its offset. The path is empty for the
-message itself.
+"""The path of an invalid field, such as ``topics[3].name``, and its offset. The path is empty for the message itself.
 """
 
 
@@ -29,10 +28,10 @@ class KafkaProtoError(Exception):
 class SchemaError(KafkaProtoError):
     """A definition, or a set of definitions, breaks a rule.
 
-    * ``rule`` says what is wrong.
+    * ``rule`` describes the violation.
     * ``file`` is the name of the definition's file. In a jar, it is that of the member.
-    * ``field`` is the dotted path of the field or key at fault. It is empty if that is the file as a whole.
-    * ``line`` counts from 1, and is ``None`` if no single line is at fault.
+    * ``field`` is the dotted path of the invalid field or key; empty for the whole file.
+    * ``line`` counts from 1, and is ``None`` if the error is not in a single line.
     """
 
     def __init__(self, rule: str, *, file: str = "", field: str = "", line: int | None = None) -> None:
@@ -48,11 +47,11 @@ class SchemaError(KafkaProtoError):
 
 
 class DecodeError(KafkaProtoError):
-    """The bytes are not the message asked for.
+    """The bytes are not the expected message.
 
-    ``reason``, ``path`` and ``offset`` may be found only when one of them, or the error's text, is first asked for.
-    Then the message is read once more with the reference codec, which takes milliseconds for a large one. A server that
-    only closes the connection can use ``brief``, which takes no such time.
+    ``reason``, ``path``, ``offset`` and the error's text are computed on first access, by decoding again with the
+    reference codec. That takes milliseconds for a large message; a server that only closes the connection can use
+    ``brief`` instead.
     """
 
     def __init__(
@@ -71,12 +70,12 @@ class DecodeError(KafkaProtoError):
 
     @property
     def brief(self) -> str:
-        """What is wrong, as far as it is known without reading the message again."""
+        """The reason, as far as it is known without decoding again."""
         return f"not a valid {self.message or 'message'}" if callable(self._reason) else self._reason
 
     @property
     def reason(self) -> str:
-        """What is wrong."""
+        """Why the bytes are invalid."""
         if callable(self._reason):
             self._reason, self._locate = self._reason()
         return self._reason
@@ -90,12 +89,12 @@ class DecodeError(KafkaProtoError):
 
     @property
     def path(self) -> str:
-        """The field at fault, as attributes of the message: ``topics[3].partitions[0].replicas``."""
+        """The invalid field, as attributes of the message: ``topics[3].partitions[0].replicas``."""
         return self._location()[0]
 
     @property
     def offset(self) -> int:
-        """Bytes from the start of the data to the start of the field at fault."""
+        """The offset of the invalid field in the data."""
         return self._location()[1]
 
     def within(self, part: str) -> DecodeError:
@@ -112,7 +111,7 @@ class DecodeError(KafkaProtoError):
 
 
 class EncodeError(KafkaProtoError):
-    """The message can't be written. ``path`` is that of the field at fault."""
+    """The message can't be encoded. ``path`` names the invalid field."""
 
     def __init__(self, reason: str, path: str = "", *, message: str = "") -> None:
         self.reason, self.path, self.message = reason, path, message
@@ -127,7 +126,7 @@ class EncodeError(KafkaProtoError):
 
 
 class JsonFormError(KafkaProtoError):
-    """The JSON is not the form of the message asked for. ``path`` is made of JSON keys."""
+    """The JSON does not match the message. ``path`` consists of JSON keys."""
 
     def __init__(self, reason: str, path: str = "", *, message: str = "") -> None:
         self.reason, self.path, self.message = reason, path, message
@@ -143,8 +142,7 @@ class JsonFormError(KafkaProtoError):
 class UnsupportedVersionError(KafkaProtoError):
     """The message doesn't have this version, or a field is set that this version lacks.
 
-    ``path`` is that of the field, and empty if the version itself is at fault. A field that is ``ignorable`` causes no
-    error.
+    ``path`` names the field, and is empty if the version itself is unsupported. ``ignorable`` fields cause no error.
     """
 
     def __init__(self, message: str, version: int, *, valid: str = "", path: str = "") -> None:
@@ -161,7 +159,7 @@ class UnsupportedVersionError(KafkaProtoError):
 
 
 class UnknownMessageError(KafkaProtoError, LookupError):
-    """The set of definitions has no message with this name or api key."""
+    """The set of definitions has no message with this name or API key."""
 
     def __init__(self, what: str, hint: str = "") -> None:
         self.what, self.hint = what, hint

@@ -2,9 +2,8 @@
 
 * The keys are the names of the fields, with the first letter in lower case.
 * A uuid is 22 characters of URL-safe base64. Bytes and records are padded base64.
-* Numbers that JSON lacks are the texts NaN, Infinity and -Infinity.
-* A field that the version lacks is left out, and so is a tagged field with its default value. All other fields are
-  there.
+* Numbers that JSON lacks are the strings NaN, Infinity and -Infinity.
+* Fields that the version lacks and tagged fields with their default are omitted. All others are present.
 * Unknown tagged fields are left out.
 """
 

@@ -38,7 +38,7 @@ def _json_form(schema: MessageSchema, version: int) -> JsonForm:
 
 
 class MessageCodec:
-    """The messages of some definitions, by their names and api keys. ``SchemaSet`` adds whole frames."""
+    """The messages of some definitions, by their names and API keys. ``SchemaSet`` adds whole frames."""
 
     def __init__(self, definitions: Definitions) -> None:
         self.definitions = definitions
@@ -66,11 +66,11 @@ class MessageCodec:
         return class_of(self.schema(name))
 
     def request(self, api_key: int) -> type[Message]:
-        """The class of the request with this api key. Raises ``UnknownMessageError``."""
+        """The class of the request with this API key. Raises ``UnknownMessageError``."""
         return class_of(self.definitions.by_key(MessageKind.REQUEST, api_key))
 
     def response(self, api_key: int) -> type[Message]:
-        """The class of the response with this api key. Raises ``UnknownMessageError``."""
+        """The class of the response with this API key. Raises ``UnknownMessageError``."""
         found = self._responses.get(api_key)
         if found is None:
             found = self._responses[api_key] = class_of(self.definitions.by_key(MessageKind.RESPONSE, api_key))
@@ -140,7 +140,7 @@ class MessageCodec:
         return read
 
     def program(self, which: type[Message], version: int) -> _native.Program | None:
-        """The codec in C for this version of the message, if it is there. Whole batches are read by it."""
+        """The C codec for this version of the message, if available, for decoding whole batches."""
         return codec_of(which.schema(), version).native
 
     def encode(self, message: Message, version: int) -> bytes:
@@ -185,9 +185,9 @@ class MessageCodec:
     # -- The annotated view
 
     def explain(self, which: type[Message] | str, version: int, data: bytes) -> Explanation:
-        """Explain what each byte of ``data`` is, and where and why the bytes are wrong (K4).
+        """Explain each byte of ``data``, and the location and cause of any error.
 
-        ``str()`` of the explanation is the annotated view. Wrong bytes raise no error. ``UnsupportedVersionError`` and
+        ``str()`` of the result is the annotated view. Invalid bytes raise no error. ``UnsupportedVersionError`` and
         ``UnknownMessageError`` are raised as by ``decode``.
         """
         from kafkaproto.explanation.frames import explain_message

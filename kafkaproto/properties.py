@@ -1,7 +1,6 @@
-"""Reads Java's ``.properties`` files in one pass (K5).
+"""Reads Java's ``.properties`` files in one pass.
 
-The library ``javaproperties`` reads a value anew for each line that continues it. It takes half a minute for 60 KB of
-such lines.
+The library ``javaproperties`` rescans a value for each continuation line, and takes half a minute for 60 KB of them.
 """
 
 from __future__ import annotations
@@ -37,7 +36,7 @@ class Entry(NamedTuple):
 
 
 class EscapeError(ValueError):
-    """A ``\\u`` has no four hexadecimal digits. The text has no part of the value, which may be a secret (C8)."""
+    """A ``\\u`` has no four hexadecimal digits. The text has no part of the value, which may be a secret."""
 
     def __init__(self, line: int) -> None:
         super().__init__("has a \\u without four hexadecimal digits behind it")
@@ -64,5 +63,5 @@ def _unescaped(text: str, line: int) -> str:
     except javaproperties.InvalidUEscapeError:
         pass
     # This is raised outside of the handler, because the library's error has a part of the value. It must not become the
-    # context of this one (C8).
+    # context of this one.
     raise EscapeError(line)

@@ -1,4 +1,4 @@
-"""Decides which values are secrets and may not be shown (C8).
+"""Decides which values are secrets and may not be shown.
 
 These are secrets:
 
@@ -6,8 +6,8 @@ These are secrets:
 * credentials and tokens
 * bytes that hold other messages, which may contain secrets
 
-Everything that shows messages asks here: their repr, the annotated view, dumps, logs, answers and errors. If it is not
-certain that a value may be shown, it is hidden.
+Everything that displays messages uses this module: reprs, the annotated view, dumps, logs, responses and errors. When
+in doubt, a value is hidden.
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ HIDDEN: Final = "[hidden]"
 def is_open(name: object, resource_type: object = None) -> bool:
     """Whether the value of this config may be shown.
 
-    Without a type of resource, it may be shown if it is a config of brokers or topics that isn't sensitive. A broker's
-    config may also have a listener in front, as ``listener.name.<listener>.<config>``.
+    Without a resource type, it must be a broker or topic config that isn't sensitive. A broker config may have a
+    listener prefix, as in ``listener.name.<listener>.<config>``.
     """
     if not isinstance(name, str):
         return False
@@ -128,7 +128,7 @@ SECRETS: Final = (
     Secret("UserScramCredentialRecord", "UserScramCredentialRecord", "salt"),
     Secret("UserScramCredentialRecord", "UserScramCredentialRecord", "server_key"),
     Secret("UserScramCredentialRecord", "UserScramCredentialRecord", "stored_key"),
-    # Bytes that hold whole requests, answers or metadata records.
+    # Bytes that hold whole requests, responses or metadata records.
     Secret("EnvelopeRequest", "EnvelopeRequest", "request_data"),
     Secret("EnvelopeResponse", "EnvelopeResponse", "response_data"),
     Secret("FetchResponse", "PartitionData", "records", ("topic", "topic_id"), _other_topic),
@@ -159,8 +159,7 @@ def hides_alone(struct: str, field: str, find: Callable[[str], object]) -> bool:
 
 
 def may_hold_secrets(message: str) -> bool:
-    """Whether unreadable bytes of the message may hold a secret. These are the bytes after a fault, and unknown tagged
-    fields.
+    """Whether the message's undecodable bytes, after an error or in unknown tagged fields, may hold a secret.
 
     This depends only on the message's name, since what one version can't read may be a secret field of another.
     """

@@ -1,6 +1,6 @@
 """``SchemaSet``: a set of message definitions, with methods that read, write and explain its messages.
 
-``SchemaSet.bundled()`` has the definitions of Kafka 4.4.0. Others are made with overlays, or from a folder or a jar.
+``SchemaSet.bundled()`` has the definitions of Kafka 4.4.0. Others are made with overlays, or from a directory or a jar.
 The argument ``which`` of many methods is a message's class or its name.
 """
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class SchemaSet(MessageCodec):
-    """Finds messages by their names and api keys, and converts them and their frames to and from bytes and JSON.
+    """Finds messages by their names and API keys, and converts them and their frames to and from bytes and JSON.
 
     A set never changes, so make one and share it.
     """
@@ -36,8 +36,8 @@ class SchemaSet(MessageCodec):
     decode_request: Callable[[bytes], Request]
     """Decode a request from its whole frame, which begins with the length.
 
-    As in Kafka, bytes after the body are no error, but they are counted. Raises ``DecodeError`` for everything else
-    that is wrong, such as an unknown api key or version.
+    As in Kafka, trailing bytes are allowed; they are counted. Any other problem, such as an unknown API key or version,
+    raises ``DecodeError``.
     """
 
     def __init__(self, definitions: Definitions) -> None:
@@ -59,10 +59,10 @@ class SchemaSet(MessageCodec):
 
     @classmethod
     def from_path(cls, *paths: str | Path, overlays: Iterable[str | Path] = ()) -> SchemaSet:
-        """Make one set from the definitions in folders, in jars, or in folders of jars.
+        """Make one set from the definitions in directories, in jars, or in directories of jars.
 
-        ``overlays`` are names of bundled ones, or more folders or jars, whose definitions declare what they replace.
-        Raises ``SchemaError`` if a definition is wrong, or if two don't fit together.
+        ``overlays`` are bundled names, directories or jars, whose definitions declare what they replace. Raises
+        ``SchemaError`` for invalid or conflicting definitions.
         """
         definitions = Definitions(entry for path in paths for entry in path_entries(Path(path)))
         made = cls(definitions)
@@ -71,7 +71,7 @@ class SchemaSet(MessageCodec):
         return made
 
     def overlaid(self, overlay: str | Path) -> SchemaSet:
-        """A new set that has this overlay too, which is the name of a bundled one, or a folder or jar."""
+        """A new set that has this overlay too, which is the name of a bundled one, or a directory or jar."""
         return SchemaSet(self.definitions.overlaid(overlay_entries(overlay)))
 
     # -- Reading frames
@@ -79,14 +79,14 @@ class SchemaSet(MessageCodec):
     def request_header_version(self, api_key: int, version: int) -> int:
         """The version of the request's header, also for versions that the request doesn't have.
 
-        Raises ``UnknownMessageError`` if there is no such request, or if its api was removed.
+        Raises ``UnknownMessageError`` if there is no such request, or if its API was removed.
         """
         return frames.request_header_version(self._with_versions(MessageKind.REQUEST, api_key), version)
 
     def response_header_version(self, api_key: int, version: int) -> int:
         """The version of the response's header, also for versions that the response doesn't have.
 
-        Raises ``UnknownMessageError`` if there is no such response, or if its api was removed.
+        Raises ``UnknownMessageError`` if there is no such response, or if its API was removed.
         """
         return frames.response_header_version(self._with_versions(MessageKind.RESPONSE, api_key), version)
 
@@ -113,16 +113,16 @@ class SchemaSet(MessageCodec):
         return found, frames.LENGTH_BYTES + consumed
 
     def _unusual_request(self, frame: bytes) -> Request:
-        """Decode the first request of a kind, or one that its reader refuses, or that isn't in ``bytes``."""
+        """Decode the first request of a kind, or one that its reader rejects, or that isn't in ``bytes``."""
         frame = bytes(frame)
         if frame[4:8] in self._request_readers:
             return self._request_in_parts(frame)
         return self.request_decoder(frame)(frame)
 
     def request_decoder(self, frame: bytes) -> Callable[[bytes], Request]:
-        """A function that decodes every request with the api key and version of this frame.
+        """A function that decodes every request with the API key and version of this frame.
 
-        It is faster than ``decode_request``, and raises the same errors. The caller has to look at the api key and
+        It is faster than ``decode_request``, and raises the same errors. The caller has to look at the API key and
         version of each frame.
         """
         read, read_in_parts = self._request_reader(frame), self._request_in_parts
@@ -156,7 +156,7 @@ class SchemaSet(MessageCodec):
         return schema, version
 
     def _request_in_parts(self, frame: bytes) -> Request:
-        """Decode the header, then the body. The reader for whole frames refuses some rare but valid requests too."""
+        """Decode the header, then the body. The reader for whole frames rejects some rare but valid requests too."""
         schema, version = self._request_of(frame)
         header_version = frames.request_header_version(schema, version)
         header, start = self.decode_request_header(frame, header_version)
@@ -166,8 +166,8 @@ class SchemaSet(MessageCodec):
     def decode_response(self, frame: bytes, api_key: int, version: int) -> Response:
         """Decode a response from its whole frame. ``api_key`` and ``version`` are those of the request.
 
-        Bytes after the body are no error, but they are counted. Raises ``DecodeError`` if the bytes are wrong, and
-        ``UnknownMessageError`` or ``UnsupportedVersionError`` if there is no such response.
+        Trailing bytes are allowed, and counted. Raises ``DecodeError`` for invalid bytes, and ``UnknownMessageError``
+        or ``UnsupportedVersionError`` if there is no such response.
         """
         if type(frame) is not bytes:
             frame = bytes(frame)
@@ -220,7 +220,7 @@ class SchemaSet(MessageCodec):
     ) -> bytes:
         """Encode the whole frame of a request.
 
-        Raises the same errors as ``encode``, and ``EncodeError`` also if the message is no request.
+        Raises the same errors as ``encode``, and ``EncodeError`` if the message is not a request.
         """
         write = self._frame_writers.get((type(message), version)) or self._request_writer(message, version)
         try:
@@ -250,7 +250,7 @@ class SchemaSet(MessageCodec):
     def encode_response(self, message: Message, version: int, *, correlation_id: int) -> bytes:
         """Encode the whole frame of a response.
 
-        Raises the same errors as ``encode``, and ``EncodeError`` also if the message is no response.
+        Raises the same errors as ``encode``, and ``EncodeError`` if the message is not a response.
         """
         write = self._frame_writers.get((type(message), version)) or self._response_writer(message, version)
         try:

@@ -16,11 +16,11 @@ from typing import NamedTuple
 from kafkaproto.errors import KafkaProtoError
 
 _FOLDED_LIMIT = 1024 * 1024
-"""How many bytes the rows may stand for that a dump leaves out because they are like the one before."""
+"""The maximum number of bytes in the repeated rows that a dump folds into a ``*``."""
 
 
 class DumpError(KafkaProtoError):
-    """The text is no dump that is known, or a wrong one. The text of the error doesn't repeat what may be a secret."""
+    """The text is not a valid dump in a known format. The message never quotes it, since it may be secret."""
 
 
 def read_dump(text: str) -> list[bytes]:
@@ -49,7 +49,7 @@ def read_dump(text: str) -> list[bytes]:
 class _Row(NamedTuple):
     """One row: its indent, its offset as it is written, and what follows. A ``*`` has no offset.
 
-    ``is_set_off`` says whether more than a single blank is between them. In text that is only digits there isn't.
+    ``is_set_off`` is true if more than one space separates them, which is not the case in plain hex.
     """
 
     indent: int
@@ -63,7 +63,7 @@ _NETTY_ROW = re.compile(r"^\s*\|([0-9a-f]{8})\| ([0-9a-f ]+)\|.*")
 _GROUP = re.compile(r"(?:[0-9a-fA-F]{2})+(?= |\t|$)")
 _GAP = re.compile(r"[ \t]*")
 _OCTAL_OFFSET = 7
-"""So many digits have the offsets of ``hexdump`` and ``od``."""
+"""The number of digits in the offsets of ``hexdump`` and ``od``."""
 _OCTAL_WORD = re.compile(r"[0-7]{6}(?: |$)")
 _BINARY = re.compile(r"(?:[01]{8} ){5,}")
 
@@ -76,7 +76,7 @@ def _row(line: str) -> _Row | None:
 
 
 def _are_rows(rows: Sequence[_Row]) -> bool:
-    """Whether these are rows of a dump, and not digits in groups. Then the first one is at the begin."""
+    """Whether these are the rows of a dump, starting at offset 0, rather than grouped digits."""
     if not rows or int(rows[0].offset or "1", 16) != 0:
         return False
     return rows[0].is_set_off or _is_octal(rows[0]) or _second_offset(rows) is not None
@@ -103,7 +103,7 @@ def _number(text: str, base: int) -> int:
 
 
 def _bytes_of(rest: str) -> bytes:
-    """The bytes in a row, which end where there are two blanks. There is such a gap in the middle too."""
+    """The bytes in a row. They end at a double space, except for the one in the middle."""
     found, at = bytearray(), 0
     while group := _GROUP.match(rest, at):
         found += bytes.fromhex(group[0])
@@ -157,7 +157,7 @@ class _Rows:
                 raise DumpError(f"rows that are left out stand for more than {_FOLDED_LIMIT} bytes; give all of them")
             self.data += (self.last * (missing // len(self.last) + 1))[:missing]
         elif missing < 0 and -missing < len(self.last):
-            # The row before had less than it seemed: a last word that was filled up, or text that looks like digits.
+            # The previous row was shorter than it seemed: it had a padded last word, or text that looks like hex.
             del self.data[offset:]
         elif missing:
             raise DumpError(f"a row has the offset {row.offset}, but there are {len(self.data)} bytes before it")
@@ -174,7 +174,7 @@ _LIST = re.compile(r"\[\s*-?\d{1,3}(?:[\s,]+-?\d{1,3})*[\s,]*\]")
 _C_NUMBER = re.compile(r"\b0x([0-9a-fA-F]{1,2})\b")
 
 
-_COMMENT = re.compile(r"(?:#|(?<![^\s,])//|// |(?<!\S)--(?= )|(?<!\S);(?= ))[^\n]*|/\*(?s:.*?)(?:\*/|\Z)")
+_COMMENT = re.compile(r"(?:#|(?<![^\s,])//|// |(?<!\S)--(?= )|(?<!\S);(?= ))[^\r\n]*|/\*(?s:.*?)(?:\*/|\Z)")
 _BUFFER = re.compile(
     r"<Buffer ([^<>]*+)>|<<(\s*\d[\d\s,.]*+)>>"
     r"""|(?:Buffer["'],\s*"?data"?:|(?:Uint8Array|Buffer)\(\d+\)(?: \[Uint8Array\])?)\s*\[([^\[\]]*+)\]"""
@@ -229,13 +229,13 @@ _BASE64 = re.compile(r"[\w+/\s-]++=*\s*", re.ASCII)
 
 def _hex_or_base64(text: str) -> bytes:
     digits = _BETWEEN.sub("", text)
-    # A single sign that is no digit is more likely to be a slip.
+    # A single non-hex character is more likely a typo.
     is_base64 = len(_ODD.findall(digits)) > 1 or "=" in text
     return from_hex(digits) if not is_base64 or not _BASE64.fullmatch(text) else from_base64(text)
 
 
 def from_hex(text: str) -> bytes:
-    """The bytes of hexadecimal digits, with anything between them that people write there. Raises ``DumpError``."""
+    """Parse hex, ignoring common separators and comments. Raises ``DumpError``."""
     digits = _BETWEEN.sub("", _COMMENT.sub("", text))
     odd = _ODD.search(digits)
     if odd is not None:

@@ -1,4 +1,4 @@
-"""Tells of requests and their answers: as a line, or as JSON with everything that is in them."""
+"""Formats requests and their responses, as a summary line or as complete JSON."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _MIN_HEADER = 8
 
 @lru_cache(maxsize=1024)
 def api_name(schemas: SchemaSet, api_key: int) -> str:
-    """The name that the request and the answer have in common."""
+    """The name that the request and the response have in common."""
     try:
         return schemas.request(api_key).NAME.removesuffix("Request")
     except UnknownMessageError:
@@ -33,7 +33,7 @@ def api_name(schemas: SchemaSet, api_key: int) -> str:
 
 
 class ExchangeFormatter:
-    """Tells of exchanges in their order, since it learns the names of topics from the earlier ones.
+    """Formats exchanges. Pass them in order, since it learns topic names from earlier ones.
 
     ``hidden`` is how many secrets were left out of the JSON so far.
     """
@@ -45,13 +45,13 @@ class ExchangeFormatter:
         self.hidden = 0
 
     def api(self, exchange: Exchange) -> str:
-        """The name of the api, or what the frames are instead of a request and its answer."""
+        """The name of the API, or what the frames are instead of a request and its response."""
         if exchange.api_key is None:
             return "SASL token" if exchange.request else "answer"
         return api_name(self._schemas, exchange.api_key)
 
     def asked(self, exchange: Exchange) -> str:
-        """What the request asks for, or why that isn't known."""
+        """A summary of the request, or why there is none."""
         request = self._request(exchange)
         if _wraps_request(request):
             within = _enveloped(request, None)
@@ -59,7 +59,7 @@ class ExchangeFormatter:
         return request if isinstance(request, str) else self._digester.digest(request)
 
     def came(self, exchange: Exchange) -> str:
-        """What came of it, or why that isn't known."""
+        """A summary of the response, or why there is none."""
         answer = self._answer(exchange)
         if isinstance(answer, EnvelopeResponse) and answer.response_data:
             request = self._request(exchange)
@@ -68,7 +68,7 @@ class ExchangeFormatter:
         return answer if isinstance(answer, str) else self._digester.outcome(answer)
 
     def explain(self, exchange: Exchange) -> tuple[Explanation | None, Explanation | None]:
-        """Explain the request and its answer, as far as they are there."""
+        """Explain the request and its response, where present."""
         asked = answered = None
         topics = self._digester.topics
         if exchange.request is not None:
@@ -85,7 +85,7 @@ class ExchangeFormatter:
         return asked, answered
 
     def to_json(self, exchange: Exchange) -> dict[str, JsonValue]:
-        """Both messages in Kafka's JSON form. In place of one that can't be read there is a text that says why."""
+        """Both messages in Kafka's JSON form. An unreadable one is replaced by a string with the reason."""
         version = exchange.version
         request, answer = self._request(exchange), self._answer(exchange)
         return {
@@ -133,14 +133,14 @@ def _wraps_request(message: Message | str) -> TypeGuard[EnvelopeRequest]:
 
 
 def _enveloped(request: EnvelopeRequest, answer: EnvelopeResponse | None) -> Exchange:
-    """What a broker hands on for a client, and what came of that. Both lack the length in front."""
+    """The request that a broker forwards for a client, and its response. Neither has a length prefix."""
     asked = with_length(request.request_data)
     answered = b"" if answer is None else with_length(answer.response_data or b"")
     return Exchange(Frame(0, 0.0, asked, len(asked)), Frame(0, 0.0, answered, len(answered)), *peek(asked))
 
 
 def _token(frame: Frame) -> Explanation:
-    """What is sent to log in after version 0 of SaslHandshake. It has no header, and is a secret."""
+    """A SASL token after SaslHandshake version 0. It has no header, and is secret."""
     head, token = frame.data[:LENGTH_BYTES], frame.data[LENGTH_BYTES:]
     rows = (
         Row(0, head, 0, "length", "length", 0, Kind.FIELD, "int32", frame.size - LENGTH_BYTES),

@@ -1,4 +1,4 @@
-"""Finds the nodes that an answer names. Clients connect to them, so a tap puts addresses of its own there."""
+"""Finds the nodes that a response names. Clients connect to them, so a tap puts addresses of its own there."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ def may_name_nodes(schema: MessageSchema, version: int) -> bool:
 
 
 def named_nodes(answer: Struct, within_node: bool = False) -> Iterator[NamedNode]:
-    """The structs in an answer that have addresses of nodes.
+    """The structs in a response that have addresses of nodes.
 
-    Applications of Kafka Streams have addresses in answers too, but there is no id of a node beside or around them.
+    Responses also hold addresses of Kafka Streams applications, but those come without a node id.
     """
     is_node = within_node or not _IDS.isdisjoint(answer.FIELDS)
     if is_node and "host" in answer.FIELDS:

@@ -25,11 +25,11 @@ _TCP_HEADER = struct.Struct(">4sI4xBB")
 _TCP = 6
 _FRAGMENT = 44
 _EXTENSIONS = {0, 43, 60, 135, _FRAGMENT}
-"""Headers that may stand between those of IPv6 and TCP."""
+"""IPv6 extension headers that may precede the TCP header."""
 
 
 class PacketError(Exception):
-    """The packet can't be read. The text says what it has that isn't known here."""
+    """The packet is truncated or uses an unsupported feature."""
 
 
 class Segment(NamedTuple):
@@ -62,7 +62,7 @@ def _ip_at(link: int, data: bytes) -> int | None:
     if link in _RAW_NUMBERS:
         return 0
     if link in (NULL, LOOP):
-        # The number of the address family differs between systems, and the header of IP says the same.
+        # The address family's number differs between systems, so the IP version decides.
         return 4
     if link not in _TYPE_AT:
         raise PacketError(f"unsupported link type {link}")
@@ -115,7 +115,7 @@ def _addresses(hosts: bytes, ports: bytes) -> tuple[Address, Address]:
 
 
 def guess_link(data: bytes) -> int | None:
-    """The link type of a single packet of TCP, told by its bytes. ``None`` if they are no such packet.
+    """Guess the link type of a single TCP packet. ``None`` if the bytes are not one.
 
     A packet is only believed if its headers agree on its length.
     """
@@ -132,7 +132,7 @@ def guess_link(data: bytes) -> int | None:
 
 
 def payload_of(data: bytes) -> bytes:
-    """What a whole packet carries. Bytes that are no packet stay as they are."""
+    """The payload of a complete packet. Other bytes are returned unchanged."""
     link = guess_link(data)
     segment = None if link is None else segment_of(Packet(1, 0.0, link, data, len(data)))
     return data if segment is None else segment.data

@@ -13,7 +13,7 @@ from typing import IO, NamedTuple
 
 from kafkaproto.errors import KafkaProtoError
 
-# The number that a pcap file begins with says in which unit its times are.
+# The magic number of a pcap file determines its time unit.
 _PCAP = {0xA1B2C3D4: 1e-6, 0xA1B23C4D: 1e-9}
 _PCAP_HEADER, _PCAP_PACKET = "IHHiIII", "IIII"
 
@@ -27,7 +27,7 @@ new_tuple = tuple.__new__
 
 
 class CaptureError(KafkaProtoError):
-    """A capture can't be read any further. The text says where and why."""
+    """The rest of a capture is unreadable. The message has the position and the reason."""
 
 
 class Packet(NamedTuple):
@@ -35,8 +35,8 @@ class Packet(NamedTuple):
 
     * ``number`` counts from 1, as in Wireshark.
     * ``time`` is in seconds, and 0 if it isn't known.
-    * ``link`` is the number of the link type, which says what the bytes begin with.
-    * ``size`` is that of the whole packet. There may be fewer bytes, since many captures cut long packets.
+    * ``link`` is the link type, which determines the first header.
+    * ``size`` is the original length. ``data`` is shorter if the capture truncated the packet.
     """
 
     number: int

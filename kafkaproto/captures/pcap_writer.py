@@ -11,7 +11,7 @@ from kafkaproto.protocol.addresses import Address
 
 _MAGIC, _MOST = 0xA1B2C3D4, 262_144
 _PAYLOAD = 65_000
-"""The most bytes in one packet. IP has room for some more, but for its headers too."""
+"""The maximum payload of a packet, leaving space for the headers."""
 
 
 class CaptureWriter:

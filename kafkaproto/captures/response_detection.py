@@ -1,4 +1,4 @@
-"""Finds out what an answer may be whose request isn't known. Nothing in an answer says it."""
+"""Finds the APIs that a response could belong to when its request is unknown."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from kafkaproto.sets import SchemaSet
 
 
 class ResponseCandidate(NamedTuple):
-    """An api whose answers can be these bytes, and in which versions. ``answer`` is read in the highest of them."""
+    """An API whose responses can be these bytes, and in which versions. ``answer`` is read in the highest of them."""
 
     api_key: int
     versions: tuple[int, ...]
@@ -21,7 +21,7 @@ class ResponseCandidate(NamedTuple):
 
 
 def detect_responses(schemas: SchemaSet, frame: bytes) -> Iterator[ResponseCandidate]:
-    """All apis whose answers can be this frame, by their api keys."""
+    """All APIs whose responses can be this frame, by their API keys."""
     responses = [schema for schema in schemas.definitions.values() if schema.kind is MessageKind.RESPONSE]
     for schema in sorted(responses, key=lambda candidate: candidate.api_key or 0):
         key = schema.api_key or 0
@@ -33,7 +33,7 @@ def detect_responses(schemas: SchemaSet, frame: bytes) -> Iterator[ResponseCandi
 
 
 def _read(schemas: SchemaSet, frame: bytes, key: int, version: int) -> Message | None:
-    """The answer, if a server would have written it as these bytes."""
+    """The response, if a server would have written it as these bytes."""
     try:
         found = schemas.decode_response(frame, key, version)
         written = schemas.encode_response(found.body, version, correlation_id=found.correlation_id)

@@ -1,7 +1,6 @@
 """``python -m kafkaproto.compiler NAME VERSION`` shows the source that is compiled for one version of a message.
 
-With ``--overlay``, the message is one of a bundled overlay. The exit code is 1 if there is no such message or version,
-and 2 if the command line is wrong.
+``--overlay`` selects a bundled overlay. Exit code: 1 for an unknown message or version, 2 for invalid arguments.
 """
 
 from __future__ import annotations

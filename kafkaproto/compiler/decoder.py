@@ -77,7 +77,7 @@ class Reader:
 
     @contextmanager
     def measured(self) -> Iterator[None]:
-        """Put the lines that are asked for by `needs` before all that is written inside the ``with`` block."""
+        """Insert the lines requested with `needs` before everything written in the ``with`` block."""
         lines = self.source.lines
         start = len(lines)
         yield
@@ -159,9 +159,9 @@ class Reader:
     # -- Structs
 
     def struct(self, node: nodes.Struct, target: str, *, late_tags: bool = False) -> list[str]:
-        """Make the object and read its fields. Returns the local variables with the lengths of its texts and arrays.
+        """Create the object and read its fields. Returns the variables that hold its string and array lengths.
 
-        With ``late_tags``, tagged fields are refused. This is checked only after the next fields, which are read as if
+        With ``late_tags``, tagged fields are rejected. This is checked only after the next fields, which are read as if
         there were no tagged ones, so that they can be in the same run.
         """
         source = self.source
@@ -200,7 +200,7 @@ class Reader:
         return literal(self.source, default, name)
 
     def refuse_if(self, condition: str) -> None:
-        """Refuse the bytes if the condition holds."""
+        """Reject the bytes if the condition holds."""
         with self.source.block(f"if {condition}:"):
             self.source.line("raise Refused")
 
@@ -284,7 +284,7 @@ class Reader:
         self.null_or(length, shift, node.nullable, store, read)
 
     def null_or(self, length: str, shift: int, nullable: bool, store: Store, read: Callable[[], None]) -> None:
-        """Call ``read`` for a value that isn't null. Store null as ``None``, or refuse it unless it is ``nullable``."""
+        """Call ``read`` for a value that isn't null. Store null as ``None``, or reject it unless it is ``nullable``."""
         if nullable:
             with self.source.block(_unless_null(length, shift)):
                 read()

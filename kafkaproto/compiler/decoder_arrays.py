@@ -23,8 +23,8 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
     source, shift = reader.source, int(node.compact)
     length = reader.length(node.compact, "i", name, of=runtime.long_count)
     count = plus(length, -shift)
-    # A compact count needs no check here. If it has one byte, it is small, and a wrong one is noticed at the end of the
-    # data. Larger ones are checked in `long_count`.
+    # A one-byte compact count needs no check: an invalid one fails at the end of the data. `long_count` checks larger
+    # ones.
     if not node.compact:
         left = plus(f"{reader.size()} - o", -reader.distance)
         reader.refuse_if(f"{count} > {left} or {length} > {nodes.MAX_ELEMENTS + shift}")

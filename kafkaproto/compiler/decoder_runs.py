@@ -39,7 +39,7 @@ def is_regular(node: nodes.Struct) -> bool:
 
 
 def _has_short_length(node: nodes.Node) -> bool:
-    # Texts are left out, since their lengths vary more, and they are read faster one by one.
+    # Strings are excluded: their lengths vary more, and reading them individually is faster.
     return (
         isinstance(node, nodes.Array)
         and node.compact

@@ -28,7 +28,7 @@ def tag_section(reader: Reader, struct: str, section: nodes.TagSection, target: 
 
 
 def _function(reader: Reader, struct: str, section: nodes.TagSection) -> str:
-    """The name of the function that reads this section into an object. It is written if there is none yet."""
+    """The name of the function that reads this section into an object, generated on first use."""
     if len(section.fields) + len(section.elsewhere) > MOST_TAGS:
         raise TooDeep
     source = reader.source

@@ -3,8 +3,7 @@
 Values are gathered in a *segment*, which is packed by one call of ``pack``. It may have values of fixed size, and also
 some with a length. For these there is a table, which keeps a ``Struct`` for each length.
 
-The function refuses a value that doesn't have exactly the expected type. The reference codec then writes it, or says
-what is wrong.
+The function rejects a value without the exact expected type. The reference codec then encodes it or reports the error.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ from kafkaproto.compiler.source import CODES, Source, literal, plus, size_of
 from kafkaproto.layout import nodes
 
 FRAME_LENGTH = "frame_length"
-"""Stands for the frame's length in its first segment, until that length is known."""
+"""A placeholder for the frame's length in its first segment."""
 
 Place = Callable[[nodes.Field], str]
 """Returns the expression for the value of a field."""
@@ -80,7 +79,7 @@ class Writer:
         self.segment, self._parts, self._pieces = outer
 
     def _frame(self) -> bool:
-        """Put the frame's length into its only segment, if the size of that follows from the lengths of its texts."""
+        """Put the frame's length into its only segment, if the lengths of its strings determine its size."""
         if not _starts_frame(self.segment) or any(part.shift or part.element not in ("", "s") for part in self.segment):
             return False
         size = sum(size_of(part.code) for part in self.segment[1:])
@@ -139,7 +138,7 @@ class Writer:
     # -- Checks
 
     def refuse_if(self, condition: str) -> None:
-        """Refuse the message if the condition holds. The reference codec then writes it, or says what is wrong."""
+        """Reject the message if the condition holds, leaving it to the reference codec."""
         with self.source.block(f"if {condition}:"):
             self.source.line("raise Refused")
 
@@ -152,12 +151,12 @@ class Writer:
         self.fields(node, lambda field: f"{target}.{field.attribute}")
 
     def check(self, node: nodes.Struct, target: str) -> None:
-        """Refuse an object with unknown tagged fields, or with a set field that this version lacks."""
+        """Reject an object with unknown tagged fields, or with a set field that this version lacks."""
         for condition in self.conditions(node, target):
             self.refuse_if(condition)
 
     def conditions(self, node: nodes.Struct, target: str) -> Iterator[str]:
-        """The conditions for which an object is refused."""
+        """The conditions for which an object is rejected."""
         yield f"{target}.unknown_tagged_fields is not {self.source.use((), 'NO_TAGS')}"
         for absent in node.absent:
             if not absent.ignorable:
@@ -243,7 +242,7 @@ class Writer:
         encoded, length = source.fresh(f"utf8_{name}"), source.fresh(f"n_{name}")
 
         def encode() -> None:
-            # As a function, and not as a method of the value, it refuses everything but strings. It also refuses single
+            # As a function, and not as a method of the value, it rejects everything but strings. It also rejects single
             # surrogates, which the reference codec then writes.
             source.line(f"{encoded} = {source.use(str.encode, 'utf8')}({value})")
             source.line(f"{length} = {plus(f'len({encoded})', shift)}")

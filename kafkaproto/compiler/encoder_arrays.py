@@ -90,7 +90,7 @@ def _is_plain(node: nodes.Struct) -> bool:
 
 
 def _plain_items(writer: Writer, node: nodes.Struct, value: str, names: tuple[str, str]) -> None:
-    """Pack all items in a comprehension. It leaves out unusual items, and if any is missing, the message is refused."""
+    """Pack all items in a comprehension that skips unusual ones, and reject the message if any is skipped."""
     source = writer.source
     item, count = names
     packed = source.fresh(f"packed_{value}")

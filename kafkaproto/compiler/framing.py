@@ -1,7 +1,7 @@
 """Writes functions that read or write a whole frame, with its header and body.
 
-They are ``decode_frame(data)`` and ``encode_frame(message, …)``. They refuse a header with tagged fields, and anything
-that is wrong. Then the caller reads or writes the header and the body one after the other.
+They are ``decode_frame(data)`` and ``encode_frame(message, …)``. They reject invalid input and headers with tagged
+fields; the caller then handles header and body separately.
 """
 
 from __future__ import annotations

@@ -19,9 +19,7 @@ from kafkaproto.layout.varints import write_varint
 from kafkaproto.messages.base import ZERO_UUID, UnknownTag
 
 _CACHED_LENGTH = 128
-"""Tables keep a ``Struct`` for each length below this. For longer ones it is made anew each time, so that input can't
-fill the memory.
-"""
+"""Tables cache a ``Struct`` only for lengths below this, so that input cannot exhaust memory."""
 
 _CACHED_KEYS = 512
 """The most entries of a table for writing, whose keys may have several lengths."""
@@ -50,7 +48,7 @@ def long_length(data: bytes, o: int, d: int, first: int) -> tuple[int, int]:
 
 
 def long_count(data: bytes, o: int, d: int, first: int) -> tuple[int, int]:
-    """Read the rest of an array's compact count, which is written as count + 1. One that is too large is refused."""
+    """Read the rest of an array's compact count, which is written as count + 1. One that is too large is rejected."""
     value, o = long_length(data, o, d, first)
     if value - 1 > len(data) - o - d or value - 1 > MAX_ELEMENTS:
         raise Refused
@@ -58,7 +56,7 @@ def long_count(data: bytes, o: int, d: int, first: int) -> tuple[int, int]:
 
 
 def long_tag_count(data: bytes, o: int, d: int, first: int) -> tuple[int, int]:
-    """Read the rest of the number of tagged fields. One that is too large is refused."""
+    """Read the rest of the number of tagged fields. One that is too large is rejected."""
     value, o = varint(data, o, d, first)
     if value > len(data) - o - d or value > MAX_TAGS:
         raise Refused
@@ -88,7 +86,7 @@ def _signed(value: int) -> int:
 
 
 def unknown_tag(data: bytes, o: int, tag: int, size: int) -> UnknownTag:
-    """Read a tagged field that the message doesn't define. Its bytes are kept as they came."""
+    """Read an unknown tagged field, keeping its bytes."""
     if not 0 <= size <= len(data) - o:
         raise Refused
     return UnknownTag(tag, data[o : o + size])
@@ -211,14 +209,14 @@ def _widened(pack: Callable[..., bytes], wide: dict[int, bytes]) -> Callable[...
 
 
 def sequence(value: object) -> Sequence[Any]:
-    """Accept a list or tuple of any class, and refuse everything else."""
+    """Accept a list or tuple of any class, and reject everything else."""
     if isinstance(value, list | tuple):
         return value
     raise Refused
 
 
 def blob(value: object) -> bytes:
-    """Convert a ``bytearray`` or ``memoryview`` to bytes, and refuse everything else."""
+    """Convert a ``bytearray`` or ``memoryview`` to bytes, and reject everything else."""
     if isinstance(value, bytes | bytearray | memoryview):
         return bytes(value)
     raise Refused
@@ -243,7 +241,7 @@ def uuid_of(data: bytes) -> uuid.UUID:
 
 
 _WINDOW = 32
-"""So many items are compared together. With more, more comparisons would be useless when one item differs."""
+"""The number of items compared at once. A larger number wastes more work when one differs."""
 
 
 def repeated(byte: int) -> tuple[bytes, ...]:
@@ -281,7 +279,7 @@ class Shape:
 
 
 class Shapes(dict[tuple[int, ...], "Shape | None"]):
-    """The shapes of items, by the lengths in them. A shape is made when it was asked for ``WORTH`` times.
+    """The shapes of items, by the lengths in them. A shape is built after ``WORTH`` lookups.
 
     Each shape has a compiled function. So there are at most ``MOST`` shapes, and none is ever removed. Otherwise input
     could cause code to be compiled again and again.

@@ -29,7 +29,7 @@ CODES = {
 """The code of each type in the formats of the module ``struct``."""
 
 MOST_DEPTH = 12
-"""The most loops within loops in one function. Python refuses more than 20."""
+"""The most loops within loops in one function. Python rejects more than 20."""
 
 MOST_TAGS = 127
 """The most tagged fields of a struct in compiled functions. When they are written, their number has to fit into one
@@ -135,7 +135,7 @@ class Source:
         return found
 
     def once(self, name: str, make: Callable[[], Any]) -> str:
-        """The global with this name. Its value is made only once, so the name must say all that it depends on."""
+        """The global with this name. It is computed once, so the name must encode everything it depends on."""
         if name not in self.names:
             self.names[name] = make()
         return name

@@ -1,7 +1,6 @@
-"""Constraints: which values of a config are allowed from which metadata.version on (C3).
+"""Constraints: which values of a config are allowed from which metadata.version on.
 
-Each cluster says for itself which configs are constrained, in a file of TOML or Python. `EXAMPLES` has some, which
-apply only if somebody asks for them. A file of TOML::
+Each cluster defines its own constraints in a TOML or Python file. Those in `EXAMPLES` apply only on request. In TOML::
 
     [[config]]                      # a config of your own
     resource = "broker"             # or "topic"; broker where it is left out
@@ -52,8 +51,8 @@ _Step: TypeAlias = Callable[[ConfigDef], object]
 class Constraint:
     """From ``level`` of metadata.version on, ``validator`` has to accept the value of ``config``.
 
-    ``source`` says where the constraint comes from. Raises ``ConfigError`` for a level that is no number, a validator
-    that is none, and any resource but broker and topic.
+    ``source`` documents the constraint's origin. Raises ``ConfigError`` for an invalid level or validator, and for any
+    resource but broker and topic.
     """
 
     config: str
@@ -139,8 +138,8 @@ EXAMPLES = Constraints(
 def load_constraints(path: str | PathLike[str]) -> Constraints:
     """The constraints in a file, which is Python if its name ends in ``.py``, and else TOML.
 
-    Raises ``OSError``, or ``ConfigError`` if the file can't be used: a key is wrong, a config is not defined, or a
-    config has two constraints at one level.
+    Raises ``OSError``, or ``ConfigError`` for an invalid key, an undefined config, or two constraints on one config at
+    the same level.
     """
     path = Path(path)
     loaded = _from_python(path) if path.suffix == ".py" else _from_toml(path)
@@ -305,7 +304,7 @@ def _own(table: _Table) -> tuple[Resource, _Step]:
 
 
 def describe(constraints: Iterable[Constraint]) -> list[str]:
-    """One line for each constraint, with what it says and where it comes from."""
+    """One line per constraint, with its rule and source."""
     return [
         f"{rule.resource} {rule.config} from metadata.version {rule.level}: {rule.validator.rule}"
         + (f" ({rule.source})" if rule.source else "")

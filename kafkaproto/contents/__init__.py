@@ -1,4 +1,4 @@
-"""Opens what fields hold as mere bytes: record batches, the records in them, and messages within messages (K4).
+"""Opens what fields hold as mere bytes: record batches, the records in them, and messages within messages.
 
 ``opened`` puts all that into an explanation. ``opening`` knows which fields hold what, ``batches`` reads record
 batches, and ``messages`` reads the messages.

@@ -45,8 +45,8 @@ _HEADERS = (_LEGACY_HEADER, (*_LEGACY_HEADER, ("timestamp", "int64", "q")), _HEA
 class BatchReader:
     """Collects the rows of batches in ``rows``, and in ``fault`` why they end before the bytes do.
 
-    ``open_record`` gets the key and value of a record, and whether it is a control record. It returns the rows of the
-    messages in them, or raises ``DecodeError``. If the records are ``secret``, what is no message there is hidden.
+    ``open_record`` gets a record's key and value, and whether it is a control record. It returns the rows of the
+    messages in them, or raises ``DecodeError``. If the records are ``secret``, undecoded content is hidden.
     """
 
     def __init__(
@@ -58,7 +58,7 @@ class BatchReader:
         self.fault = ""
 
     def read(self, data: bytes) -> None:
-        """Read all batches that these bytes are. Rows of what comes before a fault are kept."""
+        """Read all batches. The rows before an error are kept."""
         position = number = 0
         try:
             while position < len(data):
@@ -111,7 +111,7 @@ class BatchReader:
 
     def _records(self, batch: RecordBatch, path: str, data: bytes, position: int, end: int) -> Iterator[Row]:
         for number in range(batch.count):
-            # What is broken gets no rows, since a wrong length would take other bytes for its own, and show secrets.
+            # An invalid record gets no rows, since a bad length could expose secrets in the following bytes.
             FieldReader(data, position, f"records[{number}]").check_record()
             fields = FieldReader(data, position, f"records[{number}]")
             yield from self._record(batch, fields, f"{path}.records[{number}]", f"[{number}]")
@@ -131,7 +131,7 @@ class BatchReader:
         yield from self._headers(fields, path)
 
     def _sized(self, fields: FieldReader, path: str, name: str) -> Row:
-        """A value behind its length."""
+        """A value after its length."""
         start = fields.pos
         value = fields.sized(name)
         return self._content_row(start, fields.data[start : fields.pos], path, name, value)
@@ -196,7 +196,7 @@ def _attributes(batch: RecordBatch) -> str:
 
 
 def _date(timestamp: int) -> str:
-    """The time in UTC. Empty if there is none, as for -1, or if no calendar has it."""
+    """The time in UTC; empty if it is negative or out of range."""
     try:
         date = datetime(1970, 1, 1, tzinfo=UTC) + timedelta(milliseconds=timestamp)
     except OverflowError:

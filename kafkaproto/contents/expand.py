@@ -29,7 +29,7 @@ _OF_CONSUMERS: Mapping[tuple[str, str], str] = {
     ("SyncGroupRequestAssignment", "assignment"): _ASSIGNMENT,
     ("SyncGroupResponse", "assignment"): _ASSIGNMENT,
 }
-"""What consumers tell each other through their group, by the struct and the field that has it."""
+"""The consumer protocol's embedded messages, by struct and field."""
 
 
 def expand_nested(
@@ -41,8 +41,7 @@ def expand_nested(
 ) -> Explanation:
     """The explanation with what its fields hold: each such row has more rows ``inside``.
 
-    ``topics`` are the names of topics whose ids are known. An answer within an Envelope can be opened only if the
-    ``request`` is there too.
+    ``topics`` maps known topic ids to names. A response within an Envelope is expanded only if ``request`` is given.
     """
     context = _Context(schemas, {METADATA_TOPIC_ID: METADATA_TOPIC, **(topics or {})}, request)
     return replace(explanation, rows=_open_rows(context, explanation.message, explanation.rows))
@@ -134,7 +133,7 @@ class _Opener:
 
 
 def _without_length(frame: Explanation) -> Rows:
-    """The rows of a frame that has no length in front."""
+    """The rows of a frame without a length prefix."""
     if frame.fault is not None:
         raise DecodeError("no frame")
     return shift_rows(frame.rows[1:], -LENGTH_BYTES)

@@ -1,4 +1,4 @@
-"""Makes rows of messages that lie within other bytes. In front of most is a prefix that says what they are.
+"""Builds the rows of embedded messages, most of which have a type or version prefix.
 
 Each function reads all of the bytes, or raises ``DecodeError``. Offsets of rows count from their begin.
 """
@@ -33,7 +33,7 @@ _COORDINATORS: Mapping[str, re.Pattern[str]] = {
 
 
 def message(schema: MessageSchema, version: int, data: bytes, start: int = 0) -> Rows:
-    """The message that begins behind a prefix, which ends at ``start``."""
+    """The message that begins after a prefix, which ends at ``start``."""
     if version not in schema.valid_versions:
         raise DecodeError(f"{schema.name} has the versions {schema.valid_versions}, not {version}")
     rows, fault = trace(resolve(schema, version), data, start)
@@ -47,7 +47,7 @@ def message(schema: MessageSchema, version: int, data: bytes, start: int = 0) ->
 
 
 def versioned(schema: MessageSchema, data: bytes) -> Rows:
-    """A message behind its version."""
+    """A message after its version."""
     return message(schema, int.from_bytes(data[:_INT16], "big"), data, _INT16)
 
 
@@ -86,7 +86,7 @@ def coordinator_keys(schemas: SchemaSet, topic: str | None, key_type: int) -> li
 
 
 def control_record(schemas: SchemaSet, key: bytes | None, value: bytes | None) -> tuple[Rows, Rows]:
-    """What a control record says."""
+    """The rows of a control record's key and value."""
     kind = decode_control_record_key(key or b"").kind
     which = CONTROL_MESSAGES.get(kind)
     head = Row(0, key or b"", 0, "", kind.name, 0, Kind.MESSAGE, "control record", 0)

@@ -1,7 +1,7 @@
-"""The annotated view of a message's bytes (K4). It shows the field of each byte, and where and why the bytes are wrong.
+"""The annotated view of a message's bytes: the field of each byte, and the location and cause of any error.
 
-``SchemaSet.explain``, ``explain_request`` and ``explain_response`` make such a view. The reference codec reads the
-bytes, and reports each field that it reads. Secrets are hidden unless they are asked for (C8, see ``docs/explain.md``).
+``SchemaSet.explain``, ``explain_request`` and ``explain_response`` build it from a trace of the reference codec.
+Secrets are hidden by default.
 """
 
 from __future__ import annotations

@@ -20,7 +20,7 @@ _BODY_AT = 14
 def explain_message(schema: MessageSchema, version: int, data: bytes) -> Explanation:
     """Explain the bytes of a message. Raises ``UnsupportedVersionError`` if the message doesn't have this version.
 
-    As in ``decode``, it is a fault if there are more bytes after the message.
+    As in ``decode``, trailing bytes are an error.
     """
     rows, fault = trace(resolve(schema, version), data)
     end = rows[-1].end if rows else 0
@@ -47,7 +47,7 @@ def explain_request(
     except DecodeError as error:
         if wrong_length is not None:
             return Explanation("request frame", frame, (), wrong_length, _BODY_AT)
-        # The fields before the one at fault are the same in each version of the header.
+        # The fields before the invalid one are the same in every header version.
         header, _ = trace(resolve(RequestHeader.schema(), 1), frame, frames.LENGTH_BYTES, "header")
         before = [row for row in header if row.end <= error.offset]
         return Explanation("request frame", frame, (*length, *before), error, _BODY_AT)
@@ -89,7 +89,7 @@ def _hidden_from(schema: MessageSchema) -> int | None:
 
 
 def _length(frame: bytes) -> tuple[tuple[Row, ...], DecodeError | None]:
-    """The row of the frame's length, if there are enough bytes for it, and the error if the length is wrong."""
+    """The row of the length prefix, if it is complete, and the error if it is incorrect."""
     wrong = None
     try:
         frames.check_length(frame)

@@ -1,4 +1,4 @@
-"""An explanation as data. It has a row for each field, and the fault if the bytes are wrong."""
+"""An explanation as data: a row per field, and the decode error, if any."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ class Kind(Enum):
     FIELD = "field"
     """A value, after its length if it has one."""
     STRUCT = "struct"
-    """The begin of a struct. This row has no bytes."""
+    """The start of a struct. This row has no bytes."""
     COUNT = "count"
     """The number of elements of an array, or ``None`` for null."""
     MARKER = "marker"
-    """The marker of a nullable struct, which says whether it is null."""
+    """The null marker of a nullable struct."""
     TAG_COUNT = "tag count"
     """The number of tagged fields at the end of a struct."""
     TAG = "tag"
@@ -34,9 +34,9 @@ class Kind(Enum):
     UNKNOWN_TAG = "unknown tag"
     """A tagged field that the schema does not know, after its tag and size."""
     RECORD = "record"
-    """The begin of a record: its length, attributes, and what timestamp and offset add. The value is its offset."""
+    """The start of a record: length, attributes, and timestamp and offset deltas. The value is its offset."""
     MESSAGE = "message"
-    """The begin of a message within a field, with the bytes that say what it is. The value is its version."""
+    """The start of an embedded message, with its prefix. The value is its version."""
     COMPRESSED = "compressed"
     """Records of a batch that are compressed."""
 
@@ -49,13 +49,13 @@ class Row:
     * ``raw`` has all bytes of the row. The first ``head`` of them are the length of the value, or the tag and size of
       an unknown tagged field.
     * ``path`` is written as in ``DecodeError`` (``topics[3].name``).
-    * ``name`` is the last step of the path, or says what else this is.
-    * ``depth`` says how deep it is nested.
+    * ``name`` is the last component of the path, or a label.
+    * ``depth`` is the nesting level.
     * ``type`` is the type in Kafka's terms.
-    * ``note`` says what the value means, and what is unusual about the bytes.
-    * ``hidden`` means that views don't show the value and its bytes (C8). The row has them all the same.
-    * ``inside`` has rows for what the value holds, if these are messages or records. Their offsets go on counting, but
-      for those in ``Kind.COMPRESSED``, which count in the decompressed bytes. Their paths begin anew.
+    * ``note`` gives the value's meaning, and anything unusual about the bytes.
+    * ``hidden`` means that views don't show the value and its bytes. The row has them all the same.
+    * ``inside`` has the rows of embedded messages or records, with paths of their own. Their offsets continue, except
+      within ``Kind.COMPRESSED``, where they refer to the decompressed bytes.
     """
 
     offset: int
@@ -91,7 +91,7 @@ class Row:
         return sum(row.secrets for row in self.inside) or int(self.hidden)
 
     def holding(self, rows: Rows, fault: str = "") -> Row:
-        """This row with what its value holds. ``fault`` says why the rows don't cover all of the value.
+        """This row with its nested rows. ``fault`` is the reason if they don't cover the whole value.
 
         If they do, they decide what is hidden.
         """
@@ -126,7 +126,7 @@ Rows = tuple[Row, ...]
 
 
 def shift_rows(rows: Rows, by: int) -> Rows:
-    """The rows with offsets that begin so much later."""
+    """The rows with their offsets increased."""
     return tuple(
         replace(
             row,
@@ -141,16 +141,15 @@ def shift_rows(rows: Rows, by: int) -> Rows:
 class Explanation:
     """What all bytes of ``data`` are. The ``rows`` have no gaps, and ``rest`` has the bytes after them.
 
-    ``fault`` is the ``DecodeError`` that decoding raises, or ``None`` if the bytes can be decoded. There is one
-    difference: the wrong length of a frame is the fault only if nothing else is wrong.
+    ``fault`` is the ``DecodeError`` that decoding raises, or ``None``. Unlike in decoding, an incorrect length prefix
+    is reported only if there is no other error.
 
     ``str()`` gives the view as text, with long values cut. ``kafkaproto.explanation.text`` can show them in full.
 
     ``message`` is the name of the message, if it is known.
 
-    Views don't show secrets unless these are asked for (C8). Secrets are the rows that are ``hidden``. In the rest,
-    they are the bytes from the offset ``hidden_from`` on, since it isn't known which fields these are. If it is
-    ``None``, the whole rest may be shown.
+    Views hide secrets by default: the ``hidden`` rows, and the rest from offset ``hidden_from`` on, since its fields
+    are unknown. If that is ``None``, all of the rest may be shown.
     """
 
     subject: str
@@ -171,7 +170,7 @@ class Explanation:
 
     @property
     def rest(self) -> bytes:
-        """The bytes that no row has. They begin at the fault, or after the message."""
+        """The bytes that no row covers, starting at the error or after the message."""
         return self.data[self.end :]
 
     @property
@@ -213,7 +212,7 @@ class Explanation:
 
 
 def float_text(value: float) -> str:
-    """The float64 as in Kafka's JSON form, which has texts for NaN and the infinities."""
+    """The float64 as in Kafka's JSON form, which has strings for NaN and the infinities."""
     if math.isnan(value):
         return "NaN"
     return repr(value).replace("inf", "Infinity")

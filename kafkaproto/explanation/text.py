@@ -14,20 +14,20 @@ from kafkaproto.secrets import HIDDEN
 from kafkaproto.uuids import uuid_to_text
 
 RAW_SHOWN = 8
-"""So many bytes of a row are shown, unless the view is ``full``."""
+"""The number of bytes shown per row, unless the view is ``full``."""
 
 TEXT_SHOWN = 40
-"""So many characters of a text are shown, unless the view is ``full``."""
+"""The number of characters shown per string, unless the view is ``full``."""
 
 REST_SHOWN = 64
-"""So many bytes after the last row are shown, unless the view is ``full``."""
+"""The number of bytes shown after the last row, unless the view is ``full``."""
 
 _DUMP_WIDTH = 16
 _INDENT = "  "
 
 
 class Segment(NamedTuple):
-    """A piece of a line; ``style`` says what it is, and so which colour it may have."""
+    """Part of a line; ``style`` determines its colour."""
 
     style: str
     text: str
@@ -45,7 +45,7 @@ def plain_text(explanation: Explanation, *, full: bool = False, show_secrets: bo
 def lines(
     explanation: Explanation, *, full: bool = False, show_secrets: bool = False, width: int | None = None
 ) -> Iterator[Line]:
-    """The lines of the view: a title, the table of rows, the fault, and the bytes after the rows.
+    """The lines of the view: title, table of rows, error, and remaining bytes.
 
     If a table would be wider than ``width``, it has fewer columns, and its values are folded.
     """
@@ -85,7 +85,7 @@ _NUMBERS = frozenset({0, 1})
 _LESS_IMPORTANT = (2, 4, 1)
 """Columns that a narrow table hasn't, the first of them first."""
 _ENOUGH_ROOM = 48
-"""If values have so many characters, no column goes for them. Longer ones are folded."""
+"""No column is dropped to give values more than this width. Longer ones wrap."""
 _LEAST_ROOM = 16
 """Values are never folded to fewer characters."""
 
@@ -125,7 +125,7 @@ def _table(rows: Rows, full: bool, show_secrets: bool, width: int | None) -> Ite
 
 
 def _folded(segments: Sequence[Segment], room: int | None) -> Iterator[Line]:
-    """The segments with gaps between them, in as many lines as they need if each has this room."""
+    """The segments, separated by gaps and wrapped to the available width."""
     line: Line = []
     used = 0
     for style, text in segments:

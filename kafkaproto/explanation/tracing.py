@@ -34,7 +34,7 @@ MEANINGS: Mapping[str, type[IntEnum]] = {"error_code": ErrorCode, "api_key": Api
 def trace(
     layout: nodes.Layout, data: bytes, offset: int = 0, part: str = "", *, secrets: bool = False
 ) -> tuple[list[Row], DecodeError | None]:
-    """The rows of the message that begins at ``offset``, up to its end or to the fault, which is also returned.
+    """The rows of the message at ``offset``, up to its end or to an error, which is also returned.
 
     ``part`` is what the message is in a frame, and all paths begin with it. With ``secrets``, the rest of the frame may
     hold secrets.
@@ -122,7 +122,7 @@ class _Tracer(Input):
         )
 
     def _hides(self, path: str, kind: Kind, value: Value) -> bool:
-        """Whether the value is a secret (C8). It is remembered, since fields after it may be secret because of it."""
+        """Whether the value is a secret. It is remembered, since fields after it may be secret because of it."""
         if kind is not Kind.FIELD:
             return kind is Kind.UNKNOWN_TAG
         self._values[path] = value
@@ -131,8 +131,8 @@ class _Tracer(Input):
         secret = secret_of(self._message, self.types.struct_at(around), field, within)
         if value is not None and secret is not None and secret.hides(lambda name: self._nearest(around, name)):
             return True
-        # If the length of a text is wrong, it may include later fields, and so secrets. Then it mostly has control
-        # characters, which no name has.
+        # A string with a bad length may include later fields, and so secrets. It then usually has control characters,
+        # unlike any name.
         return isinstance(value, str) and _CONTROL.search(value) is not None
 
     def _nearest(self, struct: str, name: str) -> Value:

@@ -55,7 +55,7 @@ INTEGER_RANGES = {
 
 
 class Blank(Enum):
-    """Defaults that have to be made anew for each message."""
+    """Mutable defaults, created for each message."""
 
     EMPTY_ARRAY = "[]"
     NEW_STRUCT = "{}"
@@ -98,7 +98,7 @@ class Array(NamedTuple):
 
 
 class NullableStruct(NamedTuple):
-    """A struct that may be null. A marker before it says whether it is there.
+    """A struct that may be null, preceded by a null marker.
 
     The marker is a signed byte: 1 is written if there is a struct, and any negative number means null. In a tagged
     field the marker is an unsigned varint, which is 1 for a struct and 0 for null.
@@ -142,7 +142,7 @@ class TaggedField(NamedTuple):
 class TagSection(NamedTuple):
     """The tagged fields at the end of every struct of a flexible version, in the order of their tags.
 
-    ``elsewhere`` has the tags that only other versions define. They are refused, as in Kafka.
+    ``elsewhere`` has the tags that only other versions define. They are rejected, as in Kafka.
     """
 
     fields: tuple[TaggedField, ...]

@@ -1,4 +1,4 @@
-"""Reads and writes UTF-8 as Kafka does, which never refuses malformed text."""
+"""Reads and writes UTF-8 as Kafka does, which never rejects malformed text."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def write_text(text: str) -> bytes:
 
 
 def text_in(data: bytes) -> str | None:
-    """The text that people wrote as these bytes, or ``None`` if they are something else."""
+    """The bytes as printable text, or ``None`` if they are binary."""
     try:
         text = data.decode("utf-8-sig")
     except UnicodeDecodeError:

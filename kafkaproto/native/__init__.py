@@ -1,4 +1,4 @@
-"""The codec in C. ``native.h`` says how it works.
+"""The C codec, documented in ``native.h``.
 
 It is used wherever it was built, unless the environment variable ``KAFKAPROTO_PURE`` is set. Without it, the compiled
 Python code does the same, but takes several times as long.
@@ -10,7 +10,7 @@ import os
 
 
 def is_unwanted() -> bool:
-    """Whether the environment asks for the Python code alone. What builds the C asks this too."""
+    """Whether the environment selects the pure Python codec. The build checks this too."""
     return os.environ.get("KAFKAPROTO_PURE", "0") not in {"", "0"}
 
 

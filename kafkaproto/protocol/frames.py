@@ -5,8 +5,8 @@ the header version follows from the body's:
 
 * A request has header version 2 if its version is flexible, and 1 otherwise.
 * A response has header version 1 if its version is flexible, and 0 otherwise.
-* An ApiVersions response always has header version 0. So a client can read it even if the server doesn't know the
-  version that it asked for (KIP-511).
+* An ApiVersions response always has header version 0, so that a client can read it even if the server does not support
+  the requested version (KIP-511).
 """
 
 from __future__ import annotations
@@ -104,10 +104,9 @@ def header_of(definitions: Mapping[str, MessageSchema], body: MessageSchema, ver
 
 
 def detect_response_version(frame: bytes, api_key: int, version: int) -> int:
-    """The version of a response, told by its frame, and by api key and version of the request.
+    """The version of a response, given its frame and the request's API key and version.
 
-    It is that of the request, but for a server that doesn't know this version of ApiVersions. Such an answer always has
-    version 0, which every client can read (KIP-511).
+    It is the request's, except that a server rejects an unsupported ApiVersions version in version 0 (KIP-511).
     """
     if api_key != ApiKey.API_VERSIONS:
         return version
@@ -147,7 +146,7 @@ def check_length(frame: bytes) -> None:
 
 
 def peek(frame: bytes) -> tuple[int, int]:
-    """The api key and version of a request frame. Raises ``DecodeError`` if the frame is too short to have them."""
+    """The API key and version of a request frame. Raises ``DecodeError`` if the frame is too short to have them."""
     if len(frame) < _HEAD.size:
         raise DecodeError("too short for an api key and a version", ("header.request_api_key", LENGTH_BYTES))
     _, key, version = _HEAD.unpack_from(frame)

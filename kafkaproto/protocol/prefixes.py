@@ -1,4 +1,4 @@
-"""Reads and writes messages that are not in socket frames. They have a prefix that says what they are.
+"""Reads and writes messages outside socket frames, which have a type or version prefix.
 
 * A record of the metadata log begins with the frame version (1), the record's key and its version, each as an unsigned
   varint. Nothing may follow the message.
@@ -7,9 +7,8 @@
   ``DefaultPrincipalData``.
 * The key of a control record is only such a prefix: an int16 version and an int16 type (``ControlRecordType``).
 
-The functions look the messages up in a ``Codec``, such as a ``SchemaSet``. For wrong bytes they raise ``DecodeError``,
-whose offset counts from the start of the prefix. For messages that can't be written they raise the errors of
-``encode``.
+The functions look messages up in a ``Codec``, such as a ``SchemaSet``. Invalid bytes raise ``DecodeError``, whose
+offset counts from the start of the prefix. Invalid messages raise the errors of ``encode``.
 """
 
 from __future__ import annotations
@@ -85,14 +84,14 @@ class ControlRecordKey:
 
 
 def encode_metadata_record(codec: Codec, message: Message, version: int) -> bytes:
-    """The value of a record in the metadata log. Raises ``EncodeError`` also if the message is no metadata record."""
+    """The value of a metadata record. Also raises ``EncodeError`` for any other kind of message."""
     key = _key_of(message, MessageKind.METADATA)
     head = b"".join(write_varint(number) for number in (METADATA_FRAME_VERSION, key, version))
     return head + codec.encode(message, version)
 
 
 def decode_metadata_record(codec: Codec, data: bytes) -> Prefixed:
-    """Decode the value of a record in the metadata log. Bytes after the message are refused, as in Kafka."""
+    """Decode the value of a record in the metadata log. Bytes after the message are rejected, as in Kafka."""
     frame_version, at = _read_varint(data, 0, "frame_version")
     if frame_version != METADATA_FRAME_VERSION:
         raise DecodeError(f"frame version {frame_version}, not {METADATA_FRAME_VERSION}", ("frame_version", 0))
@@ -156,7 +155,7 @@ def encode_control_record_key(key: ControlRecordKey) -> bytes:
 
 
 def decode_control_record_key(data: bytes) -> ControlRecordKey:
-    """Decode the key. Later versions may have more bytes, which are ignored. A negative version is refused."""
+    """Decode the key. Later versions may have more bytes, which are ignored. A negative version is rejected."""
     version = _read_int16(data, 0, "version")
     if version < 0:
         raise DecodeError(f"version {version} of a control record key", ("version", 0))
@@ -183,7 +182,7 @@ def _decode(codec: Codec, which: type[Message], version: int, data: bytes, start
 
 
 def _read_varint(data: bytes, start: int, name: str) -> tuple[int, int]:
-    """The number, and the offset after it. A number that is too large is refused, and not cut to a smaller one."""
+    """The number, and the offset after it. A number that is too large is rejected, and not cut to a smaller one."""
     value = 0
     for index, byte in enumerate(data[start : start + _VARINT_BYTES]):
         value |= (byte & 0x7F) << (7 * index)

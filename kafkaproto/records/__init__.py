@@ -5,7 +5,7 @@ out:
 
 * ``record``, ``fastest`` and ``compression`` read and write the records of a batch.
 * ``reading`` and ``packing`` do that in Python.
-* ``batch`` and ``writing`` read and write whole batches.
+* ``batch`` and ``batch_builder`` read and write batches; ``legacy`` reads message formats 0 and 1.
 * ``entries`` makes typed messages of records, and records of messages.
 * ``segment``, ``log`` and ``snapshot`` read and write files of batches.
 * ``state_files`` and ``indexes`` are about the files beside these.

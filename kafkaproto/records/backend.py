@@ -1,7 +1,6 @@
 """Reads and writes the records of a batch by the fastest way there is.
 
-That is the codec in C if it is there. What it refuses goes to the Python code, which reads or writes it, or says what
-is wrong.
+That is the C codec, if available. The Python code handles what it rejects, or reports the error.
 """
 
 from __future__ import annotations
@@ -57,7 +56,7 @@ if backend == "native":
     def read_metadata(
         data: bytes, start: int, count: int, programs: Programs, pair: type[P]
     ) -> tuple[tuple[P, ...], int] | None:
-        """Read metadata records as messages, each in a ``pair`` with its version. ``None`` if one is refused."""
+        """Read metadata records as messages, each in a ``pair`` with its version. ``None`` if one is rejected."""
         try:
             return _in_c.read_metadata(data, start, count, programs, pair)
         except Refused:

@@ -1,4 +1,4 @@
-"""Record batches of format 2 (KIP-98). Their records are read only when they are asked for.
+"""Record batches of format 2 (KIP-98). Their records are decoded on demand.
 
     for batch in iter_batches(data):
         for record in batch: ...
@@ -54,7 +54,7 @@ _CHUNK = 1024
 
 @dataclass(slots=True)
 class RecordBatch:
-    """A batch, with the fields of its header. Iterating reads the records, each time anew.
+    """A batch, with the fields of its header. Each iteration decodes the records again.
 
     ``position`` is where the batch begins in ``data``. ``size`` is the number of its bytes, including the header.
 
@@ -96,7 +96,7 @@ class RecordBatch:
 
     @property
     def compression(self) -> Compression:
-        """Raises ``BatchError`` if there is no codec of that number."""
+        """Raises ``BatchError`` for an unknown codec."""
         try:
             return Compression(self.attributes & COMPRESSION_MASK)
         except ValueError:
@@ -170,7 +170,7 @@ class RecordBatch:
     def metadata(self, programs: Programs, pair: type[P]) -> tuple[P, ...] | None:
         """All metadata records as messages, each in a ``pair`` with its version. They are read in one call.
 
-        ``None`` if a record has none of these ``programs``, or is refused. The records are then to be read one by one.
+        ``None`` if a record has none of these ``programs``, or is rejected. The records are then to be read one by one.
         """
         data, pos, end = self.record_bytes()
         found = read_metadata(data, pos, self.count, programs, pair)
@@ -220,14 +220,14 @@ def _checksum(data: bytes, position: int, size: int) -> int:
 
 @cache
 def _crc32c() -> Callable[[memoryview], int]:
-    """The function, which is imported at its first use. An import statement takes time each time that it is met."""
+    """Imported on first use, and cached because even a repeated import statement takes time."""
     from crc32c import crc32c
 
     return crc32c
 
 
 def batch_size(start: bytes, position: int = 0, *, legacy: bool = False) -> int:
-    """The size of a batch in bytes, told by its first 17 bytes or more.
+    """The size of a batch in bytes, from at least its first 17 bytes.
 
     Raises ``BatchCutShortError`` for fewer bytes, ``MagicError`` for another format, and ``BatchError`` for a length
     that no batch has. Offsets in errors count from ``position``. ``legacy`` also accepts formats 0 and 1.
@@ -289,6 +289,6 @@ def iter_batches(
 
 
 def restamp(data: bytes, base_offset: int, leader_epoch: int) -> bytes:
-    """The same batch at another place of a log. Its checksum stays right. Raises the errors of ``batch_size``."""
+    """The batch with another offset and epoch. Its checksum stays valid. Raises the errors of ``batch_size``."""
     batch_size(data)
     return struct.pack(">q", base_offset) + data[8:12] + struct.pack(">i", leader_epoch) + data[16:]

@@ -2,10 +2,10 @@
 
 * gzip and zstd have their usual form. There may be several members or frames in a row.
 * snappy has the framing of xerial's Java library. It is read without a frame too.
-* lz4 has frames with independent blocks, since Kafka refuses linked ones.
+* lz4 has frames with independent blocks, since Kafka rejects linked ones.
 
 What is decompressed has an exact limit. Never more than that many bytes are kept, and reaching the limit costs time and
-memory in proportion to it (K5).
+memory in proportion to it.
 """
 
 from __future__ import annotations
@@ -90,8 +90,7 @@ def _decompress_gzip(data: bytes, limit: int) -> bytes:
     try:
         while data:
             unpacker = zlib.decompressobj(wbits=31)
-            # Up to one byte more than allowed is read. It tells data that are too large from data that end exactly at
-            # the limit.
+            # One extra byte distinguishes oversized data from data that end exactly at the limit.
             part = unpacker.decompress(data, limit - size + 1)
             size += len(part)
             if size > limit:

@@ -65,7 +65,7 @@ class Entry(NamedTuple):
 
 
 class ControlRecord(NamedTuple):
-    """What a control record says. ``type`` is the number in its key.
+    """A decoded control record. ``type`` is the number in its key.
 
     ``message`` is ``None`` if that type is unknown.
     """
@@ -101,10 +101,9 @@ def decode_control_record(record: Record, codec: SchemaSet | None = None) -> Con
 def encode_control_record(
     message: Message, codec: SchemaSet | None = None, *, kind: ControlRecordType | None = None
 ) -> Record:
-    """The control record with this message, at the version that the message's own field says.
+    """The control record for this message, at the version in its own ``version`` field.
 
-    ``kind`` is needed only to tell a commit from an abort. Raises ``EncodeError`` for a message that no control record
-    has.
+    ``kind`` only distinguishes a commit from an abort. Raises ``EncodeError`` for any other kind of message.
     """
     codec = codec or SchemaSet.bundled()
     kind = _CONTROL_TYPES.get(type(message)) if kind is None else kind

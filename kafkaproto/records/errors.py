@@ -11,7 +11,7 @@ from kafkaproto.errors import DecodeError, KafkaProtoError, Location
 
 
 class BatchError(DecodeError):
-    """Bytes that are no record batch, or a batch that contradicts itself.
+    """An invalid or inconsistent record batch.
 
     ``path`` names the field, such as ``count`` or ``records[3].value``. Inside compressed records, ``offset`` counts
     from the start of the decompressed records.
@@ -34,7 +34,7 @@ class MagicError(BatchError):
 
 
 class DecompressedSizeError(BatchError):
-    """The compressed records would take more than the limit. Nothing beyond the limit was kept (K5)."""
+    """The compressed records would take more than the limit. Nothing beyond the limit was kept."""
 
 
 class FileError(KafkaProtoError):

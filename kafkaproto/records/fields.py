@@ -1,6 +1,6 @@
 """Read the fields of a record one by one, and check each of them.
 
-This is slow, but it tells exactly what is wrong, and where.
+This is slow, but it locates and describes errors exactly.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ class FieldReader:
         return value >> 1 ^ -(value & 1)
 
     def sized(self, field: str) -> bytes | None:
-        """Bytes that follow their length. A negative length stands for ``None``."""
+        """Length-prefixed bytes; ``None`` for a negative length."""
         start = self.pos
         length = self.varint(field)
         if length < 0:
@@ -71,7 +71,7 @@ class FieldReader:
         return tuple(found)
 
     def check_record(self) -> None:
-        """Raise a ``BatchError`` that says what is wrong with the record that begins here, if anything is."""
+        """Raise a descriptive ``BatchError`` if the record that starts here is invalid."""
         start = self.pos
         length = self.varint("length")
         body = self.pos

@@ -1,10 +1,9 @@
-"""How the files and folders of a log are made.
+"""How the files and directories of a log are made.
 
-Only their owner may read them, since a log holds secrets. After a power cut, each file is whole or absent.
+Only their owner may read them, since a log holds secrets. After a power cut, each file is complete or absent.
 
-Windows has no such rights, so there a file has the rights of its folder. Folders can't be synced there either, so a
-power cut may take away the newest names. On macOS a power cut may take away what was synced last, since the drive may
-still hold that in its memory.
+On Windows a file inherits its directory's permissions, and directories can't be synced, so a power cut may lose the
+newest files. On macOS it may lose the last synced data, which the drive may still hold in its cache.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 UNFINISHED = ".part"
-"""The end of the name of a file that isn't whole yet. Real controllers name unfinished snapshots in the same way."""
+"""The suffix of an incomplete file. Real controllers use it for unfinished snapshots."""
 
 
 def open_private(path: Path | str, flags: int) -> int:
@@ -35,7 +34,7 @@ def open_atomically(path: Path) -> Iterator[BinaryIO]:
     Until then, or after an error, there is the old file or none.
     """
     part = path.with_name(f"{path.name}{UNFINISHED}")
-    # This always makes a new file. If somebody else put a link of that name there, it is not followed.
+    # This always creates a new file, and never follows an existing link of that name.
     part.unlink(missing_ok=True)
     try:
         with open(part, "xb", opener=open_private) as file:
@@ -57,7 +56,7 @@ def write_atomically(path: Path, data: bytes) -> None:
 
 
 def make_directory(folder: Path) -> None:
-    """Make a folder and those above it, if they are missing. A folder that exists keeps its rights."""
+    """Make a directory and those above it, if they are missing. A directory that exists keeps its rights."""
     if not folder.exists():
         make_directory(folder.parent)
         folder.mkdir(mode=0o700, exist_ok=True)
@@ -65,7 +64,7 @@ def make_directory(folder: Path) -> None:
 
 
 def sync_directory(folder: Path) -> None:
-    """Make sure that the names in a folder are on the disk."""
+    """Make sure that the names in a directory are on the disk."""
     if sys.platform == "win32":
         return
     handle = os.open(folder, os.O_RDONLY)

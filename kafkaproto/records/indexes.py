@@ -54,7 +54,7 @@ def _entries(path: Path, entry: struct.Struct) -> Iterator[tuple[int, ...]]:
         while data := file.read(_ENTRIES * entry.size):
             if len(data) % entry.size:
                 raise FileError(f"the size is no multiple of {entry.size} bytes", path)
-            # While a node runs, its indexes have room for entries to come, which is filled with zeros.
+            # A running node preallocates its indexes with zeros.
             if not first and not any(data):
                 return
             for found in entry.iter_unpack(data):

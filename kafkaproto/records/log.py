@@ -1,7 +1,7 @@
-"""The log of one partition: a folder of segments, which can be read from any offset and appended to.
+"""The log of one partition: a directory of segments, which can be read from any offset and appended to.
 
-Kafka needs only the segments to go on with such a folder. The module ``state_files`` is about the files beside them.
-There must be only one writer at a time, and none while a running node has the folder open.
+Kafka needs only the segments to go on with such a directory. The module ``state_files`` is about the files beside them.
+There must be only one writer at a time, and none while a running node has the directory open.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ SEGMENT_BYTES = 1024 * 1024 * 1024
 
 
 def log_segments(folder: Path) -> list[Path]:
-    """The segments in a folder, in ascending order of their offsets."""
+    """The segments in a directory, in ascending order of their offsets."""
     return sorted(path for path in folder.iterdir() if segment_base_offset(path) is not None)
 
 
@@ -45,8 +45,8 @@ def read_log(
 ) -> Iterator[RecordBatch]:
     """The batches that hold offsets from ``start_offset`` on. Only one of them is in memory at a time.
 
-    A broken batch is a ``LogError``. If ``tail`` is a list, what a crash broke at the end of the log is no error: it
-    is left out, and described in that list. Nothing on the disk is changed.
+    An invalid batch raises ``LogError``. If ``tail`` is a list, crash damage at the end of the log is skipped instead,
+    and described in that list. Nothing on disk is changed.
 
     ``gapless`` is for logs that are never compacted, such as the metadata log. A missing offset is then an error too.
     """
@@ -93,10 +93,10 @@ def cut_log(folder: Path, offset: int) -> int:
 
 
 class LogWriter:
-    """Appends to the log in a folder, which is made if it is missing. This is a context manager.
+    """Appends to the log in a directory, which is made if it is missing. This is a context manager.
 
-    Opening recovers the last segment. ``recovery`` says what was dropped, and is ``None`` for a new log. Raises
-    ``LogError`` if the segment is damaged. What was appended is on the disk after ``flush``.
+    Opening recovers the last segment. ``recovery`` describes what was dropped, and is ``None`` for a new log. Raises
+    ``LogError`` if the segment is damaged. Appended batches are durable after ``flush``.
     """
 
     def __init__(self, folder: Path, *, start_offset: int = 0, segment_bytes: int = SEGMENT_BYTES) -> None:
@@ -128,7 +128,7 @@ class LogWriter:
     def append(self, batch: bytes, leader_epoch: int) -> int:
         """Append one batch with the next offsets and this epoch, as a leader does. Returns its base offset.
 
-        Raises ``BatchError`` for bytes that are no valid batch, and ``ValueError`` for an epoch below the last one.
+        Raises ``BatchError`` for an invalid batch, and ``ValueError`` for an epoch below the last one.
         """
         found = decode_batch(batch)
         if self._epochs and leader_epoch < self._epochs[-1].epoch:

@@ -1,8 +1,8 @@
 """Read the records of a batch from its bytes, as fast as Python allows.
 
-``read_records`` is one loop, which seldom calls a function. It leaves unusual headers and anything that is wrong to the
-module ``fields``, which reads field by field and says what is wrong, and where. Records of the same length that follow
-one another mostly have the same shape. ``read_run`` reads many of those at once.
+``read_records`` is one loop with few function calls. It leaves unusual headers and invalid records to ``fields``, which
+locates errors. Consecutive records of equal length usually have the same shape, and ``read_run`` reads many of those at
+once.
 
 This is stricter than Kafka in two things. A varint with bits beyond its 32 or 64 is an error, and so is an offset below
 the batch's base offset.
@@ -132,7 +132,7 @@ def read_records(
 
 
 class _BadVarintError(Exception):
-    """Raised inside the loop. ``_fault`` then finds out what is wrong, and where."""
+    """Raised inside the loop; the error is then located separately."""
 
 
 def _varint(data: bytes, pos: int, bits: int) -> tuple[int, int]:
@@ -178,7 +178,7 @@ def _headers(data: bytes, start: int, end: int, index: int) -> tuple[tuple[Heade
 
 
 def _fault(data: bytes, pos: int, index: int) -> BatchError:
-    """What is wrong with the record at ``pos``. It is read once more, field by field."""
+    """The error in the record at ``pos``, found by reading it again field by field."""
     try:
         FieldReader(data, pos, f"records[{index}]").check_record()
     except BatchError as error:

@@ -1,8 +1,8 @@
 """Log segments: files of batches, named by their first offset.
 
-Only one batch is in memory at a time. A crash may cut off the last write, and that broken end is to be dropped. A
-broken batch anywhere else is damage, and the batches after it are still worth something. ``BatchFile.broken_end`` tells
-the two apart. Kafka doesn't: its recovery drops everything after the first broken batch too.
+Only one batch is in memory at a time. A crash may truncate the last write, and that tail should be dropped. An invalid
+batch anywhere else is corruption, and the batches after it still have value. ``BatchFile.broken_end`` distinguishes the
+two; Kafka's recovery drops everything after the first invalid batch.
 
 Offset and time indexes are not written here, since Kafka makes them again if they are missing.
 """
@@ -41,7 +41,7 @@ def segment_name(base_offset: int) -> str:
 
 
 def segment_base_offset(path: Path) -> int | None:
-    """The first offset of a segment, told by its name. ``None`` if the name is no segment's."""
+    """The base offset in a segment's name; ``None`` for any other name."""
     match = _NAME.fullmatch(path.name)
     return int(match[1]) if match else None
 
@@ -50,8 +50,7 @@ def segment_base_offset(path: Path) -> int | None:
 class Recovery:
     """What is left of a segment.
 
-    ``next_offset`` is the one after the last valid batch. ``reason`` says what is wrong with the dropped bytes, and is
-    empty if there are none.
+    ``next_offset`` follows the last valid batch. ``reason`` explains the dropped bytes, and is empty without any.
     """
 
     path: Path
@@ -150,12 +149,12 @@ class BatchFile:
     def _next_valid(self) -> int | None:
         """Where the next valid batch begins.
 
-        It is searched for, since the length of the broken one may be wrong as well.
+        It is searched for, since the invalid batch's length may be corrupt too.
 
-        If only the offset of the broken batch is wrong, it is that batch itself.
+        If only the offset of the invalid batch is incorrect, it is that batch itself.
 
-        The time must stay in proportion to the file's size. So there is a limit to the bytes that are read of what
-        looks like a batch and is none. Beyond the limit, whatever looks like a batch counts as valid.
+        To keep the time linear, the bytes read for false candidates are limited. Beyond the limit, anything that looks
+        like a batch counts as valid.
         """
         if self._legacy:
             # The search below recognizes only format 2, so try the broken message's own length first.
@@ -228,8 +227,8 @@ def _plausible_size(header: bytes) -> int:
 def recover_segment(path: Path, *, truncate: bool = True, legacy: bool = False) -> Recovery:
     """Find the end of the valid part of a segment, and cut the file there if a crash left more.
 
-    A batch is valid if it is whole, its checksum is right, and its offsets are the segment's. Raises ``LogError`` if
-    the file is damaged, and leaves it as it is. Raises ``ValueError`` if the name is no segment's.
+    A batch is valid if it is complete, its checksum matches, and its offsets fit the segment. Raises ``LogError`` for a
+    corrupt file, which stays unchanged, and ``ValueError`` for an invalid segment name.
     """
     base_offset = segment_base_offset(path)
     if base_offset is None:

@@ -1,13 +1,13 @@
-"""Snapshots: what the log said up to an offset, as a file of batches between a header and a footer (KIP-630).
+"""Snapshots: the log's state up to an offset, as a file of batches between a header and a footer (KIP-630).
 
-    with SnapshotWriter(folder, end_offset=1234, epoch=7, timestamp=now_ms) as snapshot:
+    with SnapshotWriter(directory, end_offset=1234, epoch=7, timestamp=now_ms) as snapshot:
         for message, version in state:
             snapshot.append(message, version)
     with SnapshotReader(snapshot.path) as reader:
         for entry in reader: ...
 
-A snapshot is named ``<end offset, 20 digits>-<epoch, 10 digits>.checkpoint``, but only once it is whole. It holds what
-was before the end offset. Writer and reader have one batch in memory at a time.
+Once complete, a snapshot is named ``<end offset, 20 digits>-<epoch, 10 digits>.checkpoint``. The end offset is
+exclusive. Writer and reader hold one batch in memory at a time.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ from kafkaproto.sets import SchemaSet
 
 SNAPSHOT_SUFFIX = ".checkpoint"
 BOOTSTRAP_SNAPSHOT = "bootstrap.checkpoint"
-"""The file that ``kafka-storage format`` of 4.0 to 4.2 writes, at the root of the folder."""
+"""The file that ``kafka-storage format`` of 4.0 to 4.2 writes, at the root of the directory."""
 
 _NAME = re.compile(r"([0-9]{20})-([0-9]{10})\.checkpoint")
 BATCH_BYTES, BATCH_RECORDS = 1024 * 1024, 10_000
@@ -56,13 +56,13 @@ class SnapshotId(NamedTuple):
 
 
 def snapshot_id(path: Path) -> SnapshotId | None:
-    """The id in the name of a snapshot. ``None`` if the name is no snapshot's."""
+    """The id in a snapshot's name; ``None`` for any other name."""
     match = _NAME.fullmatch(path.name)
     return SnapshotId(int(match[1]), int(match[2])) if match else None
 
 
 def snapshots(folder: Path) -> list[Path]:
-    """The finished snapshots in a folder, the newest last."""
+    """The finished snapshots in a directory, the newest last."""
     return sorted(path for path in folder.iterdir() if snapshot_id(path))
 
 
@@ -148,8 +148,8 @@ class SnapshotWriter:
 class SnapshotReader:
     """Reads a snapshot. Iterating gives its entries, including those of control records. This is a context manager.
 
-    A snapshot is whole or of no use. So there is a ``LogError`` for a broken batch, for offsets that don't count up
-    from 0, for a missing header or footer, and for anything after the footer.
+    An incomplete snapshot is useless, so ``LogError`` is raised for an invalid batch, offsets that don't count up from
+    0, a missing header or footer, and anything after the footer.
     """
 
     def __init__(self, path: Path, *, codec: SchemaSet | None = None, limit: int = DECOMPRESSED_LIMIT) -> None:

@@ -2,7 +2,7 @@
 
 | file | where | what |
 | --- | --- | --- |
-| ``meta.properties`` | root of a log folder | ids of cluster, node and folder |
+| ``meta.properties`` | root of a log directory | ids of cluster, node and directory |
 | ``quorum-state`` | partition | leader, epoch and vote: JSON, data version 0 (static quorum) or 1 (dynamic, KIP-853) |
 | ``partition.metadata`` | partition | the topic's id |
 | ``leader-epoch-checkpoint`` | partition | the first offset of each epoch |
@@ -45,7 +45,7 @@ def _lines(path: Path) -> list[str]:
 
 @dataclass(frozen=True, slots=True)
 class MetaProperties:
-    """What ``meta.properties`` says, in version 1. Before Kafka 3.7 there is no ``directory_id``."""
+    """The content of ``meta.properties``, version 1. Before Kafka 3.7 it has no ``directory_id``."""
 
     cluster_id: str
     node_id: int
@@ -53,7 +53,7 @@ class MetaProperties:
 
 
 def read_meta_properties(path: Path) -> MetaProperties:
-    """Raises ``OSError``, or ``FileError`` for a key that is missing or wrong, and for any version but 1."""
+    """Raises ``OSError``, or ``FileError`` for a missing or invalid key, and for any version but 1."""
     try:
         text = read_text_file(path, "ISO-8859-1")
         found = {entry.key: (entry.value, entry.line) for entry in properties.entries(text)}
@@ -96,7 +96,7 @@ def write_meta_properties(path: Path, properties: MetaProperties) -> None:
 
 
 def read_quorum_state(path: Path) -> tuple[QuorumStateData, int]:
-    """The state and its data version. Raises ``OSError``, or ``FileError`` if the file isn't JSON of the right form."""
+    """The state and its data version. Raises ``OSError``, or ``FileError`` for invalid content."""
     from kafkaproto.sets import SchemaSet
 
     try:
@@ -147,7 +147,7 @@ class EpochStart(NamedTuple):
 
 
 def read_leader_epochs(path: Path) -> list[EpochStart]:
-    """Raises ``OSError``, or ``FileError`` if the file isn't of the right form.
+    """Raises ``OSError``, or ``FileError`` for invalid content.
 
     That is so for any version but 0, for a count that isn't the number of lines, for a broken line, and for epochs or
     offsets that do not ascend.

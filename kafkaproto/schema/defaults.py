@@ -21,8 +21,8 @@ INT_BOUNDS: dict[Primitive, tuple[int, int]] = {
 def parse_default(field_type: FieldType, raw: object) -> Default:
     """The value of the default. Raises ``ValueError`` if ``raw`` doesn't fit the type.
 
-    Only the text ``null`` means null. JSON's null means that there is no default. Then numbers are zero, and texts,
-    bytes and arrays are empty, even if they are nullable. Structs are new ones, and records are null.
+    Only the string ``null`` means null; JSON's null means no default. Then numbers are zero, and strings, bytes and
+    arrays are empty, even if nullable. Structs are new ones, and records are null.
     """
     text = None if raw is None else str(raw).lower() if isinstance(raw, bool) else str(raw)
     if isinstance(field_type, ArrayType):

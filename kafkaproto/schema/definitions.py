@@ -1,8 +1,7 @@
-"""Sets of definitions, in which a message is found by its name or api key.
+"""Sets of definitions, in which a message is found by its name or API key.
 
-In a set, each name is there once, and an api key has one request, one response and one metadata record. Otherwise a
-``SchemaError`` names both files. An overlay adds definitions to a set. Those that declare ``replaces`` take the place
-of another one.
+Names are unique in a set, and an API key has one request, one response and one metadata record; otherwise a
+``SchemaError`` names both files. An overlay adds definitions, or substitutes those named in ``replaces``.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ _KEYED_KINDS = (MessageKind.REQUEST, MessageKind.RESPONSE, MessageKind.METADATA)
 
 
 def _key(entry: Entry) -> tuple[MessageKind, int] | None:
-    """The kind and api key, which must be unique in a set. ``None`` if they needn't be.
+    """The kind and API key, which must be unique in a set. ``None`` if they needn't be.
 
     Each coordinator numbers its own keys. The records of the remote log metadata topic (KIP-405), whose names begin
     with Remote, have other numbers than those of the cluster's metadata.
@@ -53,7 +52,7 @@ class Definitions(Mapping[str, MessageSchema]):
         return len(self._entries)
 
     def by_key(self, kind: MessageKind, api_key: int) -> MessageSchema:
-        """The message of this kind with this api key. Raises ``UnknownMessageError`` if there is none."""
+        """The message of this kind with this API key. Raises ``UnknownMessageError`` if there is none."""
         name = self._by_key.get((kind, api_key))
         if name is None:
             raise UnknownMessageError(f"{kind.value} with api key {api_key}")
@@ -126,9 +125,8 @@ def _bundled_overlay(overlay: str) -> Iterator[Entry]:
 
 
 def overlay_entries(overlay: str | Path) -> Iterator[Entry]:
-    """The definitions of an overlay, which is a bundled one by its name, or a folder or jar. Raises ``SchemaError``."""
-    # The name of a bundled overlay always means that one. The set must not change if there happens to be a folder with
-    # this name.
+    """The definitions of a bundled overlay, a directory or a jar. Raises ``SchemaError``."""
+    # A bundled overlay takes precedence over a directory that happens to have its name.
     if isinstance(overlay, str) and (overlay in bundled_index.OVERLAYS or not Path(overlay).exists()):
         return _bundled_overlay(overlay)
     return path_entries(Path(overlay))

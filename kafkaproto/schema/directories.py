@@ -13,7 +13,7 @@ BUNDLED_RELEASE = "4.4.0"
 
 @cache
 def data_directory() -> Path:
-    """The folder ``schemas``. It is inside an installed package, and beside the package in a checkout."""
+    """The directory ``schemas``. It is inside an installed package, and beside the package in a checkout."""
     package = Path(__file__).resolve().parent.parent
     for folder in (package / "schemas", package.parent / "schemas"):
         if (folder / f"kafka-{BUNDLED_RELEASE}").is_dir():
@@ -22,5 +22,5 @@ def data_directory() -> Path:
 
 
 def bundled_directory(overlay: str = "") -> Path:
-    """The folder of the bundled definitions, or of one bundled overlay."""
+    """The directory of the bundled definitions, or of one bundled overlay."""
     return data_directory() / "overlays" / overlay if overlay else data_directory() / f"kafka-{BUNDLED_RELEASE}"

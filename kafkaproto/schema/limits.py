@@ -1,4 +1,4 @@
-"""Limits for message definitions (K5).
+"""Limits for message definitions.
 
 Definitions may come from anywhere. With these limits, reading them takes time and memory in proportion to their size.
 Each limit is many times what the definitions of Kafka 4.0 to 4.4 need.
@@ -26,6 +26,6 @@ MAX_SOURCE_CHARACTERS = 16 * 1024 * 1024
 """Characters of all definitions from one source. A jar of 1 MB can unpack to 1 GB. Kafka has 0.7 million."""
 
 MAX_SOURCE_FIELDS = 200_000
-"""Fields of all definitions from one source. They are counted again for each version, because so many have to be looked
-at when two sets are compared. A release of Kafka has 7,362.
+"""Fields of all definitions from one source, counted per version, as when two sets are compared. A Kafka release has
+7,362.
 """

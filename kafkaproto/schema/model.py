@@ -1,4 +1,4 @@
-"""What a message definition says, as immutable objects.
+"""A message definition as immutable objects.
 
 They describe all versions of a message at once. ``kafkaproto.layout`` describes a single version.
 """
@@ -48,7 +48,7 @@ FieldType = Primitive | StructType | ArrayType
 
 
 class DefaultForm(Enum):
-    """Defaults that have to be made anew for each message, because they can be changed."""
+    """Mutable defaults, created for each message."""
 
     EMPTY_ARRAY = "[]"
     NEW_STRUCT = "{}"
@@ -76,7 +76,7 @@ class FieldSpec(NamedTuple):
     * ``versions`` are the versions that have the field.
     * ``nullable`` are the versions where it may be null.
     * ``tagged`` are the versions where it is in the tag section, with the number ``tag``.
-    * ``ignorable`` fields are dropped if they are set and the version lacks them. All others are refused then.
+    * ``ignorable`` fields are dropped if they are set and the version lacks them. All others are rejected then.
     * ``flexible`` replaces the message's flexible versions for this field. Only RequestHeader.ClientId has it.
     * ``map_key`` and ``entity_type`` make no difference to the bytes.
     """
@@ -118,7 +118,7 @@ class StructSpec(NamedTuple):
 class MessageSchema:
     """One message definition. Two of them are equal only if they are the same object.
 
-    * ``valid_versions`` is empty for requests of removed apis, which can't be read or written.
+    * ``valid_versions`` is empty for requests of removed APIs, which can't be read or written.
     * ``root`` has the fields of the message itself. ``structs`` has all other structs, in the order of their
       declaration.
     * ``field_count`` is the number of fields in all versions together. Those of a struct count wherever it is used.

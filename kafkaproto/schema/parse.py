@@ -1,8 +1,7 @@
 """Parses the text of one definition into a ``MessageSchema``, and checks every rule of the definition language.
 
-If a rule is broken, a ``SchemaError`` says which, and where. Unknown keys are allowed, since newer releases may add
-some. But a key that looks like a misspelt known one is refused, because to ignore it could change the bytes of the
-message.
+A ``SchemaError`` names the violated rule and its location. Unknown keys are allowed, since newer releases may add some.
+A key that looks like a misspelt known one is rejected, because ignoring it could change the encoding.
 """
 
 from __future__ import annotations
@@ -44,7 +43,7 @@ _KINDS = {kind.value: kind for kind in MessageKind}
 _PRIMITIVES = {primitive.value: primitive for primitive in Primitive}
 _NULLABLE_SCALARS = (Primitive.STRING, Primitive.BYTES, Primitive.RECORDS)
 _MAX_RULE = 300
-"""Characters of an error's text, which may repeat long texts of the definition."""
+"""The maximum length of an error message, which may quote long strings from the definition."""
 
 
 def parse_message(text: str, file: str) -> MessageSchema:

@@ -1,4 +1,4 @@
-"""Finds message definitions in a folder or a jar."""
+"""Finds message definitions in a directory or a jar."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from kafkaproto.schema.model import MessageKind, MessageSchema
 
 _JAR_FOLDERS = ("common/message", "common/metadata", "message")
-"""The folders of definitions in Kafka's jars. The second is that of kafka-metadata, the third that of kafka-storage."""
+"""Where Kafka's jars keep definitions. The second is kafka-metadata's, the third kafka-storage's."""
 
 _JAR_COMPRESSIONS = (0, 8)
 """Uncompressed and deflate. Java reads no others, and Python may unpack more of the others than it is asked to."""
@@ -43,7 +43,7 @@ def entry_of(text: str, file: str) -> Entry:
 
 
 def path_entries(path: Path) -> Iterator[Entry]:
-    """The definitions of a jar, or of a folder. If the folder has jars, they are those in the jars."""
+    """The definitions of a jar, or of a directory. If the directory has jars, they are those in the jars."""
     characters = fields = 0
     for text, file in _path_texts(path):
         entry = entry_of(text, file)
@@ -77,7 +77,7 @@ def _path_texts(path: Path) -> Iterator[tuple[str, str]]:
 
 
 def _folder_texts(folder: Path) -> Iterator[tuple[str, str]]:
-    """Every ``*.json`` below the folder, in the order of their paths."""
+    """Every ``*.json`` below the directory, in the order of their paths."""
     try:
         files = sorted(folder.rglob("[!.]*.json"))  # macOS leaves ._NAME.json beside copied files
     except RecursionError:

@@ -16,7 +16,7 @@ take too long for a large text.
 
 
 def without_comments(text: str) -> str:
-    """Replace the comments by blanks, so that every other character keeps its line and column."""
+    """Replace comments by spaces, so that every other character keeps its line and column."""
 
     def blank(found: re.Match[str]) -> str:
         return re.sub(r"[^\n]", " ", found[0]) if found["comment"] else found[0]
@@ -38,7 +38,7 @@ def load_object(text: str, file: str) -> dict[str, object]:
     except RecursionError:
         raise SchemaError("nested too deeply", file=file) from None
     except ValueError as error:
-        # Python refuses integers of thousands of digits.
+        # Python rejects integers of thousands of digits.
         raise SchemaError(f"not JSON: {error}", file=file) from None
     if not isinstance(value, dict):
         raise SchemaError("a definition is a JSON object", file=file, line=1)

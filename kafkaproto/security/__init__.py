@@ -1,5 +1,5 @@
-"""What secured connections need on both sides: TLS from key stores and trust stores, and logins from a JAAS line.
+"""Security settings of clients and servers: TLS key and trust stores, and JAAS credentials.
 
 The settings have Kafka's names. Nothing here opens a connection. A setting that can't be used is a ``ConfigError``,
-which names the setting and the file, and never has a secret (C8).
+which names the setting and the file, and never has a secret.
 """

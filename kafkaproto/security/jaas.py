@@ -45,7 +45,7 @@ _MODULES: Mapping[str, str] = {
 
 @dataclass(frozen=True, slots=True)
 class LoginModule:
-    """A login module, by its class name in Java, and its options. The repr has only the names of these (C8)."""
+    """A login module, by its class name in Java, and its options. The repr has only the names of these."""
 
     module: str
     options: Mapping[str, str]
@@ -55,9 +55,9 @@ class LoginModule:
 
 
 def parse_jaas(text: str) -> LoginModule:
-    """The login that the text describes.
+    """The login module in a ``sasl.jaas.config`` value.
 
-    If an option is there more than once, the last one counts. Raises ``ConfigError``, which has no part of the text.
+    The last of duplicate options wins. Raises ``ConfigError``, which never quotes the text.
     """
     tokens = _tokens(text)
     module = _read_module(next(tokens, _END), tokens)
@@ -72,7 +72,7 @@ def parse_jaas_file(text: str) -> dict[str, list[LoginModule]]:
     tokens = _tokens(text, _FILE_TOKEN)
     for name in tokens:
         if not name.text or next(tokens, _END).sign != "{":
-            raise _error("must consist of sections such as KafkaClient { … };")
+            raise _error("must consist of sections such as KafkaClient { … }; comments start with //, not #")
         modules = sections[name.text] = []
         while (token := next(tokens, _END)).sign != "}":
             modules.append(_read_module(token, tokens))
@@ -130,9 +130,9 @@ def _read_module(module: _Token, tokens: Iterator[_Token]) -> LoginModule:
 
 
 def build_sasl_properties(username: str, password: str, mechanisms: Collection[str]) -> dict[str, str]:
-    """The settings of a client that logs in with this password, by the best of these mechanisms.
+    """The settings of a client that authenticates with this password, using the strongest of these mechanisms.
 
-    There are none if no mechanism takes a password.
+    Empty if no mechanism takes a password.
     """
     mechanism = next((module for module in _MODULES if module in mechanisms), None)
     if mechanism is None:
@@ -147,7 +147,7 @@ def _quoted(text: str) -> str:
 
 
 class _Token(NamedTuple):
-    """A word, which may have stood in quotes, or else a single character with a meaning."""
+    """A word or quoted string, or else a punctuation character."""
 
     text: str | None = None
     sign: str = ""

@@ -1,7 +1,7 @@
-"""Key stores and trust stores: what is in the files and texts that Kafka's settings name.
+"""Loads the key stores and trust stores that Kafka's settings name.
 
-The form of a file is found by its bytes, since Java's settings for it have misleading defaults: a PKCS12 file works
-there under the type JKS. PEM may also stand in the settings themselves.
+The format is detected from the content, since Java also accepts a PKCS12 file under the default type JKS. PEM may also
+be given inline in the settings.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ _JCEKS_MAGIC = b"\xce\xce\xce\xce"
 
 
 def get_setting(settings: Mapping[str, str], name: str) -> str:
-    """The value of a setting, without the blanks around it. As in Kafka, an empty one counts as none."""
+    """The trimmed value of a setting. As in Kafka, an empty one counts as unset."""
     return settings.get(name, "").strip(TRIMMED)
 
 
 class Source(NamedTuple):
-    """Where something stands: in a setting, or in the file that this setting names."""
+    """The origin of a key or certificate: a setting, or the file that it names."""
 
     setting: str
     file: str = ""
@@ -217,7 +217,7 @@ def _pem_certificates(source: Source, text: str) -> Sequence[bytes]:
 
 
 def _pem_blocks(source: Source, text: str) -> Sequence[tuple[str, bytes]]:
-    """The label and the data of each block. In a setting, blanks may stand in the place of line ends."""
+    """The label and data of each block. In a setting, spaces may replace line breaks."""
     try:
         return [
             (found[1], binascii.a2b_base64("".join(found[2].split()), strict_mode=True))

@@ -32,7 +32,7 @@ _SUITES_OF_1_3: Final = frozenset({"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SH
 
 
 def ssl_context(settings: Mapping[str, str], *, server_side: bool) -> ssl.SSLContext:
-    """The context that these settings describe. Names without ``ssl.`` in front are ignored.
+    """The context that these settings describe. Names without the prefix ``ssl.`` are ignored.
 
     Without a trust store, the system's authorities are trusted. A client compares the server's name with its
     certificate, unless ``ssl.endpoint.identification.algorithm`` is empty. Raises ``ConfigError``.
@@ -122,7 +122,7 @@ def _openssl_name(suite: str) -> str:
 def _use_identity(context: ssl.SSLContext, own: Identity) -> None:
     """Python takes keys only from files. So there is one for this moment, which only its owner can read.
 
-    The key in it is encrypted with a password that nobody else knows, in case the program is killed meanwhile.
+    The key in it is encrypted with a random password, in case the process is killed meanwhile.
     """
     from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, Encoding, PrivateFormat
 
@@ -154,5 +154,5 @@ def _use_trusted(context: ssl.SSLContext, store: TrustedCertificates | None, *, 
 
 
 def _reason(error: ssl.SSLError) -> str:
-    """OpenSSL's words, such as ``ee key too small``."""
+    """OpenSSL's reason, such as ``ee key too small``."""
     return (error.reason or "unknown reason").replace("_", " ").lower()

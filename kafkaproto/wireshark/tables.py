@@ -1,6 +1,6 @@
-"""Writes the dissector: every version of every request and response as tables of Lua, and the interpreter behind them.
+"""Writes the dissector: every version of every request and response as tables of Lua, and the interpreter after them.
 
-``dissector.lua`` says what the tables have in them. Equal structs of several versions become one row.
+``dissector.lua`` documents the tables. Equal structs of several versions share a row.
 """
 
 from __future__ import annotations
@@ -83,7 +83,7 @@ def _api(tables: _Tables, schemas: SchemaSet, key: int) -> str:
 
 
 class _Tables:
-    """The fields and structs that were met so far, each a row of its table. Rows count from 1, as in Lua."""
+    """The fields and structs collected so far, each a row of its table. Rows count from 1, as in Lua."""
 
     def __init__(self) -> None:
         self._fields: dict[str, int] = {}
@@ -98,7 +98,7 @@ class _Tables:
         return self._structs
 
     def message(self, schema: MessageSchema, version: int) -> int:
-        # The fields of headers have no message in front of them, so that a filter finds requests and answers alike.
+        # The fields of headers have no message before them, so that a filter finds requests and responses alike.
         is_header = schema.kind is MessageKind.HEADER
         around = 0 if is_header else self._field(0, snake_case(schema.name), "none")
         return self._struct(resolve(schema, version).root, around)

@@ -1,4 +1,4 @@
-"""Requests with what came of them, each as a line or as a JSON object."""
+"""Requests with their responses, each as a line or a JSON object."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from kafkaproto.jsonform import JsonValue
 from kafkaproto.removed_versions import LABEL, is_removed
 
 API_WIDTH = 24
-"""So many characters have the names of nearly all apis with their versions."""
+"""Fits nearly every API name with its version."""
 
 _NARROW = 100
 """On a terminal with fewer columns, time and connection have no place."""
@@ -43,9 +43,9 @@ def exchange_line(
     teller: ExchangeFormatter,
     width: int | None = None,
 ) -> Line:
-    """Number, seconds since ``begin``, connection, api and version, what was asked, and what came of it.
+    """Number, seconds since ``begin``, connection, API and version, and summaries of request and response.
 
-    If the line would be longer than ``width``, what was asked is cut first.
+    To fit ``width``, the request's summary is shortened first.
     """
     is_narrow = width is not None and width < _NARROW
     place = f"{number:5} {exchange.begin[0] - begin:8.3f} {dialogue.number:3}  "

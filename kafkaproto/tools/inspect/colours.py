@@ -51,7 +51,7 @@ def wants_colours() -> bool:
 
 
 def terminal_width() -> int | None:
-    """The number of columns that stdout has, or ``None`` if it is no terminal."""
+    """The width of stdout, or ``None`` if it is not a terminal."""
     return shutil.get_terminal_size().columns if sys.stdout.isatty() else None
 
 
@@ -86,7 +86,7 @@ def _stdout() -> Iterator[IO[str]]:
 
 @contextmanager
 def _pager() -> Iterator[IO[str]]:
-    """What ``PAGER`` names, or else less, if it is there. It ends when the user wants it to."""
+    """The input of ``PAGER`` or less, if installed. The user may quit it early."""
     command = shlex.split(os.environ.get("PAGER", "less"))
     if not command or shutil.which(command[0]) is None:
         yield sys.stdout

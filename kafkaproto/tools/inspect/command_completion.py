@@ -1,6 +1,6 @@
-"""``kafkaproto completion``: scripts for a shell, which then completes the words of every program of this project.
+"""``kafkaproto completion``: shell completion scripts for all commands of this project.
 
-They are made from the parsers of the programs, and are static: whoever starts a program doesn't pay for them.
+They are generated from the argument parsers and are static, so they add no startup time.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ def _print_scripts(arguments: argparse.Namespace, _: SchemaSet) -> int:
 
 
 def _add(parser: argparse.ArgumentParser, commands: Mapping[str, argparse.ArgumentParser]) -> None:
-    """Add commands that read their own words, so that the parser of the program doesn't know these."""
+    """Add the subcommands that parse their own arguments, which the main parser does not know."""
     known = [action for action in parser._actions if isinstance(action, argparse._SubParsersAction)]  # noqa: SLF001
     action = known[0] if known else parser.add_subparsers()
     for name, command in commands.items():
@@ -53,7 +53,7 @@ def _add(parser: argparse.ArgumentParser, commands: Mapping[str, argparse.Argume
 
 
 def _mark_files(parser: argparse.ArgumentParser) -> None:
-    """Tell shtab which options take the name of a file or folder."""
+    """Tell shtab which options take the name of a file or directory."""
     for action in parser._actions:  # noqa: SLF001
         if isinstance(action, argparse._SubParsersAction):  # noqa: SLF001
             for command in action.choices.values():

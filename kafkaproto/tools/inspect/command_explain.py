@@ -1,7 +1,7 @@
-"""``kafkaproto explain``: show what bytes mean, whatever people have of them.
+"""``kafkaproto explain``: show what the bytes of a message, frame or capture mean.
 
-If the arguments don't say what the bytes are, it is found out. A single request is shown whole. Of a capture each
-request has a line, and ``--open`` shows one of them whole.
+Unless the arguments specify it, the kind of input is detected. A single request is shown in full. A capture has a line
+per request, and ``--open`` shows one in full.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
 
 
 def _of_frames(arguments: argparse.Namespace, schemas: SchemaSet) -> Callable[[bytes], Explanation]:
-    """Explains frames of the kind that the options say. They are checked here, before anybody waits for data."""
+    """The function that explains the kind of frame in the options, which are checked before input is read."""
     if arguments.request_frame:
         return lambda data: explain_request(schemas, data)
     key, version = read_response(arguments, schemas)
@@ -193,7 +193,7 @@ def _show_exchange(
     return _end(arguments, shown)
 
 
-# -- Answers whose requests aren't known
+# -- Responses whose requests aren't known
 
 
 def _show_fits(
@@ -220,7 +220,7 @@ def _show_fits(
 
 
 def _command(arguments: argparse.Namespace, api: str, version: int, has_secrets: bool) -> str:
-    """The command that was given, with what the answer is said to be."""
+    """The original command, with the option that selects this API and version."""
     words: list[str] = arguments.given
     data = set(arguments.words) - {"-"}
     if has_secrets or sum(map(len, data)) > _LONG:

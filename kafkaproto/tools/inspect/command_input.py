@@ -57,7 +57,7 @@ class InputError(Exception):
 
 
 def add_input(parser: argparse.ArgumentParser) -> None:
-    """Add ``--hex``, ``--base64``, ``--raw`` and ``--file``. Input that is an argument is among the words."""
+    """Add ``--hex``, ``--base64``, ``--raw`` and ``--file``. Inline data is a positional argument."""
     group = parser.add_argument_group("input", "Without one of the last three it is found out what the input is.")
     group.add_argument("--file", type=Path, metavar="FILE", help="read this file instead of DATA")
     forms = group.add_mutually_exclusive_group()
@@ -66,15 +66,15 @@ def add_input(parser: argparse.ArgumentParser) -> None:
 
 
 def read_bytes(arguments: argparse.Namespace, word: str | None) -> bytes:
-    """The bytes that were given. If these are whole packets, what these carry. Raises the errors of ``read_blocks``."""
+    """The input bytes, or their payload if they are packets. Raises the errors of ``read_blocks``."""
     return b"".join(map(payload_of, read_blocks(arguments, word)))
 
 
 def read_blocks(arguments: argparse.Namespace, word: str | None) -> Sequence[bytes]:
-    """The bytes that ``word`` or ``--file`` gives. A word is a text that shows them, or ``-`` for stdin.
+    """The bytes in ``--file`` or in the argument ``word``, which is a dump, or ``-`` for stdin.
 
-    A dump of several packets has a block for each. Raises ``UsageError`` if both are given, or there is no input at
-    all. Raises ``InputError`` for input that is not of the form.
+    A dump of several packets has a block for each. Raises ``UsageError`` if both or neither are given, and
+    ``InputError`` for invalid input.
     """
     with _open_input(arguments.file, word, "DATA", arguments.form) as (source, stream):
         return _read_blocks(source, stream, arguments.form)

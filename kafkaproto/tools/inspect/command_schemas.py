@@ -33,7 +33,7 @@ is shown ("new version"). Exit code: 0 no difference, 1 some, 2 wrong arguments 
 
 
 def load_set(sources: Sequence[str], overlays: Sequence[str]) -> SchemaSet:
-    """The definitions that ``--schemas`` and ``--overlay`` ask for. Raises ``SchemaError`` if one of them is wrong."""
+    """The definitions that ``--schemas`` and ``--overlay`` select. Raises ``SchemaError``."""
     if sources:
         return SchemaSet.from_path(*sources, overlays=overlays)
     made = SchemaSet.bundled()
@@ -96,7 +96,7 @@ def _diff(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
 
 
 def _side(word: str) -> SchemaSet:
-    """One side of a comparison. A wrong source is a ``UsageError`` here, since exit code 1 means a difference."""
+    """One side of a comparison. An invalid source is a ``UsageError``, since exit code 1 means a difference."""
     first, *overlays = word.split("+") if word.split("+", maxsplit=1)[0] == BUNDLED else [word]
     try:
         return load_set([] if first == BUNDLED else [first], overlays)

@@ -1,4 +1,4 @@
-"""What the bytes are, as the arguments of ``explain``, ``decode`` and ``encode`` say it."""
+"""The arguments of ``explain``, ``decode`` and ``encode`` that select the message and version."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from kafkaproto.tools.inspect.command_input import UsageError
 
 
 def add_subject(parser: argparse.ArgumentParser, *more_forms: str) -> None:
-    """Add the ways to say what the bytes are. ``more_forms`` are others that the usage line has first."""
+    """Add the arguments that identify the bytes. ``more_forms`` come first in the usage line."""
     parser.usage = "\n       ".join(
         " ".join(f"{parser.prog} [options] {form} [DATA | - | --file FILE]".split())
         for form in (*more_forms, "NAME VERSION", "--request-frame", "--response-frame KEY VERSION")
@@ -30,16 +30,16 @@ def add_subject(parser: argparse.ArgumentParser, *more_forms: str) -> None:
 
 
 _NAME, _HEX = re.compile(r"[A-Za-z]\w{0,63}"), re.compile(r"[0-9a-fA-F]+")
-"""Only a word that may be a name, and is not hexadecimal, may be repeated in an error.
+"""An error may quote an argument only if it could be a name and is not hexadecimal.
 
-Others may hold a secret (C8).
+Others may hold a secret.
 """
 
 _MOST_QUOTED = 8
 
 
 def read_subject(arguments: argparse.Namespace) -> tuple[str, int, str | None]:
-    """Name and version, and the data if they are among the words."""
+    """Name and version, and the data if given as arguments."""
     words: list[str] = arguments.words
     if len(words) < 2:
         raise UsageError(f"NAME and VERSION are missing{'; there is only one word' if words else ''}")
@@ -47,21 +47,21 @@ def read_subject(arguments: argparse.Namespace) -> tuple[str, int, str | None]:
 
 
 def names_message(words: Sequence[str], schemas: SchemaSet) -> bool:
-    """Whether the words begin with the name of a message, and not with data."""
+    """Whether the arguments start with a message name rather than data."""
     if not words or not _NAME.fullmatch(words[0]) or _HEX.fullmatch(words[0]):
         return False
     return words[0] in schemas.definitions or (len(words) > 1 and words[1].isdecimal())
 
 
 def _checked_name(what: str, word: str) -> str:
-    """The word, if it may be a name. Otherwise it may be the data, and the error does not repeat it."""
+    """The argument, if it could be a name. Otherwise it may be data, so the error does not quote it."""
     if not _NAME.fullmatch(word) or _HEX.fullmatch(word):
         raise UsageError(f"{what}: a word of {len(word)} characters names no message")
     return word
 
 
 def data_word(words: Sequence[str]) -> str | None:
-    """The data as one text. Bytes are often written in groups, which a shell passes as separate words."""
+    """The data as one string, since a shell splits grouped bytes into separate arguments."""
     return " ".join(words) if words else None
 
 
@@ -91,13 +91,13 @@ def _version(word: str) -> int:
     try:
         return int(word)
     except ValueError:
-        # If the version was forgotten, this word is the data.
+        # If the version was omitted, this argument is the data.
         what = repr(word) if len(word) <= _MOST_QUOTED else f"(a word of {len(word)} characters)"
         raise UsageError(f"VERSION {what} is no number") from None
 
 
 def check_version(name: str, version: int, schemas: SchemaSet) -> None:
-    """Called before any input is read, so that nobody has to paste bytes to find out that the version is wrong."""
+    """Raise ``UsageError`` for an unsupported version, before the user has to paste any input."""
     valid = schemas.schema(name).valid_versions
     if version not in valid:
         raise UsageError(f"VERSION: {name} has the versions {valid}, not {version}")

@@ -1,4 +1,4 @@
-"""``kafkaproto tap``: stand between clients and a cluster, and tell of each request as it is answered."""
+"""``kafkaproto tap``: proxy between clients and a cluster, and print each request with its response."""
 
 from __future__ import annotations
 
@@ -47,6 +47,8 @@ def add_tap(parser: argparse.ArgumentParser) -> None:
 def _tap(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     import trio
 
+    # Freeing one large block makes glibc reuse memory for large frames, instead of mapping new pages for each.
+    bytes(16 * 2**20)
     listen, node = _address(arguments, "listen"), _address(arguments, "to")
     with _saving(arguments.save) as file:
         save = None if file is None else CaptureWriter(file)

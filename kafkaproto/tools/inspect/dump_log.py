@@ -1,14 +1,14 @@
 """``kafkaproto dump-log``: what is in log segments and snapshots, as text or JSON.
 
 The lines of text are those of Kafka 4.4's ``kafka-dump-log``, so that the two can be compared. The only addition is a
-marker at the end of the line, if a registration was marked by a decommission (D13). JSON has one object on each line: a
+marker at the end of the line, if a registration was marked by a decommission. JSON has one object on each line: a
 file, a batch, a record, an entry of an index, or the end of a file.
 
-Secrets are hidden unless ``--show-secrets`` is given (C8), and stderr says how many there are. If a segment is broken,
-stderr says whether a crash can leave it like that.
+Secrets are hidden unless ``--show-secrets`` is given, and counted on stderr. For a damaged segment, stderr reports
+whether a crash could be the cause.
 
-The exit code is 1 if a file can't be read or is broken, and stderr then says which file, where, and what is wrong. It
-is 2 for wrong arguments.
+The exit code is 1 for an unreadable or damaged file, with its name, position and error on stderr, and 2 for invalid
+arguments.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ _TOPIC_DECODERS = {
 
 
 def build_parser() -> argparse.ArgumentParser:
-    """The parser for the words of the command."""
+    """The command's argument parser."""
     parser = DiscreetParser(
         prog="kafkaproto dump-log", description="Show what is in log segments, snapshots and their indexes."
     )
@@ -114,7 +114,7 @@ def _dump_all(paths: Sequence[Path], options: argparse.Namespace) -> int:
 
 
 def _files(path: Path) -> Iterator[Path]:
-    """The file itself. For a folder, its snapshots and then its segments, in the order of their offsets."""
+    """The file itself. For a directory, its snapshots and then its segments, in the order of their offsets."""
     if not path.is_dir():
         yield path
         return
@@ -123,7 +123,7 @@ def _files(path: Path) -> Iterator[Path]:
 
 
 def _dump(path: Path, options: argparse.Namespace, codec: SchemaSet, output: Output) -> bool:
-    """Show one file. Returns whether something was wrong."""
+    """Dump one file. Returns whether it had errors."""
     try:
         if path.suffix in {INDEX_SUFFIX, TIME_INDEX_SUFFIX}:
             _dump_index(path, output)
@@ -198,7 +198,7 @@ def _dump_batches(path: Path, options: argparse.Namespace, codec: SchemaSet, out
 
 
 def _report_recovery(path: Path) -> None:
-    """Say whether a crash can leave the segment like that. A node that starts drops what a crash leaves."""
+    """Report whether a crash could have caused the damage, which a node then drops at startup."""
     try:
         found = recover_segment(path, truncate=False, legacy=True)
     except LogError as error:
@@ -210,7 +210,7 @@ def _report_recovery(path: Path) -> None:
 
 
 def _dump_records(batch: RecordBatch, renderer: Renderer, contents: bool, output: Output) -> Iterator[str]:
-    """Show the records of a batch. Yields what is wrong with them."""
+    """Dump the records of a batch. Yields their errors."""
     try:
         for message in batch.messages() if isinstance(batch, LegacyBatch) else (None,):
             for number, record in enumerate(message or batch):

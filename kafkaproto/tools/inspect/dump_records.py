@@ -1,4 +1,4 @@
-"""What a dump shows of one record: its metadata and its contents, in the words of Kafka's ``kafka-dump-log``."""
+"""Renders a record's metadata and content in the format of Kafka's ``kafka-dump-log``."""
 
 from __future__ import annotations
 
@@ -65,9 +65,9 @@ class RenderedRecord:
     """A record, and what to show of it.
 
     * ``sequence`` is -1 without a producer.
-    * ``control`` is what a control record says. It is shown together with the metadata.
-    * ``key`` and ``payload`` are texts, or ``None`` if there are none.
-    * ``data`` is what these texts stand for, as JSON.
+    * ``control`` is the content of a control record, shown with the metadata.
+    * ``key`` and ``payload`` are text, or ``None`` if absent.
+    * ``data`` is the same content as JSON.
     * ``marker`` is that of a decommissioned controller.
     """
 
@@ -96,7 +96,7 @@ class Renderer:
     def render(self, batch: RecordBatch, number: int, record: Record, *, contents: bool) -> RenderedRecord:
         """Render one record, with key and value only if ``contents`` is set.
 
-        If it can't be read, ``error`` says why.
+        If it can't be decoded, ``error`` has the reason.
         """
         sequence = -1
         if batch.base_sequence >= 0:
@@ -195,7 +195,7 @@ class Renderer:
         return hidden
 
     def _is_secret(self, value: bytes | None) -> bool:
-        """Whether these bytes are a metadata record with a secret, even if nobody said that the file has metadata."""
+        """Whether these bytes are a metadata record with a secret, even without the metadata decoder."""
         if value is None or not value.startswith(_METADATA_FRAME):
             return False
         codec = with_static_configs()

@@ -1,7 +1,7 @@
 """``kafkaproto``: the codec on the command line.
 
-The exit code is 2 for wrong arguments. It is 1 if the input or a source of definitions is wrong, or if two sets differ.
-An error is one line on stderr, which names the field and offset, the option, or the file.
+The exit code is 2 for invalid arguments, and 1 for invalid input or definitions, or if two sets differ. An error is one
+line on stderr, which names the field and offset, the option, or the file.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class _Parser(OneLineParser):
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the command, and return its exit code.
 
-    Raises ``SystemExit`` for help, and for arguments that argparse refuses.
+    Raises ``SystemExit`` for help, and for arguments that argparse rejects.
     """
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")  # input may hold characters that stdout cannot encode
@@ -74,7 +74,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser = build_parser()
     arguments, more = parser.parse_known_args(given)
     arguments.given = given
-    # argparse only takes words that stand together. Those after a later option are words as well.
+    # argparse collects only adjacent positional arguments, so add those after a later option.
     unknown = [word for word in more if word.startswith("-") and word != "-"]
     if unknown or (more and "words" not in arguments):
         parser.error(parser.unrecognized(unknown or more))
@@ -109,7 +109,7 @@ def _dump_log(words: Sequence[str], sources: Sequence[str], overlays: Sequence[s
 
 
 def build_parser() -> _Parser:
-    """The parser for the words of the command."""
+    """The command's argument parser."""
     parser = _Parser(prog=TOOL, description=_DESCRIPTION, epilog=_EXAMPLES)
     _add_sources(parser, "first_")
     commands = parser.add_subparsers(metavar="COMMAND", dest="name", required=True, parser_class=_Parser)
@@ -137,7 +137,7 @@ def build_parser() -> _Parser:
 
 
 def _add_sources(parser: argparse.ArgumentParser, prefix: str = "") -> None:
-    """Add ``--schemas`` and ``--overlay``, which may stand before or after the command's name."""
+    """Add ``--schemas`` and ``--overlay``, which may precede or follow the subcommand."""
     group = parser.add_argument_group("definitions")
     group.add_argument(
         "--schemas", dest=f"{prefix}schemas", action="append", default=[], metavar="PATH",

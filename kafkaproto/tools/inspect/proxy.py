@@ -1,7 +1,7 @@
-"""A tap: connections to nodes go through it, and each request on them is told with its answer.
+"""The proxy of ``kafkaproto tap``, which reports each request with its response.
 
-Answers name the nodes of the cluster. The tap listens for each of these too, and puts its own addresses into the
-answers, so that clients stay with it. What it can't read, as TLS, it hands on as it is.
+It listens for every node that a response names, and substitutes its own addresses so that clients keep using it.
+Traffic that it cannot read, such as TLS, is forwarded unchanged.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.removed_versions import schemas_for
 from kafkaproto.sets import SchemaSet
 
-_RECEIVE_BYTES, _MAX_RECEIVE_BYTES = 2**16, 2**22
+_RECEIVE_BYTES = 2**21
 _MAX_FRAME = 2**30
 """No frame is as long as this. Other protocols seem to have such."""
 
@@ -34,9 +34,9 @@ _MAX_FRAME = 2**30
 class Tap:
     """Listens in the nursery until that is cancelled.
 
-    * ``exchanged`` gets each request when its answer has come, or when none can come any more. The number in front is
-      the one that it has in the saved capture.
-    * ``note`` gets what else there is to say about a connection.
+    * ``exchanged`` gets each request once its response has arrived or no longer can, with its number in the saved
+      capture.
+    * ``note`` gets other messages about a connection.
     * ``asked`` is awaited with each request, which only then goes on to its node.
     * ``save`` writes all that was sent, with the addresses that the nodes really have.
     """
@@ -104,7 +104,7 @@ def _address(name: tuple[str, int]) -> Address:
 
 
 async def _resolved(node: Address) -> list[Address]:
-    """The addresses of IP that the node's name stands for, if it is known here."""
+    """The IP addresses of the node, if its name resolves."""
     try:
         found = await trio.socket.getaddrinfo(node.host, node.port, type=trio.socket.SOCK_STREAM)
     except OSError:
@@ -127,7 +127,7 @@ class _Connection:
             self._saved = tap.save.connection(dialogue.client, dialogue.server, time.time())
 
     async def run(self) -> None:
-        """Hand on what both sides send, until the server has ended the connection."""
+        """Forward both directions until the server closes the connection."""
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._pump_requests)
@@ -178,7 +178,7 @@ class _Connection:
     async def _pump_responses(self) -> None:
         chunks: list[bytes] = []
         missing = 0
-        while data := await self._server.receive_some(min(max(missing, _RECEIVE_BYTES), _MAX_RECEIVE_BYTES)):
+        while data := await self._server.receive_some(_RECEIVE_BYTES):
             self._sent(data, by_client=False)
             chunks.append(data)
             missing -= len(data)
@@ -229,7 +229,7 @@ class _Connection:
                 return
 
     async def _rewrite_addresses(self, exchange: Exchange, frame: bytes) -> bytes:
-        """The answer with the tap's own addresses for the nodes that it names."""
+        """The response with the tap's own addresses for the nodes that it names."""
         key, version = exchange.api_key, exchange.answered_version
         if key is None or version is None:
             return frame

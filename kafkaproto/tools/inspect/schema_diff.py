@@ -1,6 +1,6 @@
 """What differs between two sets of definitions, as far as it matters on the wire.
 
-Type, api key, versions and listeners of each message are compared, and the layout of each version that both sets have.
+Type, API key, versions and listeners of each message are compared, and the layout of each version that both sets have.
 A version that only the second set has is compared with the version before it in that set. Descriptions are not
 compared, and neither is what only the objects of this library have, such as fields that a version lacks.
 """
@@ -26,7 +26,7 @@ _FACTS_LEFT_OUT = ("name", "file")
 class FieldChange:
     """A field whose form differs in ``versions``. If one side does not have it, ``before`` or ``after`` is empty.
 
-    ``new`` says that only the second set has these versions. Each was then compared with the version before it.
+    ``new`` means that only the second set has these versions. Each was then compared with its predecessor.
     """
 
     path: str
@@ -82,7 +82,7 @@ class SetDiff:
 
 
 def compare(first: SchemaSet, second: SchemaSet) -> SetDiff:
-    """What differs between the sets. Raises ``SchemaError`` for a definition that is wrong."""
+    """The differences between the sets. Raises ``SchemaError`` for an invalid definition."""
     before, after = set(first.names), set(second.names)
     changed = (_compare(first.schema(name), second.schema(name)) for name in sorted(before & after))
     return SetDiff(

@@ -35,7 +35,7 @@ def table(heads: tuple[str, ...], rows: Iterable[tuple[str, ...]], styles: tuple
 
 
 def facts(schema: MessageSchema) -> dict[str, JsonValue]:
-    """What a definition says besides its fields."""
+    """A definition's properties other than its fields."""
     return {
         "name": schema.name,
         "type": schema.kind.value,

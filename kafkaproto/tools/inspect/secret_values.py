@@ -1,4 +1,4 @@
-"""How tools that show bytes deal with secrets (C8): an option shows them, and a line says how many were hidden."""
+"""The ``--show-secrets`` option, and the line that counts hidden values."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def add_show_secrets(parser: argparse.ArgumentParser) -> None:
 
 
 def report_hidden(tool: str, number: int) -> None:
-    """Say on stderr how many values were hidden, if any were."""
+    """Report the number of hidden values, if any, on stderr."""
     if number:
         sys.stdout.flush()
         print_error(tool, f"hidden: {number} {'value' if number == 1 else 'values'}; {_OPTION} shows them")

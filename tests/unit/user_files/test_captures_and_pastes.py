@@ -39,7 +39,7 @@ PASTES = [
 
 @pytest.mark.parametrize("paste", PASTES)
 def test_pastes(paste):
-    assert read_dump(paste) == [REQUEST]
+    assert read_dump(paste) == read_dump(paste.replace("\n", "\r")) == [REQUEST]
 
 
 def test_what_only_looks_like_a_comment():
