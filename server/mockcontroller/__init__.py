@@ -1,4 +1,4 @@
-"""A mock of Kafka's active KRaft controller, that real clients can be pointed at.
+"""A mock of Kafka's active KRaft controller, for real clients and real nodes.
 
 ``running(...)`` and ``arunning(...)`` start one inside a program, as a context manager for code without and with trio;
 ``running_cluster(...)`` and ``arunning_cluster(...)`` start several nodes of one quorum.  ``every_fault(...)``
@@ -46,8 +46,7 @@ __all__ = [*_HOMES]  # noqa: PLE0604
 
 
 def __getattr__(name: str) -> object:
-    # The pytest plugin lies in this package and is loaded by every run of pytest, so nothing is imported before it is
-    # used.
+    # Every pytest run loads the plugin from this package, so all imports are lazy.
     if name in _HOMES:
         from importlib import import_module
 

@@ -111,6 +111,7 @@ MODULES = {
     "mockcontroller.security.login": "mockcontroller.security.sasl_server",
     "mockcontroller.security.mechanisms": "mockcontroller.security.sasl_mechanisms",
     "mockcontroller.security.on_the_spot": "mockcontroller.security.auto_tls",
+    "mockcontroller.security.scram": "kafkaproto.protocol.scram",
     "mockcontroller.security.subjects": "mockcontroller.security.principal_mapping",
     "mockcontroller.security.tokens": "mockcontroller.security.oauth_tokens",
     "mockcontroller.self_registration": "mockcontroller.controller.self_registration",

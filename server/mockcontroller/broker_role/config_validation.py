@@ -1,11 +1,11 @@
-"""What a broker does with changes of configs: it checks them, and forwards those that it doesn't refuse.
+"""A broker validates config changes, and forwards the valid ones to the controller.
 
-A controller takes nearly every value for a broker's config. Only brokers know what they can change while they run.
-These are the checks of one resource, all of which answer INVALID_REQUEST (42):
+A controller accepts almost any broker config value, since only brokers know what is dynamically updatable. Each of
+these checks rejects a resource with INVALID_REQUEST (42):
 
-1. The resource or one of its configs is there twice, a value is null, or there is no such type of resources.
+1. A duplicate resource or config, a null value, or an unknown resource type.
 2. The resource is another broker.
-3. A broker's config gets a value that it can't have, or can't be changed while a broker runs, or not for all brokers.
+3. A broker config has an invalid value, is read-only, or cannot be a cluster default.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ def check_and_forward(
     check: Callable[[Resource, Any], Refusal | None],
     respond: Callable[[Iterable[Result]], Message],
 ) -> ControllerResult | ForwardedRequest:
-    """Forward the resources of the request for which ``check`` returns nothing. ``respond`` makes the whole answer."""
+    """Forward the resources for which ``check`` returns nothing. ``respond`` builds the whole response."""
     asked: list[Any] = context.request.body.resources  # type: ignore[attr-defined]
     resources = [Resource(entry.resource_type, entry.resource_name) for entry in asked]
     counts = Counter(resources)
@@ -79,7 +79,7 @@ def check_names(
 
 
 def check_broker(node: NodeState, resource: Resource, wanted: Callable[[], NewValues]) -> None:
-    """Raise ``ApiError`` for another broker, and for new values of its configs that it wouldn't take."""
+    """Raise ``ApiError`` for another broker, and for values that this broker would reject."""
     if resource.type != ConfigResourceType.BROKER:
         return
     if resource.name and whole_number(resource.name, 32) != node.node_id:

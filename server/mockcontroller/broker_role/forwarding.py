@@ -1,4 +1,4 @@
-"""What a broker leaves to the active controller: which requests, and as whom it asks."""
+"""The requests that a broker forwards to the active controller, and their principal."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ from mockcontroller.state.node import NodeState
 FORWARDED = frozenset(
     key for key, api in release_facts(RELEASES[-1]).apis.items() if api.forwardable and "broker" in api.listeners
 )
-"""The api keys. Those of the newest release hold for all: a patched node of an older one has key 94 too."""
+"""The forwarded API keys of the newest release. They apply to all releases, since patched ones have key 94 too."""
 
 
 def forward_to_leader(node: NodeState, context: RequestContext) -> ForwardedRequest:
-    """The handler of these apis at a broker's listener: the active controller answers."""
+    """The handler of forwarded APIs on a broker listener."""
     return ForwardedRequest(
         build_forwarded_request(context, context.request.body), lambda body, _: body, to_leader=True
     )
 
 
 def build_forwarded_request(context: RequestContext, body: Message, version: int | None = None) -> RequestContext:
-    """A request in the name of a broker's client. Without a version it is that of the client's own request."""
+    """A request on behalf of a broker's client. The version defaults to that of the client's request."""
     header = context.request.header
     key = body.schema().api_key
     assert key is not None

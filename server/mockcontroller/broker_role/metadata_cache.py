@@ -33,7 +33,7 @@ _ALL_ON_CLUSTER, _ALL_ON_TOPIC = (sum(1 << operation for operation in group) for
 
 
 def authorized_operations(node: NodeState, context: RequestContext, resource: AclPattern = CLUSTER) -> int:
-    """What the client may do: one bit for each operation, by its id. There is none if it may not even describe."""
+    """The client's authorized operations, as a bit per operation id. Zero without DESCRIBE permission."""
     if node.authorizer is None:
         return _ALL_ON_CLUSTER if resource == CLUSTER else _ALL_ON_TOPIC
     if not node.permits(context, AclOperation.DESCRIBE, resource, quietly=True):
@@ -50,7 +50,7 @@ def may_describe(node: NodeState, context: RequestContext, topic: str, *, quietl
 
 
 class Leader(NamedTuple):
-    """Who leads a partition, or why nobody does whom the client could reach."""
+    """A partition's leader, or the error if the client cannot reach one."""
 
     broker_id: int
     error_code: int
@@ -73,7 +73,7 @@ _intern_live_brokers = lru_cache(maxsize=64)(LiveBrokers)
 
 
 class MetadataCache:
-    """``brokers`` are those that are registered and have an address here, and ``alive`` those of them that serve."""
+    """``brokers`` are the registered brokers with an endpoint for this listener, and ``alive`` the unfenced ones."""
 
     def __init__(self, node: NodeState, context: RequestContext) -> None:
         self._node = node
@@ -86,7 +86,7 @@ class MetadataCache:
 
     @property
     def controller_id(self) -> int:
-        """The broker that clients are to ask for changes. Each of them would do, and no controller."""
+        """The broker reported as the controller. Any broker will do, since all of them forward."""
         return self._node.node_id if self._node.node_id in self.alive else next(iter(self.alive), NO_LEADER)
 
     def leader(self, partition: PartitionRecord) -> Leader:
@@ -103,9 +103,8 @@ class MetadataCache:
 def _endpoint(broker: BrokerRegistration, ours: Endpoint | None) -> Endpoint | None:
     """Where clients of one of our listeners reach the broker.
 
-    Whoever started a real broker need not know what the mock's listener is called. So if it has none of that name, its
-    first one with the same security protocol is taken. Nobody is told where a broker of a copied cluster was, as they
-    would write to that cluster.
+    A real broker without a listener of that name is reported with its first one of the same security protocol. Brokers
+    of a copied cluster are never reported, since clients would write to that cluster.
     """
     reached = [endpoint for endpoint in broker.endpoints if endpoint.host != LEFT_OUT_HOST]
     if ours is None:

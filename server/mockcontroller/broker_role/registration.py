@@ -1,13 +1,13 @@
-"""Makes nodes of the mock brokers of the cluster, as long as no real broker serves.
+"""Registers mock nodes as brokers while no real broker is unfenced.
 
 Clients ask brokers, so one that has only brokers' addresses needs at least one. A node with a broker's listener is one
 under its own id, as a node with both roles is: always unfenced, and without a data plane. It has one log directory.
 
-Once a real broker is unfenced, one batch gives it what only nodes of the mock have, and unregisters these nodes.
-Otherwise new partitions would be put on them, and producers and consumers would wait there for ever.
-When no real broker serves any more, they are brokers again.
+Once a real broker is unfenced, it takes over the replicas of the mock nodes, which are unregistered. Otherwise they
+would get new partitions, on which producers and consumers would wait forever. They register again when no real broker
+is left.
 
-A mock that was killed has left its registration behind. The next one knows it by its incarnation id, and takes it away.
+A killed mock leaves its registration in the log. The next one recognizes the incarnation id and removes it.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from mockcontroller.state.node import NodeState
 
 
 def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
-    """The next batch that is needed until the right nodes are brokers. There is none once they are."""
+    """The next batch that reconciles the broker registrations, if any is needed."""
     brokers = node.pending.brokers
     own = {broker_id for broker_id, broker in brokers.items() if node.is_own(broker)}
     real = [broker.broker_id for broker in brokers.values() if broker.broker_id not in own and _serves(broker)]
@@ -56,7 +56,7 @@ def _serves(broker: BrokerRegistration) -> bool:
 
 
 def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Iterator[Message]:
-    """What is missing until that node is an unfenced broker with these endpoints."""
+    """The next records needed to make that node an unfenced broker with these endpoints."""
     before = node.pending.brokers.get(broker_id)
     if before is None or before.is_copied or (node.is_own(before) and before.endpoints != endpoints):
         if before is not None:
@@ -87,7 +87,7 @@ def _unregistered(node: NodeState, broker_id: int) -> UnregisterBrokerRecord:
 
 
 def _handed_over(node: NodeState, own: set[int], real: Sequence[int]) -> Iterator[Message]:
-    """Real brokers get what only nodes of the mock have."""
+    """Move the replicas of mock nodes to real brokers."""
     owned = iter_partitions(node, lambda partition: not own.isdisjoint(partition.replicas))
     for number, found in enumerate(owned):
         if number == 5 * BATCH_SIZE:
@@ -102,7 +102,7 @@ def _handed_over(node: NodeState, own: set[int], real: Sequence[int]) -> Iterato
 def _moved(
     node: NodeState, found: TopicPartitionState, replicas: Sequence[int], alive: Collection[int]
 ) -> PartitionChangeRecord:
-    """The partition with other replicas. There was no message in it, so one that is alive is in sync."""
+    """The change to these replicas. The partition has no records, so any live replica is in sync."""
     topic_id, old = found
     isr = [replica for replica in old.isr if replica in replicas] or [
         replica for replica in replicas if replica in alive

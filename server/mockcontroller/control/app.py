@@ -51,28 +51,28 @@ _STATUS: Mapping[type[Exception], int] = {
     OptionError: 400,
     NotFoundError: 404,
     TimeoutError: 408,
-    # What can't be done now: an address that is taken, a folder that is in use, a node that runs already.
+    # Conflicts with the current state: an address or directory in use, a node that already runs.
     ListenError: 409,
     DirectoryError: 409,
     ClientError: 409,
     ValueError: 409,
 }
-"""The first class that fits counts."""
+"""The first matching class applies."""
 
 _READ: Mapping[object, Callable[[str], Any]] = {int: PARAMETERS["skip"].read, float: PARAMETERS["delay"].read}
-"""What reads the words of a path or query that aren't texts."""
+"""Parsers for path and query parameters that are not strings."""
 
 _log = logging.getLogger("mockcontroller.control")
 
 _http_log = logging.getLogger("mockcontroller.control.http")
-# The ready line says already where it listens.
+# The ready line already has the address.
 _http_log.setLevel(logging.WARNING)
 
 
 async def serve(
     clusters: Clusters, address: Address, token: str | None = None, *, task_status: trio.TaskStatus[str]
 ) -> None:
-    """Serve the control port until it is cancelled. ``task_status`` reports its URL, once it can be asked.
+    """Serve the control port until cancelled. ``task_status`` reports the URL once it accepts requests.
 
     Raises ``ListenError`` if the address can't be listened on.
     """
@@ -85,7 +85,7 @@ async def serve(
     task_status.started(f"http://{reached}")
     try:
         while True:
-            # A server takes its sockets along when it ends, so it gets copies.
+            # Hypercorn closes its sockets when it stops, so it gets duplicates.
             sockets = [
                 os.dup(socket.socket.fileno()) for socket in opened.sockets if isinstance(socket, trio.SocketListener)
             ]
@@ -100,7 +100,7 @@ async def serve(
 
 
 class _Page(StaticFiles):
-    """The page for people. It has no secrets, so everybody may load it; what it shows, it has to ask for."""
+    """The live page. Its files hold no secrets and need no token; the data that it requests does."""
 
     async def get_response(self, path: str, scope: MutableMapping[str, Any]) -> Response:
         response = await super().get_response(path, scope)
@@ -134,7 +134,7 @@ def _app(clusters: Clusters, guard: Guard) -> Starlette:
 
 
 async def _refused(_: Request, error: Exception) -> Response:
-    """The answer to a request that is wrong, or can't be served now."""
+    """The response to a request that is invalid or conflicts with the current state."""
     if isinstance(error, HTTPException):
         detail = (
             "unknown route; GET /openapi.json lists all routes" if error.status_code in (404, 405) else error.detail
@@ -145,12 +145,12 @@ async def _refused(_: Request, error: Exception) -> Response:
 
 
 async def _failed(_: Request, error: Exception) -> Response:
-    """The answer where the mock itself is wrong. Its log has the rest."""
+    """The response to an internal error. The log has the details."""
     return JSONResponse({"error": f"the mock failed: {type(error).__name__}"}, 500)
 
 
 async def _arguments(run: Callable[..., object], request: Request) -> dict[str, Any]:
-    """What the function is called with, by the names of its arguments."""
+    """The keyword arguments for a route's function."""
     types = {name: annotation for name, annotation in get_type_hints(run).items() if name not in ("clusters", "return")}
     said: dict[str, Any] = {**request.path_params}
     for name, value in request.query_params.multi_items():

@@ -1,9 +1,8 @@
-"""Who may ask the control port.
+"""Access control for the control port.
 
-A web page that is open in a developer's browser can send requests to ports of that machine. It could start clusters
-then, on the disk too. So a request has to name the port as its host, since a page that reaches it by another name does
-so by a trick (DNS rebinding). It must not come from another origin, and its body has to be ``application/json``, which
-no form of a page can send. From another machine only those may ask who have the token.
+Any web page in a developer's browser can send requests to local ports, and could start clusters that write to disk. So
+the Host header must name this port, which defeats DNS rebinding; cross-origin requests are rejected; and the body must
+be ``application/json``, which no HTML form can send. Remote clients need the token.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ def is_loopback(host: str) -> bool:
 
 
 class Guard:
-    """``address`` is that of the control port, and ``token`` what clients have to know, if there is one."""
+    """``address`` is the control port's, and ``token`` the bearer token, if any."""
 
     def __init__(self, address: Address, token: str | None) -> None:
         self._token = token

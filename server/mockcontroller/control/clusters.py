@@ -1,4 +1,4 @@
-"""The clusters of one process. Each runs by itself: one that fails takes no other along."""
+"""The clusters of one process. A failure in one does not affect the others."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class _Running(NamedTuple):
 
 
 class Clusters(Mapping[int, AsyncMockCluster]):
-    """By the ids that the process gives them: 1, 2 and so on. They run in that nursery."""
+    """Clusters by sequential number, from 1. They run in the given nursery."""
 
     def __init__(self, nursery: trio.Nursery, max_request_history: int = 0) -> None:
         self._max_request_history = max_request_history

@@ -1,7 +1,6 @@
-"""Everything that can be asked of the control port: one function for each request.
+"""The routes of the control port, one function each.
 
-The routes come from here, and so does the description for other languages (``openapi.json``, by ``make generate``). To
-add a request, write its function. Its docstring, the types of its arguments and what it returns are the description:
+``make generate`` derives ``openapi.json`` from each function's docstring, parameter types and return type:
 
 * ``number``, ``fault_id`` and ``node_id`` are in the path, where it has them;
 * ``body`` is the JSON object that is sent;
@@ -47,7 +46,7 @@ class NotFoundError(LookupError):
 
 
 class Operation(NamedTuple):
-    """A request: its method and path, the function that answers it, and the status that it has then."""
+    """A route: its method, path, function and success status."""
 
     method: str
     path: str
@@ -80,13 +79,13 @@ def _mock(clusters: Clusters, number: int) -> AsyncMockCluster:
 
 @_serves("GET", "/clusters")
 async def list_clusters(clusters: Clusters) -> list[ClusterShape]:
-    """All clusters that run."""
+    """List the running clusters."""
     return [cluster_shape(number, mock.cluster) for number, mock in clusters.items()]
 
 
 @_serves("POST", "/clusters", 201)
 async def make_cluster(clusters: Clusters, body: AnyOptions) -> ClusterShape:
-    """Start a cluster. The options are those of mock-controller, by their names in a program."""
+    """Start a cluster. The options are those of mock-controller, named by their Python keywords."""
     with name_keywords():
         number = await clusters.start(await plan_of_any(body))
     return cluster_shape(number, clusters[number].cluster)
@@ -94,7 +93,7 @@ async def make_cluster(clusters: Clusters, body: AnyOptions) -> ClusterShape:
 
 @_serves("GET", "/clusters/{number}")
 async def get_cluster(clusters: Clusters, number: int) -> ClusterShape:
-    """One cluster. Its node_id is that of the node that leads now, or -1."""
+    """Get a cluster. node_id is the current leader, or -1. evicted_requests counts those dropped from the history."""
     mock = _mock(clusters, number)
     shape = cluster_shape(number, mock.cluster)
     return {**shape, "evicted_requests": mock.received.evicted} if mock.received.evicted else shape
@@ -102,7 +101,7 @@ async def get_cluster(clusters: Clusters, number: int) -> ClusterShape:
 
 @_serves("DELETE", "/clusters/{number}", 204)
 async def end_cluster(clusters: Clusters, number: int) -> None:
-    """End a cluster."""
+    """Stop a cluster."""
     _mock(clusters, number)
     await clusters.end(number)
     # The process may have exempted the cluster's objects from garbage collection.
@@ -117,7 +116,7 @@ class ForkBody(TypedDict, total=False):
 
 @_serves("POST", "/clusters/{number}/fork", 201)
 async def fork_cluster(clusters: Clusters, number: int, body: ForkBody) -> ClusterShape:
-    """Start another cluster with the same nodes and the same state. Each may change then without the other."""
+    """Start an independent copy of the cluster, with the same nodes and state."""
     _mock(clusters, number)
     forked = await clusters.fork(number, **body)
     return cluster_shape(forked, clusters[forked].cluster)
@@ -125,7 +124,7 @@ async def fork_cluster(clusters: Clusters, number: int, body: ForkBody) -> Clust
 
 @_serves("POST", "/clusters/{number}/reset")
 async def reset_cluster(clusters: Clusters, number: int) -> ClusterShape:
-    """Begin anew with the state that the cluster had at its start, at the same addresses."""
+    """Restore the cluster's initial state, at the same addresses."""
     mock = _mock(clusters, number)
     await mock.reset()
     gc.unfreeze()
@@ -137,7 +136,7 @@ async def reset_cluster(clusters: Clusters, number: int) -> ClusterShape:
 
 @_serves("POST", "/clusters/{number}/nodes/{node_id}/elect")
 async def elect_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
-    """Let that node lead."""
+    """Make the node the leader."""
     mock = _mock(clusters, number)
     await mock.elect(node_id)
     return cluster_shape(number, mock.cluster)
@@ -145,7 +144,7 @@ async def elect_node(clusters: Clusters, number: int, node_id: int) -> ClusterSh
 
 @_serves("POST", "/clusters/{number}/nodes/{node_id}/kill")
 async def kill_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
-    """Let that node crash."""
+    """Crash the node."""
     mock = _mock(clusters, number)
     await mock.kill(node_id)
     return cluster_shape(number, mock.cluster)
@@ -153,7 +152,7 @@ async def kill_node(clusters: Clusters, number: int, node_id: int) -> ClusterSha
 
 @_serves("POST", "/clusters/{number}/nodes/{node_id}/start")
 async def start_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
-    """Start a node again that was killed, at its address."""
+    """Restart a killed node at its address."""
     mock = _mock(clusters, number)
     await mock.start(node_id)
     return cluster_shape(number, mock.cluster)
@@ -164,19 +163,19 @@ async def start_node(clusters: Clusters, number: int, node_id: int) -> ClusterSh
 
 @_serves("GET", "/clusters/{number}/faults")
 async def list_faults(clusters: Clusters, number: int) -> list[FaultShape]:
-    """The faults that requests may meet."""
+    """List the active faults."""
     return [fault_shape(fault) for fault in _mock(clusters, number).cluster.faults.values()]
 
 
 class FaultBody(FaultOptions, total=False):
-    """Which requests meet the fault, and what happens to them."""
+    """Which requests trigger the fault, and what it does."""
 
     api: str | int
 
 
 @_serves("POST", "/clusters/{number}/faults", 201)
 async def set_fault(clusters: Clusters, number: int, body: FaultBody) -> FaultShape:
-    """Have requests meet a fault."""
+    """Inject a fault."""
     mock = _mock(clusters, number)
     api = body.pop("api", None)
     return fault_shape(mock.cluster.faults[mock.fault(api, **cast(FaultOptions, body)).id])
@@ -191,7 +190,7 @@ def _fault(clusters: Clusters, number: int, fault_id: int) -> Any:
 
 @_serves("GET", "/clusters/{number}/faults/{fault_id}")
 async def get_fault(clusters: Clusters, number: int, fault_id: int, hits: int = 1, wait: float = 0) -> FaultShape:
-    """A fault. With wait, the answer comes once it has met so many hits, or after so many seconds with status 408."""
+    """Get a fault. With wait, block until it has triggered hits times, or return 408 after wait seconds."""
     fault = _fault(clusters, number, fault_id)
     if wait:
         await clusters[number].wait_for(lambda: fault.hits >= hits, timeout=wait)
@@ -200,7 +199,7 @@ async def get_fault(clusters: Clusters, number: int, fault_id: int, hits: int = 
 
 @_serves("POST", "/clusters/{number}/faults/{fault_id}/release")
 async def release_fault(clusters: Clusters, number: int, fault_id: int) -> FaultShape:
-    """Let the requests go on that a fault holds. Later ones aren't held any more."""
+    """Release the requests that a fault holds, and stop holding later ones."""
     fault = _fault(clusters, number, fault_id)
     fault.release()
     return fault_shape(fault)
@@ -208,11 +207,11 @@ async def release_fault(clusters: Clusters, number: int, fault_id: int) -> Fault
 
 @_serves("DELETE", "/clusters/{number}/faults/{fault_id}", 204)
 async def remove_fault(clusters: Clusters, number: int, fault_id: int) -> None:
-    """Remove a fault. The requests that it holds go on."""
+    """Remove a fault, and release the requests that it holds."""
     _fault(clusters, number, fault_id).remove()
 
 
-# -- What came, and what became of it
+# -- Requests, records and state
 
 
 async def _found(mock: AsyncMockCluster, find: Callable[[], Iterator[T]], wait: float, what: str) -> list[T]:
@@ -231,9 +230,9 @@ async def _found(mock: AsyncMockCluster, find: Callable[[], Iterator[T]], wait: 
 async def list_requests(
     clusters: Clusters, number: int, api: str | None = None, offset: int = 0, wait: float = 0
 ) -> list[RequestShape]:
-    """The requests that came, of one api or of all, from that offset on.
+    """List the received requests from an offset on, optionally of one API.
 
-    With wait, the answer comes as soon as there is one, or after so many seconds with status 408.
+    With wait, block until there is one, or return 408 after wait seconds.
     """
     mock = _mock(clusters, number)
     key = None if api is None else _api_key(api)
@@ -267,7 +266,7 @@ async def explain_request(clusters: Clusters, number: int, offset: int) -> Mappi
 
 @_serves("DELETE", "/clusters/{number}/requests", 204)
 async def forget_requests(clusters: Clusters, number: int) -> None:
-    """Forget the requests that came, so that wait is for new ones. The state stays."""
+    """Clear the request history, so that wait applies to new requests. The cluster state is kept."""
     _mock(clusters, number).clear()
 
 
@@ -279,9 +278,9 @@ async def list_records(
     offset: int = 0,
     wait: float = 0,
 ) -> list[RecordShape]:
-    """The committed records of the metadata log from that offset on, of one type, as RegisterControllerRecord, or all.
+    """List the committed metadata records from an offset on, optionally of one type.
 
-    With wait, the answer comes as soon as there is one, or after so many seconds with status 408.
+    With wait, block until there is one, or return 408 after wait seconds.
     """
     mock = _mock(clusters, number)
 

@@ -1,4 +1,4 @@
-"""The control port and the clusters behind it, as one thing that a process runs."""
+"""The control port and its clusters, as one service of a process."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class ControlService:
-    """It starts, tells what it is, and stops as a `Cluster` does.
+    """Starts, reports readiness and stops like a `Cluster`.
 
     ``plan`` is that of the first cluster, if there is one from the start.
     """
@@ -49,14 +49,14 @@ class ControlService:
             await serve(clusters, self._address, self._token, task_status=task_status)
 
     def stop(self) -> None:
-        """Serve no more. The clusters answer what has come to them, and end."""
+        """Stop serving. The clusters first respond to the requests that they have received."""
         self._serving.cancel()
         for mock in self._mocks():
             mock.cluster.stop()
 
     @property
     def ready_facts(self) -> dict[str, object]:
-        """What clients have to know, as the ready line says it."""
+        """The fields of the ready line."""
         first = self._mocks()[:1]
         return {**(first[0].cluster.ready_facts if first else {}), "control": self._url}
 

@@ -1,1 +1,1 @@
-"""The task that owns the log: it answers requests, has records committed, and takes part in elections."""
+"""The task that owns the log: it dispatches requests, commits records and takes part in elections."""

@@ -1,7 +1,7 @@
 """Fences brokers that have stopped sending heartbeats. Only the active controller does so.
 
-Other brokers then lead what such a broker has led. As in Kafka, one that was fenced before is recorded as fenced once
-more when its session ends, for example after it was stopped.
+Other brokers take over its partitions. As in Kafka, an already fenced broker gets another fencing record when its
+session expires, for example after a shutdown.
 """
 
 from __future__ import annotations
@@ -16,19 +16,19 @@ logger = logging.getLogger("mockcontroller.controller")
 
 
 class BrokerFencing:
-    """Has the brokers watched by ``watch``, which has to run."""
+    """Fences brokers while its ``watch`` runs."""
 
     def __init__(self, state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> None:
         self._state = state
         self.watch = Timer(task, self._seconds_left, lambda: self._fence_expired, lambda: state.is_active)
 
     def _seconds_left(self) -> float:
-        """How long it takes until the next session may be over."""
+        """The time until the next session can expire."""
         node = self._state
         left = node.sessions.seconds_left(node.pending.brokers, node.epoch)
         if left is None:
             return float("inf")
-        # When another node heard of brokers is not known here: what counts is the time from the change of leaders on.
+        # A follower sees no heartbeats. Sessions restart when it becomes the leader.
         return left if node.is_active else node.sessions.timeout_s
 
     async def _fence_expired(self) -> None:

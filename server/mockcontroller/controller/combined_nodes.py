@@ -1,7 +1,6 @@
-"""Has the nodes of the mock that are to be brokers registered as such, and taken away when real ones serve.
+"""Keeps the broker registrations of combined mock nodes up to date.
 
-``decisions/own_brokers`` says what has to be written. The active controller looks after each commit whether there is
-something.
+After each commit, the active controller writes what ``broker_role.registration`` returns.
 """
 
 from __future__ import annotations
@@ -18,11 +17,11 @@ from mockcontroller.state.raft import NotLeaderError, Raft
 
 RETRY_S = 0.1
 LEAVING_S = 2.0
-"""A node that ends doesn't wait longer for that commit."""
+"""How long a stopping node waits for its unregistration to commit."""
 
 
 class CombinedNodes:
-    """Of all nodes, that of the active controller acts."""
+    """Each node has one; only the active controller's writes."""
 
     def __init__(self, state: NodeState, task: EventQueue) -> None:
         self._state = state
@@ -30,11 +29,11 @@ class CombinedNodes:
         self._at_work = False
         self._is_broker = False
         self.hang_up: Callable[[], None] = lambda: None
-        """Ends the connections of clients. A broker that leaves does that, and so its clients look for another one."""
+        """Closes client connections when the node stops being a broker, so that clients find another one."""
         task.on_commit(self._look)
 
     async def settle(self) -> None:
-        """Return once the right nodes are brokers, or at once if nobody here leads."""
+        """Return once the registrations are reconciled, or at once without a local leader."""
         self._at_work = True
         try:
             await reconcile(self._state.raft)
@@ -52,14 +51,14 @@ class CombinedNodes:
 
 
 async def unregister_brokers(raft: Raft) -> None:
-    """Let no node here be a broker any more, before they end. A registration that is left behind blocks upgrades."""
+    """Unregister all local brokers before they stop, since a stale registration blocks upgrades."""
     raft.brokers.clear()
     with trio.move_on_after(LEAVING_S):
         await reconcile(raft)
 
 
 def unregister_brokers_now(node: NodeState) -> None:
-    """The same for nodes that were cancelled: only the log is told, of which the next start reads."""
+    """The same for cancelled nodes: only the log is written, for the next start."""
     node.raft.brokers.clear()
     while drafts := build_next_batch(node):
         for draft in drafts:

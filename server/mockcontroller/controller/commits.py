@@ -1,10 +1,9 @@
-"""Has records committed, and calls whoever waits for that.
+"""The commit pipeline: appends records, commits them and notifies waiters.
 
-A committer stands for the leader itself and the voters that are only played: it acknowledges records for them. It sees
-only offsets. Without a committer, records are acknowledged as soon as they are written. With a ``HeldCommitter`` a test
-says when they are. They are committed then, unless a majority needs voters that really fetch the log.
+A committer acknowledges offsets for the leader and the simulated voters. Without one, records are acknowledged when
+written; with a ``HeldCommitter``, when a test decides. They are then committed, unless the majority needs real voters.
 
-Nodes that fetch are sent only what is acknowledged. So they never get records that a failed commit takes back.
+Only acknowledged records are replicated, so a follower never gets records that a failed commit rolls back.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ logger = logging.getLogger("mockcontroller.controller")
 
 
 class _Waiting(NamedTuple):
-    """What to do once ``end_offset`` is committed, and what to do if it never will be."""
+    """Callbacks for when ``end_offset`` is committed, or lost."""
 
     end_offset: int
     committed: Callable[[], None]
@@ -36,10 +35,9 @@ class _Waiting(NamedTuple):
 
 
 class CommitPipeline:
-    """Changes the quorum's log together with the two images of ``state``, and knows who waits for a commit.
+    """Updates the quorum's log and both images of ``state``, and tracks the waiters for each commit.
 
-    Nothing here waits but the committer, if there is one. After a commit the other nodes of the quorum hear of it
-    first, then the functions that were given to ``Task.on_commit``, and last whoever waits for an answer.
+    A commit notifies the other nodes first, then the ``EventQueue.on_commit`` callbacks, then waiting requests.
     """
 
     def __init__(self, state: NodeState, task: EventQueue) -> None:
@@ -48,15 +46,15 @@ class CommitPipeline:
         self._task = task
         self._committer: Committer | None = None
         self._waiting: deque[_Waiting] = deque()
-        # Grows each time leadership is lost. What a committer says about an earlier term no longer counts.
+        # Incremented when leadership is lost. Commit results of an earlier term are ignored.
         self._term = 0
         self._to_commit = trio.Event()
         self._commit_scope = trio.CancelScope()
 
     def commit_by(self, committer: Committer, commit_failed: Callable[[], None]) -> None:
-        """Have that committer say from now on when records are committed.
+        """Use this committer from now on.
 
-        If it refuses, ``commit_failed`` is called in the controller's task. It must call ``roll_back``.
+        If it fails, ``commit_failed`` is called in the controller's task and must call ``roll_back``.
         """
         if self._committer is None:
             self._task.start_soon(partial(self._run, commit_failed))
@@ -72,7 +70,7 @@ class CommitPipeline:
             await self._to_commit.wait()
             self._to_commit = trio.Event()
             term, end_offset = self._term, self.log.end_offset
-            # If nobody waits, this node has lost leadership. What the log has now is for another leader to commit.
+            # Without waiters this node has lost leadership, and the log's tail is another leader's to commit.
             if not self._waiting or end_offset == self._state.committed.end_offset:
                 continue
             with trio.CancelScope() as self._commit_scope:
@@ -104,7 +102,7 @@ class CommitPipeline:
         return base_offset
 
     def commit(self, committed: Callable[[], None] = lambda: None, lost: Callable[[], None] = lambda: None) -> None:
-        """Have everything in the log committed, and call ``committed`` then, which may be at once.
+        """Commit the whole log, then call ``committed``, possibly at once.
 
         If leadership is lost before, ``lost`` is called instead.
         """
@@ -115,7 +113,7 @@ class CommitPipeline:
             self._to_commit.set()
 
     def roll_back(self) -> None:
-        """Drop everything that isn't committed, and tell whoever waited for it."""
+        """Drop the uncommitted records and notify their waiters."""
         self._term += 1
         self._commit_scope.cancel()
         self._state.raft.acknowledged_end = self._state.committed.end_offset
@@ -145,7 +143,7 @@ class CommitPipeline:
             self._advance(end_offset)
         else:
             self.count_acknowledged()
-            # Those that the majority waits for have to fetch it.
+            # Wake the real voters, whose fetches the majority needs.
             raft.grew()
 
     def _advance(self, high_watermark: int) -> None:

@@ -1,24 +1,21 @@
-"""The controller of a node: one task that owns the log and answers requests from a queue.
+"""The controller of a node: one task that owns the log and handles requests from a queue.
 
-The task keeps two images of what the log says. The *pending* image has everything that is written, and write handlers
-decide on it. The *committed* image ends at the high watermark, and read handlers look at it (U1).
+It keeps two images. The *pending* image includes uncommitted records, and write handlers decide on it. The *committed*
+image ends at the high watermark, and read handlers use it.
 
-The answer to a write leaves once its records are committed. If it wrote none, it leaves once everything is committed
-that the decision was based on. Other requests are answered meanwhile. It is the connection that keeps the requests of
-one client in order.
+The response to a write is sent once its records, and those its decision was based on, are committed. Other requests are
+handled meanwhile; each connection keeps its own requests in order.
 
-If a commit fails or leadership is lost, the uncommitted records are dropped, the pending image becomes equal to the
-committed one, and everybody who waited gets NOT_CONTROLLER (41). After a failed commit the controller leads again at
-once, in a new epoch.
+If a commit fails or leadership is lost, uncommitted records are dropped from the log and the pending image, and waiting
+requests get NOT_CONTROLLER (41). After a failed commit the controller leads again at once, in a new epoch.
 
-Several controllers make a quorum by sharing a ``Raft``. The followers' two images are equal, and they answer writes
-with 41.
+Controllers form a quorum by sharing a ``Raft``. A follower's images are equal, and it rejects writes.
 
-Before ``register_self``, and as long as there has never been a majority of the voters, the node has no log and no
-leader. It then answers as a real node does in that state: DescribeCluster with 35, and writes with 41.
+Before ``register_self``, and until the first majority, the node has no log and no leader. Like a real node, it then
+rejects DescribeCluster with UNSUPPORTED_VERSION (35) and writes with NOT_CONTROLLER (41).
 
-A real leader writes a NoOpRecord every 500 ms, which shows how far its followers lag behind. This one doesn't, or the
-log of an idle mock would grow for ever. So offsets are lower than on a real node that has been up for long.
+A real leader writes a NoOpRecord every 500 ms. The mock does not, since an idle mock's log would grow forever, so its
+offsets are lower than a real node's.
 """
 
 from __future__ import annotations
@@ -44,6 +41,7 @@ from mockcontroller.state.node import ApiVersionsProbe, NodeState, RequestSender
 from mockcontroller.state.raft import NO_LEADER, Raft
 
 if TYPE_CHECKING:
+    from kafkaproto.protocol.scram import ScramKeys
     from kafkaproto.sets import SchemaSet
     from mockcontroller.controller.combined_nodes import CombinedNodes
     from mockcontroller.controller.dispatcher import RequestDispatcher
@@ -51,19 +49,18 @@ if TYPE_CHECKING:
     from mockcontroller.metadata.registrations import Endpoint
     from mockcontroller.options.listeners import ListenerKind
     from mockcontroller.security import Authorizer
-    from mockcontroller.security.scram import ScramKeys
     from mockcontroller.state.committer import Committer
 
 
 class Controller:
-    """Run it once, then have `answer` answer requests of any number of tasks.
+    """Call `run` once; any number of tasks may then submit requests to `answer`.
 
     * ``clock`` gives seconds since 1970.
     * ``random`` makes the cluster id (if the config has none), the incarnation id and directory ids, in this order.
     * ``committer`` decides when records are committed. Without one they are committed at once.
-    * ``authorizer`` decides who may do what. Without one the config says who decides.
-    * ``is_connected`` tells whether a node looks alive from here (D3).
-    * ``dial`` reaches nodes that are to become voters, and ``ask`` voters elsewhere. Without them none can be reached.
+    * ``authorizer`` overrides the authorizer of the config.
+    * ``is_connected`` reports whether a node appears to be alive.
+    * ``dial`` probes prospective voters, and ``ask`` sends requests to remote voters.
     * ``raft`` is the quorum. Without one the node gets a quorum of its own.
     """
 
@@ -112,7 +109,7 @@ class Controller:
             self._own_brokers = CombinedNodes(self._state, self._task)
         self._answering: RequestDispatcher | None = None
 
-    # -- what it is
+    # -- Properties
 
     @property
     def config(self) -> NodeConfig:
@@ -129,17 +126,15 @@ class Controller:
         return self._state.gates
 
     def check_of(self, api_key: int, listener: ListenerKind = "controller") -> RequestCheck | None:
-        """The check that may refuse a request of that api before it is handled, if the api's handler for that kind of
-        listener has one.
-        """
+        """The handler's check that can reject a request before it is dispatched, if it has one."""
         from mockcontroller.handlers.registry import handler_of
 
         handler = handler_of(api_key, listener)
         return None if handler is None else handler.refuses_at_once
 
     def scram_keys(self, user: str, mechanism: int) -> ScramKeys | None:
-        """What the log has in place of a user's password."""
-        from mockcontroller.security.scram import ScramKeys
+        """The user's stored SCRAM credential."""
+        from kafkaproto.protocol.scram import ScramKeys
 
         found: Any = self._state.committed.credentials.get((user, mechanism))
         return None if found is None else ScramKeys(*(getattr(found, name) for name in ScramKeys._fields))
@@ -154,24 +149,24 @@ class Controller:
 
     @property
     def state(self) -> NodeState:
-        """Images, leadership and everything else that handlers see. Look at it, but don't change it."""
+        """The images, leadership and everything else that handlers see. Read-only."""
         return self._state
 
     @property
     def log(self) -> InMemoryLog:
-        """Look at it, but don't change it."""
+        """The metadata log. Read-only."""
         return self._pipeline.log
 
     def committed_batches(self) -> Sequence[Batch]:
         """The log from its start to the high watermark."""
         return self.log.between(0, self._state.committed.end_offset)
 
-    # -- what others ask of it
+    # -- Operations
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Answer requests until cancelled. ``nursery.start(run)`` returns as soon as requests may come.
+        """Handle requests until cancelled. ``nursery.start(run)`` returns once requests are accepted.
 
-        Whoever still waits at the end gets ``trio.ClosedResourceError``.
+        Callers that are still waiting at the end get ``trio.ClosedResourceError``.
         """
 
         def begin() -> None:
@@ -188,47 +183,45 @@ class Controller:
             self._state.raft.leave(self._leadership)
 
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
-        """Answer one request without waiting.
+        """Handle one request without blocking.
 
-        Returns the answer if it may leave now. Otherwise returns what has to be awaited for it, at once; that
-        raises ``trio.ClosedResourceError`` if ``run`` ends first. Whoever has many requests answered in a row must let
-        other tasks run in between.
+        Returns the response, or an awaitable for it, which must be awaited at once and raises
+        ``trio.ClosedResourceError`` if ``run`` ends first. A caller with many requests must yield between them.
         """
         answering = self._answering or self._begin_answering()
         if not self._task.idle:
             return self._task.ask(partial(answering.answer_to, context))
-        # The controller's task has nothing to do, so its work may be done here: see ``task``.
+        # The controller's task is idle, so its work may run here: see ``event_queue``.
         answer = answering.answer(context)
         if not isinstance(answer, Promise):
             return answer
         return answer.result if answer.settled else self._task.wait(answer)
 
     async def register_self(self, *endpoints: Endpoint) -> None:
-        """Commit the node's own registration, with the addresses that clients are told of its controller listeners.
+        """Commit the node's own registration, with its advertised controller endpoints.
 
         Other nodes of the quorum use the first of them.
 
-        The first node of a quorum starts the log.  Below metadata.version 15 there is no registration to write.  Where
-        nobody can lead it returns at once, and the node registers as soon as somebody does.
+        The first node of a quorum starts the log. Below metadata.version 15 there is no registration. Without a leader
+        this returns at once, and the node registers when there is one.
         """
         await self._registration.register(endpoints)
 
     def commit_by(self, committer: Committer) -> None:
-        """Have that committer say from now on when records are committed. Without one they are committed at once."""
+        """Use this committer from now on. Without one, records are committed at once."""
         self._pipeline.commit_by(committer, self._leadership.commit_failed)
 
     async def register_brokers(self, hang_up: Callable[[], None] = lambda: None) -> None:
         """Return once the nodes of ``Raft.brokers`` are registered as brokers, unless a real one serves.
 
-        Where nobody leads it returns at once, and they register as soon as somebody does. ``hang_up`` is called
-        whenever this node is no broker any more.
+        Without a leader this returns at once. ``hang_up`` is called whenever this node stops being a broker.
         """
         if self._own_brokers is not None:
             self._own_brokers.hang_up = hang_up
             await self._own_brokers.settle()
 
     async def append(self, *drafts: PendingBatch) -> int:
-        """Write batches that no request asked for. Returns the base offset of the first, after their commit.
+        """Write batches outside any request. Returns the first one's base offset after the commit.
 
         Raises ``NotLeaderError`` if the node is not active, or stops being active before the commit.
         """
@@ -237,13 +230,12 @@ class Controller:
     async def lead(self) -> None:
         """Lead in a new epoch. May be called only after ``register_self``.
 
-        Returns as well where another node of the quorum came in between, or where this one may not lead or has no
-        majority: who leads is to be looked at.
+        Also returns if another node was elected first, or this one cannot lead, so check the leader afterwards.
         """
         await self._task.ask(self._leadership.want)
 
     def resign(self, leader_id: int = NO_LEADER) -> None:
-        """Hear of a new epoch, in which that node leads or nobody knows yet who does; stay without until ``lead``.
+        """Begin a new epoch with another leader or none, and stay a follower until ``lead``.
 
         ``leader_id`` is the node that leads instead. Requests that come afterwards see it.
         """

@@ -1,9 +1,8 @@
-"""Answers a request: checks who may send it, calls the handler, and writes the records of its outcome.
+"""Dispatches a request: authorizes it, calls its handler and writes the resulting records.
 
-Nothing in here waits. The controller's task calls it, or another task that finds that one idle (see ``task``).
+It runs in the controller's task, or in another one while that is idle (see ``event_queue``).
 
-The module is imported at the first request. It needs the handlers, the api keys and the error codes, and a node that
-was only started needs none of them.
+The module is imported at the first request, to keep handlers and error codes out of start-up.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ logger = logging.getLogger("mockcontroller.controller")
 
 
 class _Inner(Promise[Reply]):
-    """Keeps another promise, with what it makes of its own value."""
+    """Resolves the outer promise with the wrapped response."""
 
     __slots__ = ("_outer", "outer_of")
 
@@ -59,15 +58,15 @@ class RequestDispatcher:
         self._pipeline = pipeline
 
     def answer_to(self, context: RequestContext, promise: Promise[Reply]) -> None:
-        """Keep the promise with the answer, as soon as that may leave."""
+        """Resolve the promise with the response once it may be sent."""
         answer = self.answer(context, promise)
         if isinstance(answer, Reply):
             promise.keep(answer)
 
     def answer(self, context: RequestContext, promise: Promise[Reply] | None = None) -> Reply | Promise[Reply]:
-        """The answer, or a promise of it if it may not leave yet. Raises nothing.
+        """The response, or a promise of it if it must wait. Never raises.
 
-        If somebody waits for a promise already, it is given as ``promise``, and that one is returned.
+        If the caller already has a ``promise``, that one is used.
         """
         state = self._state
         try:

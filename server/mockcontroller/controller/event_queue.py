@@ -1,9 +1,9 @@
-"""The controller's task, which calls the functions that others put into its queue, one after the other.
+"""The controller's event queue: one task calls the queued functions in order.
 
-None of these functions waits. So each finds what the task owns just as the one before left it.
+No event blocks, so each sees the state exactly as the previous one left it.
 
-Trio runs one task at a time, and changes to another only where a task waits. So a task that finds the controller's task
-``idle`` may call a function itself instead of putting it into the queue. The effect and the order are the same.
+Trio switches tasks only at checkpoints, so a task that finds the queue ``idle`` may run an event itself, with the same
+effect and order.
 """
 
 from __future__ import annotations
@@ -26,9 +26,7 @@ Work = Callable[[], Awaitable[None]]
 
 
 class EventQueue:
-    """`run` may be called once. The queue needs no limit, because whoever puts a function there waits for its
-    outcome.
-    """
+    """Call `run` once. The queue needs no bound, because each producer waits for its event's result."""
 
     def __init__(self) -> None:
         self.idle = False
@@ -43,8 +41,7 @@ class EventQueue:
     async def run(self, begin: Callable[[], None]) -> None:
         """Call ``begin``, and then the functions in the queue, until cancelled. Other tasks have a turn before each.
 
-        Functions that are still in the queue at the end are never called. Whoever waits for one gets
-        ``trio.ClosedResourceError``.
+        Events still queued at the end never run, and their waiters get ``trio.ClosedResourceError``.
         """
         try:
             async with trio.open_nursery() as self._nursery:
@@ -62,10 +59,10 @@ class EventQueue:
             for promise in self._unkept:
                 promise.fail(trio.ClosedResourceError(ENDED))
 
-    # -- in the task
+    # -- Events
 
     def put(self, event: Callable[[], None]) -> None:
-        """Have a function called after all that are in the queue. Raises ``trio.ClosedResourceError`` after the end."""
+        """Append an event. Raises ``trio.ClosedResourceError`` after the queue has stopped."""
         if self._ended:
             raise trio.ClosedResourceError(ENDED)
         self.idle = False
@@ -80,7 +77,7 @@ class EventQueue:
         await done.wait()
 
     async def ask(self, event: Callable[[Promise[V]], None]) -> V:
-        """Put a function into the queue that gets a new promise. Returns the value that the promise is kept with."""
+        """Append an event that receives a new promise, and return that promise's result."""
         promise: Promise[V] = Promise()
         self.put(partial(event, promise))
         return await self.wait(promise)
@@ -102,17 +99,17 @@ class EventQueue:
 
         self.start_soon(wait)
 
-    # -- beside it
+    # -- Background tasks
 
     def start_soon(self, function: Callable[[], Awaitable[None]]) -> None:
-        """Run a function beside this task, until that ends at the latest. Does nothing if it has ended."""
+        """Run a background task until the queue stops. Does nothing after that."""
         if self._nursery is not None:
             self._nursery.start_soon(function)
 
-    # -- after a commit
+    # -- Commit callbacks
 
     def on_commit(self, callback: Callable[[], None]) -> None:
-        """Have a function called after each commit, after those that were registered before."""
+        """Register a callback for each commit. Callbacks run in registration order."""
         self._on_commit.append(callback)
 
     def committed(self) -> None:
@@ -122,12 +119,11 @@ class EventQueue:
 
 
 class Timer:
-    """Calls a function in the task whenever its time has come.
+    """Queues ``act`` whenever its deadline has passed.
 
-    ``seconds_left`` says how long it takes until ``act`` may have to be called: 0 is now, and infinity never.
+    ``seconds_left`` returns the time until the deadline: 0 is now, and infinity never.
 
-    It is asked again after each commit. So while there is nothing to watch, nothing is timed, and an idle mock does not
-    wake up.
+    It is evaluated again after each commit, so an idle mock without a deadline never wakes up.
     """
 
     def __init__(

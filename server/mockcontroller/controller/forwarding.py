@@ -1,6 +1,4 @@
-"""Asks the active controller on behalf of a broker's client, as a broker does: the client never hears that another node
-leads, or that nobody does yet.
-"""
+"""Sends a forwarded request to the active controller. Like a broker, it hides leader changes from the client."""
 
 from __future__ import annotations
 
@@ -22,18 +20,18 @@ if TYPE_CHECKING:
     from mockcontroller.state.node import NodeState
 
 TIMEOUT_S = 60.0
-"""So long a broker looks for the active controller, whatever time-out the request names."""
+"""How long a broker retries, whatever the request's own timeout."""
 RETRY_S = 0.05
 ANSWER_TIMEOUT_S = 30.0
 
 
 def is_not_leader_response(reply: Reply) -> bool:
-    """Whether the node that answered isn't the active controller, or stopped being it before the commit."""
+    """Whether the responding node is not the active controller, or lost leadership before the commit."""
     return ErrorCode.NOT_CONTROLLER in errors_of(reply.body)
 
 
 async def send_to_leader(node: NodeState, context: RequestContext) -> Reply:
-    """The answer of the active controller, or REQUEST_TIMED_OUT (7) if there is none for a minute."""
+    """The response of the active controller, or REQUEST_TIMED_OUT (7) if there is none for a minute."""
     with trio.move_on_after(TIMEOUT_S):
         while True:
             reply = await _asked_once(node, context)
@@ -49,7 +47,7 @@ async def _asked_once(node: NodeState, context: RequestContext) -> Reply | None:
     leader = node.raft.leader
     if leader is None:
         return await _asked_elsewhere(node, context)
-    # It may end meanwhile.
+    # The leader may stop meanwhile.
     with suppress(trio.ClosedResourceError):
         found = leader.answer(context)
         return found if isinstance(found, Reply) else await found
@@ -57,7 +55,7 @@ async def _asked_once(node: NodeState, context: RequestContext) -> Reply | None:
 
 
 async def _asked_elsewhere(node: NodeState, context: RequestContext) -> Reply | None:
-    """Ask a real controller, which leads, by an Envelope (58), the way brokers ask the mock."""
+    """Forward the request to a real leader in an Envelope (58)."""
     address, codec = node.leader_address, node.schema_set
     if address is None or node.ask is None:
         return None

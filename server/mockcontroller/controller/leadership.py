@@ -39,7 +39,7 @@ ELECTION_BACKOFF_MAX_S = 1.0
 """The default of controller.quorum.election.backoff.max.ms."""
 
 ELECTION_S = 0.2
-"""How long nobody is known to lead after a leader died. Real nodes took 0.1 to 0.9 s (kafka-behaviour, §8)."""
+"""How long an election takes after a leader died. Real nodes took 0.1 to 0.9 s (kafka-behaviour, §8)."""
 
 RESIGNATION_DELAY_S = 0.5
 """How long a leader stays active after the commit that removed it from the voters. Real leaders resign after some
@@ -47,7 +47,7 @@ milliseconds, and the next request mostly still finds them active. Here it alway
 """
 
 UNKNOWN_ADDRESS = ("127.0.0.1", 1)
-"""The address that is told for configured voters that neither run nor are registered."""
+"""The address reported for configured voters that neither run nor are registered."""
 
 logger = logging.getLogger("mockcontroller.controller")
 
@@ -73,7 +73,7 @@ class Leadership:
         self._quorum_check: QuorumCheck | None = None
         task.on_commit(self._resign_if_removed)
 
-    # -- what its quorum asks of it: see ``raft.Member``
+    # -- The ``raft.Member`` protocol
 
     @property
     def node_id(self) -> int:
@@ -84,7 +84,7 @@ class Leadership:
         return self._state.voter_ids
 
     def lost_broker(self) -> None:
-        # What is timed is looked at after each commit, and now too.
+        # Timers are re-evaluated by the commit callbacks.
         self._task.put(self._task.committed)
 
     def step_down(self) -> None:
@@ -94,7 +94,7 @@ class Leadership:
     def follow(self, leader_id: int, epoch: int) -> None:
         self._state.leader_id, self._state.epoch = leader_id, epoch
         if leader_id != self.node_id:
-            # Whoever waits for this node to lead looks who does instead.
+            # Callers waiting for this node to lead must check the leader themselves.
             self._keep_promises()
 
     def miss_leader(self) -> None:
@@ -154,7 +154,7 @@ class Leadership:
         self._pipeline.commit(self._activate)
 
     def _elected(self, epoch: int) -> None:
-        """Voters elsewhere have elected this node. That is worth nothing if somebody leads in such an epoch by now."""
+        """Remote voters elected this node. The result is stale if that epoch or a later one already has a leader."""
         if self._state.raft.leader is None and self._state.raft.epoch < epoch:
             self._begin_epoch(epoch)
 
@@ -164,10 +164,10 @@ class Leadership:
     async def write(self, decide: Callable[[NodeState], Sequence[PendingBatch]]) -> int:
         return await self._task.ask(partial(self._write, decide))
 
-    # -- what the controller asks of it
+    # -- Called by the controller
 
     def find_leader(self, promise: Promise[None]) -> None:
-        """Lead, where no other node here does and this one may; the promise is kept once it is known who leads."""
+        """Lead if this node can and no local node does. The promise resolves once the leader is known."""
         node = self._state
         # The voters of a static quorum are known without the log.
         if not node.config.dynamic and not node.configured_voters:
@@ -178,7 +178,7 @@ class Leadership:
             promise.keep(None)
 
     def want(self, promise: Promise[None]) -> None:
-        """Lead; the promise is kept once active, or once it is known that another node leads, or nobody."""
+        """Try to lead. The promise resolves once this node is active, or is known not to lead."""
         if self._state.is_active:
             promise.keep(None)
             return
@@ -216,7 +216,7 @@ class Leadership:
         delay = min(ELECTION_BACKOFF_MAX_S, ELECTION_BACKOFF_S * 2.0 ** min(self._failed_elections, 16))
         self._task.later(delay, again)
 
-    # -- inside
+    # -- Internals
 
     def _ensure_campaign(self) -> QuorumElection:
         if self._campaign is None:
@@ -284,12 +284,12 @@ class Leadership:
         node.is_active = True
         self._failed_elections = 0
         if node.pending.in_transaction:
-            # The leader that began the transaction is gone, so nobody else will end it.
+            # The leader that began the transaction is gone, so it must be aborted.
             self._pipeline.append([PendingBatch.data(messages.AbortTransactionRecord(reason="a new leader begins"))])
         if node.pending.features.metadata_version is None:
             self._pipeline.append(self._first_boot())
         if node.node_id in node.pending.brokers and node.node_id not in node.raft.brokers:
-            # It may be what a mock left behind that was killed.
+            # It may be the stale registration of a killed mock.
             from mockcontroller.broker_role.registration import build_next_batch
 
             while drafts := build_next_batch(node):
@@ -304,8 +304,7 @@ class Leadership:
     def _voters_where_they_are(self) -> tuple[Voter, ...]:
         """The voters of the log, with the addresses of those that run here now.
 
-        A restart may have moved them, and a copied log has none.  Brokers look for the leader where the log says, not
-        where their fetches are answered.
+        A restart may have moved them, and a copied log has none. Brokers find the leader by the addresses in the log.
         """
         node = self._state
         name = node.config.listener_name

@@ -1,9 +1,7 @@
-"""Elections that the active controller holds without being asked.
+"""Periodic partition leader elections on the active controller.
 
-* Every leader.imbalance.check.interval.seconds it gives leadership back to first replicas that can have it, unless
-  auto.leader.rebalance.enable is false.
-* Every unclean.leader.election.interval.ms it elects a leader where there is none, for topics that may lose messages:
-  those with unclean.leader.election.enable.
+* Preferred elections run every leader.imbalance.check.interval.seconds, if auto.leader.rebalance.enable is true.
+* Unclean elections run every unclean.leader.election.interval.ms, for topics with unclean.leader.election.enable.
 """
 
 from __future__ import annotations
@@ -57,7 +55,7 @@ class PeriodicElection:
 
 
 def create_periodic_elections(state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> list[PeriodicElection]:
-    """Those that the node's options ask for."""
+    """The elections that the node's options enable."""
     values = state.config.values
     unclean_s = values["unclean_leader_election_interval_ms"] / 1000
     found = [PeriodicElection(state, task, pipeline, unclean_s, _unclean)]

@@ -10,14 +10,14 @@ V = TypeVar("V")
 
 
 class Promise(Generic[V]):
-    """Is kept or failed once. What comes after that is ignored."""
+    """Resolves or fails once; later attempts are ignored."""
 
     __slots__ = ("_done", "_error", "_value", "settled")
 
     def __init__(self) -> None:
         self.settled = False
-        """Whether it was kept or failed."""
-        # Most promises are kept before anybody waits, and never need one.
+        """Whether it has resolved or failed."""
+        # Most promises resolve before they are awaited, and never need an event.
         self._done: trio.Event | None = None
         self._value: V | None = None
         self._error: Exception | None = None

@@ -1,7 +1,7 @@
-"""Has a leader resign when the voters that really run are gone, and a majority with them.
+"""CheckQuorum: a leader resigns when it loses the real voters that its majority needs.
 
-It could commit nothing any more.  Its clients hear that no controller is active, instead of waiting for ever, and
-another voter may lead that reaches more of them (kafka-behaviour, §8).
+It could no longer commit. Clients then get NOT_CONTROLLER instead of waiting forever, and a better-connected voter can
+lead (kafka-behaviour, §8).
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from mockcontroller.controller.event_queue import EventQueue, Timer
 from mockcontroller.state.node import NodeState
 
 PATIENCE = 1.5
-"""A leader waits so many times as long as the others, which is controller.quorum.fetch.timeout.ms."""
+"""The leader's timeout, as a multiple of controller.quorum.fetch.timeout.ms."""
 
 logger = logging.getLogger("mockcontroller.controller")
 
@@ -58,6 +58,6 @@ class QuorumCheck:
     def _give_up(self) -> None:
         if self._seconds_left() == 0:
             logger.warning("this node resigns: no fetch from a majority of the voters for %g s", self._timeout_s)
-            # Where nobody can be asked for votes, the node leads on, and is looked at again.
+            # Without voters to request votes from, the node keeps leading until the next check.
             self.begin()
             self._resign()

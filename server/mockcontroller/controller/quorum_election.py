@@ -1,8 +1,8 @@
-"""Finds out who leads where some voters are real nodes elsewhere, and has this node elected if nobody does.
+"""Leader discovery and elections in a quorum with real voters.
 
-The node leads only with the votes of a majority, as real voters do, so it never leads beside one of them.  While one of
-them leads, it asks again and again who does: nobody tells a node that is no voter, and brokers may still ask here.  It
-never fetches their log.  So once a real node has led, this one gets no votes any more.
+The node leads only with a majority of votes, so never beside a real leader. It polls for the current leader, since
+non-voters are not notified and brokers may still connect here. It never fetches a real leader's log, so after one has
+led, this node wins no more votes.
 """
 
 from __future__ import annotations
@@ -19,18 +19,16 @@ from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 
 ROUND_S, FOLLOWING_ROUND_S = 0.5, 2.0
-"""Between two rounds of questions while nobody leads, and while a node elsewhere does."""
+"""The polling intervals without a leader, and with a remote one."""
 
 CANDIDATE_TIMEOUT_S = 1.0
-"""So long a candidate elsewhere that got this node's vote has time to win. After this, the node may want to lead."""
+"""How long a remote candidate that got this node's vote has to win before this node may stand."""
 
 logger = logging.getLogger("mockcontroller.controller")
 
 
 class QuorumElection:
-    """``lead`` is called in the controller's task when the node may begin that epoch as its leader. ``told`` is called
-    after each round, when as much is known as can be.
-    """
+    """``lead`` is called in the controller's task with the epoch that the node won, ``told`` after each round."""
 
     def __init__(
         self, state: NodeState, task: EventQueue, *, lead: Callable[[int], None], told: Callable[[], None]
@@ -48,7 +46,7 @@ class QuorumElection:
         return self._state.ask is not None and bool(self._elsewhere.found())
 
     def begin(self, after: float = 0.0) -> None:
-        """Ask until a node here leads. Does nothing if that goes on already."""
+        """Poll until a local node leads. Does nothing if already polling."""
         if not self._running:
             self._running = True
             self._task.start_soon(partial(self._run, after))
@@ -75,7 +73,7 @@ class QuorumElection:
             elif await self._elected(max(heard.epoch, raft.epoch) + 1):
                 break
             else:
-                # Each vote that is asked for disturbs the others, who may be about to elect one of them.
+                # A vote request disrupts the others, which may be about to elect a leader.
                 rounds_to_wait, waited = min(2 * rounds_to_wait + 1, 15), 0
             await self._task.do(self._told)
             await trio.sleep(ROUND_S if raft.leader_id == NO_LEADER else FOLLOWING_ROUND_S)
@@ -87,7 +85,7 @@ class QuorumElection:
         first = min((member for member in raft.members if member in node.voter_ids), default=NO_LEADER)
         if not node.may_lead or raft.leader is not None or node.node_id != first:
             return False
-        # The epoch begins here only with a majority: nodes that ask must not hear of one without a leader.
+        # The epoch begins only with a majority, so that other nodes never see it without a leader.
         votes = {voter_id for voter_id in node.voter_ids if voter_id not in raft.real | raft.dead}
         if self.needed:
             votes |= await self._elsewhere.votes(epoch)

@@ -1,7 +1,6 @@
-"""Asks the voters that are real nodes: who leads, and whether this node may.
+"""Requests to real voters: leader discovery and votes.
 
-They are known by their addresses in the log.  Those that came with the metadata of another cluster are left out there,
-so no node of that cluster is ever asked.
+Their addresses come from the log. Those of a copied cluster are redacted, so its nodes are never contacted.
 """
 
 from __future__ import annotations
@@ -27,12 +26,12 @@ ANSWER_TIMEOUT_S = 1.0
 
 
 class RemoteVoters:
-    """Asks all of them at once. Those that don't answer in time are left out."""
+    """Sends to all of them concurrently, and ignores those that time out."""
 
     def __init__(self, state: NodeState) -> None:
         self._state = state
         self.reached = 0
-        """How many of them have said who leads when they were last asked."""
+        """How many of them responded to the last leader query."""
 
     def found(self) -> Sequence[tuple[Voter, str, int]]:
         """Each with its address."""
@@ -51,7 +50,7 @@ class RemoteVoters:
         from kafkaproto.messages import FetchRequest, FetchResponse
         from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 
-        # No node has epoch 0, so every one answers which epoch it has instead.
+        # No node has epoch 0, so each responds with its current epoch.
         partition = FetchPartition(current_leader_epoch=0, last_fetched_epoch=0)
         request = FetchRequest(
             cluster_id=self._state.cluster_id, topics=[FetchTopic(topic_id=METADATA_TOPIC_ID, partitions=[partition])]
@@ -89,7 +88,7 @@ class RemoteVoters:
         return {voter_id for voter_id, answer in answers.items() if _granted(answer)}
 
     async def _ask_all(self, request: Callable[[Voter], Message], answer: type[M]) -> dict[int, M]:
-        """The answers by the ids of the voters."""
+        """The responses by voter id."""
         found: dict[int, M] = {}
 
         async def ask(voter: Voter, host: str, port: int) -> None:

@@ -79,7 +79,7 @@ class SelfRegistration:
                 return
             leader = node.raft.leader
             if leader is None:
-                # Who leads next commits something, and then it is looked at again.
+                # The next leader's first commit triggers another check.
                 return
             features = node.facts.feature_ranges()
             record = bootstrap.registration_record(node.node_id, node.incarnation_id, features, self._endpoints)

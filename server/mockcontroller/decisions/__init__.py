@@ -1,1 +1,1 @@
-"""Decides from the state what may be done, and which records say it. Handlers and reports share this."""
+"""The controller's rules: what the state allows, and the records to write. Shared by handlers and reports."""

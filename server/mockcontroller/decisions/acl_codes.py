@@ -1,4 +1,4 @@
-"""What the three ACL apis share: known codes, filters, and the answer of a node without an authorizer."""
+"""Shared by the three ACL APIs: valid codes, filters, and the response without an authorizer."""
 
 from __future__ import annotations
 
@@ -31,10 +31,9 @@ class WireFilter(Protocol):
 
 
 def check_codes(codes: Iterable[int]) -> str | None:
-    """Why a request is refused at once that has these codes in its ACLs or filters. ``None`` if it is not.
+    """The reason to close the connection for these ACL or filter codes, if any.
 
-    Kafka 4.0 to 4.4 refuses UNKNOWN (0) while it reads the request (measured). A request with a code that no release
-    has is read, and then refused with an answer.
+    Kafka 4.0 to 4.4 rejects UNKNOWN (0) while parsing the request (measured). Other invalid codes get a response.
     """
     return "a resource type, pattern type, operation or permission is UNKNOWN (0)" if 0 in codes else None
 
@@ -82,7 +81,7 @@ def parse_filter(node: NodeState, one: WireFilter) -> AclFilter:
 
 
 def security_disabled(node: NodeState, context: RequestContext) -> Message | None:
-    """The answer of a node without an authorizer. ``None`` if the node has one."""
+    """The response of a node without an authorizer. ``None`` if the node has one."""
     if node.authorizer is not None:
         return None
     return error_response(

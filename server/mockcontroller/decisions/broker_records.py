@@ -1,4 +1,4 @@
-"""What the apis of brokers have in common: they find a broker's registration, and write records about it."""
+"""Shared by the broker APIs: finding a registration, and building records about it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def current_broker(node: NodeState, broker_id: int, broker_epoch: int) -> Broker
 
 
 def data_batch(node: NodeState, *records: Message) -> PendingBatch:
-    """A batch of records, each in the version that the finalized metadata.version asks for."""
+    """A batch of records, each in the version that the finalized metadata.version requires."""
     level = node.pending.features.metadata_version or 0
     return PendingBatch(tuple(Record(record, record_version(record, level)) for record in records))
 

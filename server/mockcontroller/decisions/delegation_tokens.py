@@ -1,4 +1,4 @@
-"""How a controller without delegation.token.secret.key answers the apis of delegation tokens. It keeps none."""
+"""Delegation token errors of a controller without delegation.token.secret.key. The mock issues no tokens."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from mockcontroller.exchange.requests import RequestContext
 
 
 class TokenRejection(NamedTuple):
-    """An error code, and what stands in place of all times."""
+    """An error code, and the placeholder for all timestamps."""
 
     error_code: int
     time_ms: int
 
 
 def reject_token_request(context: RequestContext) -> TokenRejection:
-    """DELEGATION_TOKEN_REQUEST_NOT_ALLOWED (64) on a PLAINTEXT listener, as nobody is known there.
+    """DELEGATION_TOKEN_REQUEST_NOT_ALLOWED (64) on a PLAINTEXT listener, where clients are anonymous.
 
     For a client of a broker it is DELEGATION_TOKEN_AUTH_DISABLED (61).
     """

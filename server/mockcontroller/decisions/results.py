@@ -1,4 +1,4 @@
-"""What a handler decided."""
+"""The results that handlers return."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from mockcontroller.state.node import NodeState
 
 
 class ReadResult(NamedTuple):
-    """What a read handler answers.
+    """The result of a read handler.
 
-    ``version`` is set if the body is not to be encoded in the request's version. ``beside`` is what a broker asks the
-    active controller for meanwhile. Nobody waits for that.
+    ``version`` overrides the request's version for encoding. ``beside`` is a request that is sent to the active
+    controller in the background.
     """
 
     body: Message
@@ -24,17 +24,15 @@ class ReadResult(NamedTuple):
     beside: RequestContext | None = None
 
 
-# Made for every write, so it has to be fast to make: see ``requests``.
+# Created for every write, so it must be cheap: see ``exchange.requests``.
 @dataclass(slots=True)
 class ControllerResult:
-    """What a write handler decided.
+    """The result of a write handler.
 
-    ``batches`` are appended in this order, and ``body`` is answered after their commit. Without batches it is answered
-    once everything is committed that the decision was based on. If ``waits`` is false, as for refusals, it is answered
-    at once.
+    ``batches`` are appended in order, and ``body`` is sent once the whole log is committed, or at once unless
+    ``waits``.
 
-    ``lost`` is answered instead if leadership is lost before the commit. Without it that is NOT_CONTROLLER (41), in the
-    form of the api.
+    ``lost`` is sent instead if leadership is lost before the commit. The default is NOT_CONTROLLER (41).
     """
 
     body: Message
@@ -44,43 +42,43 @@ class ControllerResult:
 
     @classmethod
     def writes(cls, body: Message, *batches: PendingBatch) -> Self:
-        """Append the batches, and answer after their commit."""
+        """Append the batches, and respond after their commit."""
         return cls(body, batches)
 
     @classmethod
     def nothing_to_write(cls, body: Message) -> Self:
-        """What is wanted is so already. This is answered once what is pending is committed."""
+        """Nothing has to change. Respond once the pending records are committed."""
         return cls(body)
 
     @classmethod
     def at_once(cls, body: Message) -> Self:
-        """An answer that needs no commit, between nodes of the quorum."""
+        """A response between quorum members, which needs no commit."""
         return cls(body, (), False)
 
     @classmethod
     def refuses(cls, body: Message) -> Self:
-        """An error, answered at once."""
+        """An error response, sent at once."""
         return cls(body, (), False)
 
 
 class ForwardedRequest(NamedTuple):
-    """A request that came inside another one, or that a broker doesn't answer itself.
+    """A request from inside an Envelope, or one that a broker forwards.
 
-    It is answered as any other, and ``wrap`` makes the answer to the outer one from that.
+    It is dispatched like any other, and ``wrap`` builds the outer response.
     """
 
     context: RequestContext
     wrap: Callable[[Message, int], Message]
-    """Gets the body of the inner answer, and the version to encode it in."""
+    """Receives the inner response's body and version."""
     to_leader: bool = False
-    """Whether the active controller has to answer, and not this node. While there is none, the client waits."""
+    """Whether it goes to the active controller instead of this node. The client waits until there is one."""
 
 
 class DeferredResult(NamedTuple):
-    """A request that can't be answered before something happened, or was read, or another node was asked.
+    """A request that must wait for an event, long work or another node.
 
-    ``step`` waits for that, while other requests are answered. Then ``then`` gets what ``step`` returned, and decides
-    on the state of that time. No other change of the voters may begin meanwhile if this is one.
+    ``step`` does that while other requests are served. ``then`` receives its result and decides on the state of that
+    time. ``changes_voters`` blocks other voter changes meanwhile.
     """
 
     step: Callable[[], Awaitable[Any]]

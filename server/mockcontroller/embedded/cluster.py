@@ -1,4 +1,4 @@
-"""Several nodes of one quorum inside a program, as a test sees them: who leads, and what each node received.
+"""Handles for an embedded quorum of several nodes.
 
 The nodes share one log, so its records and registrations are the same at each node. Commits are held, or fail, for all
 nodes.
@@ -36,7 +36,7 @@ T = TypeVar("T")
 
 
 class Nodes(_Handle, Generic[N]):
-    """What a mock shows of its nodes, one or several. It may be asked from any thread."""
+    """The common part of the cluster handles. Safe to use from any thread."""
 
     _node_type: type[N]
 
@@ -149,38 +149,34 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
         super().__init__(plan, call_directly)
 
     async def elect(self, node_id: int) -> None:
-        """Let that node lead in a new epoch; what waited for a commit gets 41.  ValueError for one that can't, for
-        instance without a majority of the voters.
+        """Make that node the leader of a new epoch; uncommitted writes get NOT_CONTROLLER. Raises ValueError if it
+        cannot lead, for example without a majority.
         """
         await self._cluster.elect(node_id)
 
     async def resign(self) -> int:
         """Let the active node resign, so that the next voter leads.
 
-        Returns the id of who leads then: once it is active, or -1 at once where no majority of the voters is there.
+        Returns the new leader's id once it is active, or -1 at once without a majority.
         """
         return await self._cluster.resign()
 
     async def kill(self, node_id: int) -> int:
-        """End a node as a crash would.  Its registration stays; it is a voter as before, and neither leads nor
-        acknowledges until `start`.
+        """Crash a node. It stays registered and a voter, but neither leads nor acknowledges until `start`.
 
-        Returns who leads then. If this node did, that is -1 at once. The others go on naming it for the time of
-        ``controller_quorum_fetch_timeout_ms``, and then elect another one.
+        Returns the leader's id, or -1 if this node was the leader. The others still report it as the leader for
+        ``controller_quorum_fetch_timeout_ms``, then elect another one.
         """
         return await self._cluster.kill(node_id)
 
     async def start(self, node_id: int) -> None:
-        """Start a killed node again, at its address; it registers anew.  Where that brings a majority of the voters
-        back, it leads.
-        """
+        """Restart a killed node at its address. It registers again, and leads if it restores the majority."""
         await self._cluster.start(node_id)
 
     async def reset(self) -> None:
-        """Begin anew with the state that the cluster had at its start, at the same addresses and under the same id.
+        """Restore the cluster's initial state, with the same addresses and cluster id.
 
-        Connections are closed, killed nodes are there again, and received requests are forgotten. ValueError with a
-        ``data_dir``.
+        This closes connections, restarts killed nodes and clears `received`. Raises ValueError with a ``data_dir``.
         """
         self._forget()
         await self._cluster.reset()
@@ -188,7 +184,7 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
     async def fork(self, nursery: trio.Nursery, *, new_cluster_id: bool = False) -> AsyncMockCluster:
         """Start another cluster with the same nodes and the same committed state, in that nursery.
 
-        Each may change then without the other. It has the same cluster id, unless it is to get a new one.
+        The two are independent. The copy has the same cluster id unless ``new_cluster_id`` is set.
         """
         made = AsyncMockCluster(self._cluster.fork(new_cluster_id=new_cluster_id))
         await made.start_in(nursery)

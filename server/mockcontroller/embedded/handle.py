@@ -1,7 +1,6 @@
-"""Sets faults and waits for what comes: by blocking a thread, or in the trio run of the mock.
+"""The base of all mock handles: injecting faults and waiting, from another thread or in the mock's trio run.
 
-Whoever waits looks again when a request came, something was committed, another node leads, or a fault met a request. So
-nothing is asked for over and over.
+Waiters do not poll. They wake at each request, commit, leader change and triggered fault.
 """
 
 from __future__ import annotations
@@ -29,15 +28,15 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 TIMEOUT_S = 30.0
-"""How long is waited unless a test says another time: long enough for a client in Java on a busy machine."""
+"""The default timeout: long enough for a Java client on a busy machine."""
 
 
 class FaultNotTriggeredError(AssertionError):
-    """A test ends, and a fault that it has set met no request. So it didn't test what it was written for."""
+    """A fault never triggered, so the test did not exercise what it was written for."""
 
 
 class _Handle:
-    """What both ways to wait have in common. ``node_id`` is the node that is looked at, or ``None`` for all."""
+    """Shared by the sync and async handles. ``node_id`` selects one node, or ``None`` all."""
 
     def __init__(self, cluster: Cluster, in_its_run: Portal, node_id: int | None = None) -> None:
         self._cluster = cluster
@@ -46,7 +45,7 @@ class _Handle:
 
     @property
     def cluster(self) -> Cluster:
-        """What runs. It may be asked only in the trio run that it belongs to."""
+        """The running cluster. Use it only in its own trio run."""
         return self._cluster
 
     @property
@@ -56,7 +55,7 @@ class _Handle:
 
     @property
     def client_properties(self) -> str:
-        """For ``--command-config``: the path of Kafka's client properties. They log in as the first ``sasl_user``."""
+        """For ``--command-config``: the path of client properties that authenticate as the first ``sasl_user``."""
         return self._client_file("client_properties")
 
     def _client_file(self, name: str) -> str:
@@ -71,7 +70,7 @@ class _Handle:
         raise NotImplementedError
 
     def check_faults(self) -> None:
-        """Raise `FaultNotTriggeredError` if a fault has met no request, and wasn't ``optional``. Each is told once.
+        """Raise `FaultNotTriggeredError`, once per fault, if one that is not ``optional`` never triggered.
 
         This is called at the end of a test, and of a block of ``running``.
         """
@@ -90,7 +89,7 @@ class _Handle:
         return fault
 
     def _awaited(self, what: str | int | Callable[[], T]) -> tuple[Callable[[], Any], Callable[[], str]]:
-        """What finds it, if it is there, and what says that it isn't."""
+        """A function that finds it, and one that builds the timeout message."""
         if callable(what):
             return what, lambda: "the condition did not become true"
         from mockcontroller.options.faults import PARAMETERS, api_keys, suggest_name
@@ -120,9 +119,9 @@ class _SyncHandle(_Handle):
     """For code without trio."""
 
     def fault(self, api: str | int | None = None, /, **words: Unpack[FaultOptions]) -> MockFault:
-        """Have requests meet a fault: ``fault("UnregisterController", error="NOT_CONTROLLER")``.
+        """Inject a fault: ``fault("UnregisterController", error="NOT_CONTROLLER")``.
 
-        ``docs/faults.md`` has all words. ConfigError, a ValueError, for one that is wrong.
+        ``mock-controller --help`` lists the parameters. An invalid one raises ``OptionError``, a ValueError.
         """
         return MockFault(self._set_fault(api, words), self._in_its_run, self._until)
 
@@ -131,9 +130,9 @@ class _SyncHandle(_Handle):
     @overload
     def wait_for(self, what: Callable[[], T], timeout: float = ...) -> T: ...
     def wait_for(self, what: str | int | Callable[[], T], timeout: float = TIMEOUT_S) -> Any:
-        """Wait for a request, a record or a state, and return it. TimeoutError after so many seconds.
+        """Wait for a request, a record or a state, and return it. Raises TimeoutError after ``timeout`` seconds.
 
-        * The name of an api, as ``"DescribeCluster"``, or its key, is for a request. It is the first in `received`.
+        * An API name, such as ``"DescribeCluster"``, or an API key selects the first such request in `received`.
         * The name of a record, as ``"UnregisterControllerRecord"``, is for one that is committed.
         * A function is for a state: ``lambda: 9990 not in mock.registrations``. It is called again whenever something
           changes, until it returns something that counts as true.
@@ -158,7 +157,7 @@ class _AsyncHandle(_Handle):
     """For code in the trio run of the mock."""
 
     def fault(self, api: str | int | None = None, /, **words: Unpack[FaultOptions]) -> AsyncMockFault:
-        """See `Blocking.fault`."""
+        """See `MockController.fault`."""
         return AsyncMockFault(self._set_fault(api, words), self._in_its_run, self._until)
 
     @overload
@@ -166,7 +165,7 @@ class _AsyncHandle(_Handle):
     @overload
     async def wait_for(self, what: Callable[[], T], timeout: float = ...) -> T: ...
     async def wait_for(self, what: str | int | Callable[[], T], timeout: float = TIMEOUT_S) -> Any:
-        """See `Blocking.wait_for`."""
+        """See `MockController.wait_for`."""
         return await self._until(*self._awaited(what), timeout)
 
     async def _until(self, find: Callable[[], T | None], missing: Callable[[], str], timeout: float) -> T:
@@ -193,20 +192,20 @@ class _AnyFault:
 
     @property
     def id(self) -> int:
-        """No other fault has it."""
+        """A unique id."""
         return self._fault.id
 
     @property
     def hits(self) -> int:
-        """How many requests it has met."""
+        """How often it has triggered."""
         return self._fault.hits
 
     def release(self) -> None:
-        """Let the requests go on that it holds. Later ones aren't held any more."""
+        """Release the requests that it holds, and stop holding later ones."""
         self._in_its_run(self._fault.release)
 
     def remove(self) -> None:
-        """Meet no more requests, and let those go on that it holds."""
+        """Remove the fault, and release the requests that it holds."""
         self._in_its_run(self._fault.remove)
 
     def _has_met(self, hits: int) -> Callable[[], bool]:
@@ -224,7 +223,7 @@ class MockFault(_AnyFault):
         self._until = until
 
     def wait(self, timeout: float = TIMEOUT_S, *, hits: int = 1) -> None:
-        """Return once it has met so many requests. TimeoutError if that takes longer than so many seconds."""
+        """Return once it has triggered that many times. Raises TimeoutError after ``timeout`` seconds."""
         self._until(self._has_met(hits), self._missing, timeout)
 
 

@@ -1,4 +1,4 @@
-"""What goes over the control port as JSON, and how the objects of a mock become it. Secrets are ``[hidden]`` (C8)."""
+"""JSON views of a mock, for the control port and for reports. Secrets are ``[hidden]``."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class _Eviction(TypedDict, total=False):
 
 
 class ClusterShape(_Eviction):
-    """A cluster that runs. Whatever else the ready line of a mock says is here too."""
+    """A running cluster, with all fields of a mock's ready line."""
 
     id: int
     bootstrap_controller: str
@@ -38,7 +38,7 @@ class ClusterShape(_Eviction):
 
 
 class FaultShape(TypedDict):
-    """A fault. ``words`` are those that were said."""
+    """A fault. ``words`` holds its parameters."""
 
     id: int
     hits: int
@@ -84,7 +84,7 @@ class UpgradeShape(TypedDict):
 
 
 class StateShape(TypedDict):
-    """What is committed. ``metadata`` has the records of a snapshot, by type."""
+    """The committed state. ``metadata`` has the records of a snapshot, by type."""
 
     active_id: int
     epoch: int
@@ -99,7 +99,7 @@ def cluster_shape(number: int, cluster: Cluster) -> ClusterShape:
 
 
 def fault_shape(fault: Fault) -> FaultShape:
-    """A fault, and how often it was met."""
+    """A fault, and how often it triggered."""
     return {"id": fault.id, "hits": fault.hits, "words": dict(fault.words)}
 
 
@@ -114,7 +114,7 @@ def request_shape(offset: int, one: ReceivedRequest) -> RequestShape:
 
 
 def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str, Any]:
-    """The request's bytes, as a client of this version sends them. What no version has has no bytes."""
+    """The request's bytes, encoded again. A request of an unsupported version has none."""
     try:
         frame = schema_set.encode_request(one.body, one.api_version, client_id=one.client_id)
     except KafkaProtoError as error:

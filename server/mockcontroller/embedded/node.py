@@ -1,4 +1,4 @@
-"""One node of a mock inside a program, as a test sees it: what arrived, what is registered, and its commits."""
+"""Handles for one embedded node: its requests, registrations and commits."""
 
 from __future__ import annotations
 
@@ -80,12 +80,12 @@ class MockNode(_Handle):
 
     @property
     def node_id(self) -> int:
-        """The id of the active controller that it plays."""
+        """The id of the simulated controller."""
         return self._node.config.node_id
 
     @property
     def broker_session_timeout_ms(self) -> int:
-        """After so long without a heartbeat a broker is fenced."""
+        """The time without a heartbeat after which a broker is fenced."""
         value: int = self._node.config.values["broker_session_timeout_ms"]
         return value
 
@@ -94,7 +94,7 @@ class MockNode(_Handle):
         """The requests that arrived since the start or the last `clear`, in order of arrival. The list grows by
         itself.
 
-        Real nodes ask several times a second what is new. That is left out, unless ``received.with_polling`` is set.
+        The fetches and heartbeats of real nodes are omitted unless ``received.with_polling`` is set.
         """
         return self._received
 
@@ -122,7 +122,7 @@ class MockNode(_Handle):
         self._received.forget(self._cluster.raft.high_watermark)
 
     def hold_commits(self) -> None:
-        """From now on nothing is committed: writes wait, and their answers with them (U1)."""
+        """Stop committing. Writes then wait, and so do their responses."""
         self._in_its_run(self._committer.hold)
 
     def release_commits(self) -> None:
@@ -132,8 +132,7 @@ class MockNode(_Handle):
     def fail_commits(self) -> None:
         """Let the commit that waits fail, or the next one if none waits yet.
 
-        Everything that is not committed then is rolled back, and answered with NOT_CONTROLLER (41). What comes later is
-        committed at once.
+        Uncommitted writes are rolled back and get NOT_CONTROLLER (41). Later ones commit at once.
         """
         self._in_its_run(self._committer.fail)
 

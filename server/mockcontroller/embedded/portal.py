@@ -1,4 +1,4 @@
-"""Lets code without trio use it: a trio run in a thread of its own, and calls into it from other threads."""
+"""A trio run in its own thread, and calls into it from synchronous code."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class Portal(Protocol):
 
 @contextmanager
 def run_in_thread(start: Callable[[trio.Nursery, trio.lowlevel.TrioToken], Awaitable[T]]) -> Iterator[T]:
-    """For the time of the block, have a trio run in a thread of its own.
+    """Run trio in its own thread for the duration of the block.
 
     ``start`` gets a nursery of that run, and starts there what the block uses.
     """
@@ -76,7 +76,7 @@ def open_portal(token: trio.lowlevel.TrioToken) -> Portal:
         try:
             token.run_sync_soon(fulfil)
         except trio.RunFinishedError:
-            # The run has ended, so nothing else can use what the function looks at.
+            # The run has ended, so there is no concurrent access.
             return function()
         return result.result()
 
@@ -87,7 +87,7 @@ def open_portal(token: trio.lowlevel.TrioToken) -> Portal:
 def unwrap_exception_group() -> Iterator[None]:
     """If a nursery has only one error, raise that by itself and not in a group.
 
-    Whoever uses the block need not know that there is a nursery.
+    The nursery is an implementation detail of the block.
     """
     try:
         yield

@@ -1,4 +1,4 @@
-"""The requests that a mock received, as a list that grows by itself."""
+"""The request history of a mock."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 class ReceivedRequests(list[ReceivedRequest]):
     """The requests that one node received, or all. It leaves out the polling of nodes unless ``with_polling`` is set.
 
-    What a broker forwards for a client comes after the Envelope that it was in.
+    A forwarded request follows the Envelope that carried it.
     """
 
     with_polling = False
@@ -29,7 +29,7 @@ class ReceivedRequests(list[ReceivedRequest]):
     evicted = 0
     """How many were dropped because of the limit, which is also the offset of the oldest one."""
     records_since = 0
-    """The offset of the first record that came since the requests were forgotten."""
+    """The offset of the first record since the history was cleared."""
 
     def note(self, context: RequestContext, node: NodeState) -> None:
         """Add a request that the node gets now."""
@@ -37,7 +37,7 @@ class ReceivedRequests(list[ReceivedRequest]):
         if self.with_polling or not _is_polling(request.body, node):
             self.append(ReceivedRequest.of(request, client, node.node_id))
         if request.api_key == ApiKey.ENVELOPE:
-            # What is in it may be unreadable; the answer says so then.
+            # The inner request may be malformed, which the response reports.
             with suppress(KafkaProtoError):
                 inner = node.schema_set.decode_request(with_length(request.body.request_data))  # type: ignore[attr-defined]
                 self.append(ReceivedRequest.of(inner, client, node.node_id))
@@ -50,14 +50,14 @@ class ReceivedRequests(list[ReceivedRequest]):
         return next((request for request in list(self) if request.api_key == api_key), None)
 
     def forget(self, end_offset: int) -> None:
-        """Begin anew, where the log has its end there."""
+        """Clear the history at that log end offset."""
         self.clear()
         self.evicted = 0
         self.records_since = end_offset
 
 
 def _is_polling(body: Message, node: NodeState) -> bool:
-    """Whether it is a fetch, or the heartbeat of a broker that goes on as before."""
+    """Whether it is a fetch, or a heartbeat that changes nothing."""
     match body.NAME:
         case "FetchRequest" | "FetchSnapshotRequest":
             return True

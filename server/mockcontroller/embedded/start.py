@@ -112,7 +112,7 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
 async def arunning(**options: Unpack[MockOptions]) -> AsyncIterator[AsyncMockController]:
     """Run a mock controller in this trio run for the time of the block.
 
-    At the end of the block it does not wait for requests that are being answered.
+    At the end of the block it does not wait for requests in progress.
     """
     with unwrap_exception_group():
         async with trio.open_nursery() as nursery:
@@ -226,9 +226,7 @@ def _in_a_thread(plan: Plan) -> Iterator[MockCluster]:
 
 
 async def _without_blocking(make: Callable[[Mapping[str, Any]], Plan], options: Mapping[str, Any]) -> Plan:
-    """Make the plan while this run goes on: the cluster that is read for it may be a mock in this run, and what a disk
-    has may take long.
-    """
+    """Build the plan in a thread: reading a disk may take long, and the source cluster may be a mock in this run."""
     if not STORED & options.keys():
         return make(options)
     return await trio.to_thread.run_sync(make, options)

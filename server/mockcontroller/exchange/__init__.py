@@ -1,1 +1,1 @@
-"""A request, its answer, and errors in the form of any api."""
+"""Requests, responses, and errors in the format of any API."""

@@ -1,23 +1,23 @@
-"""How a decision refuses a part of a request: an error code, and a text for people."""
+"""The error for one item of a request: an error code and a message."""
 
 from __future__ import annotations
 
 from kafkaproto.protocol.error_codes import ErrorCode
 
 TEXT_MAX = 8_000
-"""The most characters that a refusal may have. In UTF-8 they fit in a string of the protocol, whatever they are."""
+"""The longest error message, in characters. Its UTF-8 always fits a protocol string."""
 
 Refusal = tuple[ErrorCode, str | None]
 
 
 class ApiError(Exception):
-    """One thing that a request asks for is refused. The others may be done.
+    """One item of a request is rejected. The others may succeed.
 
-    Where a real controller gives no text, there is none.
+    There is no message where a real controller sends none.
     """
 
     def __init__(self, code: ErrorCode, text: str | None = None) -> None:
-        # A value may be as long as a string of the protocol can be, and the answer is one too.
+        # A quoted value may itself be as long as a protocol string.
         if text is not None and len(text) > TEXT_MAX:
             text = text[:TEXT_MAX] + "…"
         self.refusal: Refusal = (code, text)

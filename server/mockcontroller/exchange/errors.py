@@ -1,4 +1,4 @@
-"""Puts an error into the response of any api, and says in a word what came of a request.
+"""Builds an error response for any API, and summarizes the errors of a response.
 
 Both are done by the schemas, so that a new api needs nothing here.
 """
@@ -19,7 +19,7 @@ _ERROR_MESSAGE = "ErrorMessage"
 
 
 def error_response(schema_set: SchemaSet, request: Request, code: ErrorCode, message: str | None = None) -> Message:
-    """The response to ``request`` that says ``code``.
+    """The response that rejects ``request`` with ``code``.
 
     If the response has a top-level error code in that version, the code goes there. Otherwise there is one result for
     each item that the request names, with the fields copied that request and response have in common. A request that

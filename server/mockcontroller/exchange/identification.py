@@ -1,4 +1,4 @@
-"""How a client tells this mock from real Kafka without any permission.
+"""How a client distinguishes this mock from real Kafka without any permission.
 
 An ApiVersions request that carries `MOCK_TAG` gets the tag back from the mock. Real Kafka ignores unknown tags.
 """

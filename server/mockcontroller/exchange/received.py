@@ -14,10 +14,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class ReceivedRequest:
-    """A request that arrived, whether it was answered or not.
+    """A received request, whether or not it got a response.
 
     ``body`` is the typed message. ``client_id`` is None where the client sent null. ``peer`` is the client's address,
-    as ``127.0.0.1:40123``: equal for the requests of one connection. ``node_id`` is the node that was asked, at its
+    as ``127.0.0.1:40123``: equal for the requests of one connection. ``node_id`` is the receiving node, at its
     ``listener`` for controllers or for brokers.
     """
 

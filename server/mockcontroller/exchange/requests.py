@@ -1,4 +1,4 @@
-"""A request as the controller gets it, and its answer.
+"""A request as the controller receives it, and its response.
 
 Both are made for every request, so they have to be fast to make. Objects with slots take two thirds of the time of a
 named tuple, and frozen ones three times as much as that.
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 ANONYMOUS = "User:ANONYMOUS"
-"""Everybody's principal on PLAINTEXT."""
+"""The principal of every PLAINTEXT client."""
 
 _POLLING = frozenset({ApiKey.FETCH, ApiKey.FETCH_SNAPSHOT, ApiKey.BROKER_HEARTBEAT})
 
@@ -29,12 +29,12 @@ RequestCheck = Callable[[Any], str | None]
 
 
 class Client(NamedTuple):
-    """Who sends the requests of a connection, and where they come in.
+    """The client of a connection, and its listener.
 
     * ``peer`` is the client as logs name it, and ``host`` its address in the form that ACLs have.
-    * ``listener`` is the name of the listener, and ``kind`` says whether it serves as a controller's or as a broker's.
-    * ``principal`` is a text like ``User:alice``. On PLAINTEXT everybody is ``User:ANONYMOUS``.
-    * ``forwarded`` says that a broker asks for this client, which is connected to that.
+    * ``listener`` is the listener's name, and ``kind`` is controller or broker.
+    * ``principal`` is a string such as ``User:alice``, or ``User:ANONYMOUS`` on PLAINTEXT.
+    * ``forwarded`` is set if a broker sent the request on the client's behalf.
     """
 
     peer: str
@@ -46,7 +46,7 @@ class Client(NamedTuple):
 
 
 def format_api(key: int) -> str:
-    """The name and number of an api, for people: ``METADATA (3)``, or ``api key 999`` if there is none."""
+    """An API's name and key: ``METADATA (3)``, or ``API key 999`` for an unknown one."""
     try:
         return f"{ApiKey(key).name} ({key})"
     except ValueError:
@@ -55,9 +55,9 @@ def format_api(key: int) -> str:
 
 @dataclass(slots=True, eq=False)
 class RequestContext:
-    """A request and who sent it. It must not be changed.
+    """A request and its client. Read-only.
 
-    ``unsupported_version`` is true only for ApiVersions in a version outside the gate. The body is then an empty
+    ``unsupported_version`` is true only for ApiVersions in an unsupported version. The body is then an empty
     ApiVersionsRequest.
     """
 
@@ -75,9 +75,9 @@ class RequestContext:
 
 @dataclass(slots=True, eq=False)
 class Reply:
-    """An answer: the body, the version to encode it in, and the records that were written for it.
+    """A response: the body, the version to encode it in, and the records that were written for it.
 
-    ``forwarded`` is the request that was inside of this one, with its own answer.
+    ``forwarded`` is the inner request of an Envelope, with its response.
     """
 
     body: Message
@@ -86,7 +86,7 @@ class Reply:
     forwarded: tuple[RequestContext, Reply] | None = None
 
     def is_polling(self, api_key: int) -> bool:
-        """Whether a node only asked what is new, as each does several times a second, and changed nothing by it."""
+        """Whether this responds to a routine fetch or heartbeat that changed nothing."""
         return api_key in _POLLING and not self.records and self.outcome == "NONE"
 
     @property
@@ -97,10 +97,10 @@ class Reply:
 
 @dataclass(slots=True, eq=False)
 class FaultyResponse(Reply):
-    """An answer that doesn't reach the client as it was made, or is the last one that it gets.
+    """A response that is altered on the wire, or after which the connection closes.
 
-    ``spoil`` gets the whole frame, and returns the bytes that are sent instead. ``reason`` says why the connection is
-    closed after them. Without one it goes on, and for ``mute_s`` seconds nothing more is read from it.
+    ``spoil`` maps the frame to the bytes that are sent. With a ``reason`` the connection is then closed; otherwise it
+    is muted for ``mute_s`` seconds.
     """
 
     spoil: Callable[[bytes], bytes] = bytes

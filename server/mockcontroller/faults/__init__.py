@@ -1,4 +1,4 @@
-"""Faults that a test sets: requests that are refused, held up, or whose connection or leader is lost.
+"""Fault injection: rejected or delayed requests, lost connections and leader changes.
 
-It stands between a listener and the controller, and only while a fault is set.
+The injector sits between a listener and the controller, and only while a fault is active.
 """

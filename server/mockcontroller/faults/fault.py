@@ -1,4 +1,4 @@
-"""One fault: which requests it meets, and how often it did."""
+"""One fault: which requests it matches, and how often it has triggered."""
 
 from __future__ import annotations
 
@@ -15,37 +15,37 @@ _ids = count(1)
 
 
 class Fault:
-    """A fault, made from its words; ``options.faults`` has them.
+    """A fault with the parameters that ``options.faults`` defines.
 
-    It counts the requests that fit, and meets those after the first ``skip``, so many ``times``.
+    It lets the first ``skip`` matching requests pass, then triggers ``times`` times.
     """
 
     def __init__(self, words: Mapping[str, Any]) -> None:
         """Made by `parse`."""
         self.id = next(_ids)
-        """No other fault of this process has it."""
+        """Unique within the process."""
         self.words = words
-        """The words that were said, as their table reads them."""
+        """The parameters that were given, parsed."""
         self.hits = 0
-        """How many requests it has met."""
+        """How often it has triggered."""
         self._fitted = 0
         self._api_key = api_keys().get(self["api"])
         self._released = trio.Event()
         self.on_hit: Callable[[], None] = lambda: None
-        """Called when it meets a request."""
+        """Called when it triggers."""
         self.on_end: Callable[[], None] = lambda: None
         """Called when it is removed."""
 
     @classmethod
     def parse(cls, said: str | Mapping[str, object]) -> Self:
-        """A fault from a text, or from a mapping of words to values, as JSON has it.
+        """Parse a fault from a string, or from a mapping of parameters as in JSON.
 
-        Raises `ConfigError`, a ValueError with one line of text, where a word is wrong.
+        Raises `OptionError`, a ValueError, for an invalid parameter.
         """
         return cls(parse_fault(said))
 
     def __getitem__(self, word: str) -> Any:
-        """The value of a word, or its default."""
+        """The value of a parameter, or its default."""
         return self.words.get(word, PARAMETERS[word].default)
 
     def __str__(self) -> str:
@@ -55,14 +55,14 @@ class Fault:
         return f"<Fault {self.id}: {self}, hits={self.hits}>"
 
     def count(self, request: ReceivedRequest) -> bool:
-        """Count the request, if it fits. Returns whether it is the turn of this fault to meet it."""
+        """Count the request if it matches, and return whether the fault is due to trigger."""
         if not self._fits(request):
             return False
         self._fitted += 1
         return self._fitted > self["skip"] and (self["times"] is None or self.hits < self["times"])
 
     def hit(self) -> None:
-        """It meets a request now."""
+        """Record that it triggered."""
         self.hits += 1
         self.on_hit()
 
@@ -71,11 +71,11 @@ class Fault:
         await self._released.wait()
 
     def release(self) -> None:
-        """Let the requests go on that it holds. Later ones aren't held any more."""
+        """Release the requests that it holds, and stop holding later ones."""
         self._released.set()
 
     def remove(self) -> None:
-        """Meet no more requests, and let those go on that it holds."""
+        """Remove the fault, and release the requests that it holds."""
         self.release()
         self.on_end()
 
@@ -96,7 +96,7 @@ def _has(request: ReceivedRequest, wanted: Mapping[str, object] | Callable[[Rece
 
 
 def _contains(found: object, wanted: object) -> bool:
-    """Whether all that is wanted is there. Of a list each wanted item has to be there, in any order."""
+    """Whether the value contains the pattern. List items may be in any order."""
     if isinstance(wanted, Mapping):
         return isinstance(found, Mapping) and all(key in found and _contains(found[key], wanted[key]) for key in wanted)
     if isinstance(wanted, list):

@@ -1,7 +1,6 @@
-"""What faults do to the requests that they meet.
+"""Injects the active faults into matching requests.
 
-A request has arrived before. So it is in a test's ``received``, whatever becomes of it, and the log says which fault it
-met.
+A request is recorded in ``received`` before any fault applies, and the log names the fault.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ logger = logging.getLogger("mockcontroller.faults")
 
 
 class Quorum(Protocol):
-    """What a fault needs of the nodes to change who leads."""
+    """The interface by which a fault changes the leader."""
 
     @property
     def active_id(self) -> int: ...
@@ -39,7 +38,7 @@ class Quorum(Protocol):
 
 
 class Responder(Protocol):
-    """What a fault needs of the controller of a node."""
+    """The interface by which a fault reaches a node's controller."""
 
     @property
     def node_id(self) -> int: ...
@@ -49,7 +48,7 @@ class Responder(Protocol):
 
 
 class FaultInjector:
-    """Stands in front of the controller of one node."""
+    """Wraps the controller of one node."""
 
     def __init__(self, controller: Responder, faults: FaultRegistry, quorum: Quorum) -> None:
         self._controller = controller
@@ -57,7 +56,7 @@ class FaultInjector:
         self._quorum = quorum
 
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
-        """Answer as the controller does, unless the request meets a fault."""
+        """Pass the request to the controller, unless it triggers a fault."""
         request = ReceivedRequest.of(context.request, context.client, self._controller.node_id)
         fault = self._faults.whose_turn(request)
         if fault is None:
@@ -88,7 +87,7 @@ class FaultInjector:
         return answer if isinstance(answer, Reply) else await answer
 
     async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
-        """Hold the next commit, or let it fail, if there is one before the answer."""
+        """Hold or fail the next commit, if one precedes the response."""
         committer = self._quorum.committer_of(self._controller.node_id)
         holding = committer.holding
 

@@ -1,6 +1,6 @@
-"""The faults that are set now.
+"""The active faults.
 
-The oldest fault meets a request whose turn it is; all others have counted that request too.
+Every matching fault counts a request, and the oldest one that is due triggers.
 """
 
 from __future__ import annotations
@@ -15,8 +15,7 @@ from mockcontroller.options.faults import check_nodes
 class FaultRegistry(Mapping[int, Fault]):
     """By their ids, the oldest first.
 
-    ``node_ids`` are the nodes that there are. ``changed`` is called when there is one fault more or less, and ``hit``
-    when one has met a request.
+    ``changed`` is called when a fault is added or removed, and ``hit`` when one triggers.
     """
 
     def __init__(self, node_ids: Collection[int], *, changed: Callable[[], None], hit: Callable[[], None]) -> None:
@@ -35,7 +34,7 @@ class FaultRegistry(Mapping[int, Fault]):
         return len(self._by_id)
 
     def add(self, fault: Fault) -> None:
-        """Have requests met by it from now on. `ConfigError` if it names a node that isn't there."""
+        """Activate the fault. Raises `OptionError` if it names an unknown node."""
         check_nodes(fault.words, self._node_ids)
 
         def end() -> None:
@@ -47,7 +46,7 @@ class FaultRegistry(Mapping[int, Fault]):
         self._changed()
 
     def whose_turn(self, request: ReceivedRequest) -> Fault | None:
-        """The fault that meets this request."""
+        """The fault that this request triggers, if any."""
         due = [fault for fault in self._by_id.values() if fault.count(request)]
         return due[0] if due else None
 
@@ -57,7 +56,7 @@ class FaultRegistry(Mapping[int, Fault]):
             fault.remove()
 
     def take_unmet(self) -> list[Fault]:
-        """Remove those that have met no request, though they had to. Returns them."""
+        """Remove and return the required faults that never triggered."""
         unmet = [fault for fault in self._by_id.values() if not (fault.hits or fault["optional"])]
         for fault in unmet:
             fault.remove()

@@ -1,4 +1,4 @@
-"""What faults do to answers: they are cut off, damaged or throttled."""
+"""Faults in responses: truncation, corruption and throttling."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ if TYPE_CHECKING:
     from mockcontroller.faults.fault import Fault
 
 _CORRELATION_ID_ENDS = LENGTH_BYTES + 4
-"""What comes before is left as it is, so that a client knows which request it is about."""
+"""Earlier bytes stay intact, so that the client can match the response to its request."""
 
 
 def apply_response_fault(reply: Reply, fault: Fault) -> Reply:
-    """The same answer, or one that is spoilt as the fault wants it."""
+    """The response as the fault alters it."""
     drop, throttled, corrupt, truncate = (fault[name] for name in ("drop", "throttle_time_ms", "corrupt", "truncate"))
     if (drop, throttled, corrupt, truncate) == (None,) * 4:
         return reply
@@ -40,7 +40,7 @@ def apply_response_fault(reply: Reply, fault: Fault) -> Reply:
 
 
 def _throttled(body: Message, version: int, milliseconds: int) -> Message:
-    """The same answer with that time, if it has a field for it in that version."""
+    """The response with that throttle time, if its version has the field."""
     schema = body.schema()
     fields = [
         field

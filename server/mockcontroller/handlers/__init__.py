@@ -1,1 +1,1 @@
-"""Answers requests. Each api has a module, imported at its first request. ``registry`` says how to write one."""
+"""Request handlers: one module per API, imported at its first request. ``registry`` explains how to write one."""

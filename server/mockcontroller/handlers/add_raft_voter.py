@@ -2,13 +2,12 @@
 
 Errors, in this order: 31 without ALTER on CLUSTER; 104 another cluster's id; 6 where the node does not lead; 42 without
 a valid id and directory id, or without an endpoint for the leader's listener; 7 while another change waits; 35 at
-kraft.version 0; 7 while another change is uncommitted; 126 the id is a voter already, whatever its directory.  Then the
-leader asks the new voter for its api versions: 7 where nobody answers in time, 42 where it can't run the finalized
-kraft.version; and 7 where no majority of the larger set is alive.
-Success carries no message, and leaves after the commit, or (version 1 with AckWhenCommitted false) before it.
-A real leader ends over a listener without a name, or an endpoint to dial without a host; this one stays.
-Left out: whether the new voter has caught up with the log.  From its first fetch on it counts for the majority by what
-it has; one that never fetches is only played, and has everything at once.
+kraft.version 0; 7 while another change is uncommitted; 126 the id is a voter already, whatever its directory. Then the
+leader sends the new voter ApiVersions: 7 without a response in time, 42 where it can't run the finalized kraft.version;
+and 7 where no majority of the larger set is alive. Success carries no message, and is sent after the commit, or
+(version 1 with AckWhenCommitted false) before it. A real leader crashes on a listener without a name, or an endpoint to
+dial without a host; the mock does not. Left out: whether the new voter has caught up with the log. From its first fetch
+on it counts for the majority by what it has; one that never fetches is simulated, and has everything at once.
 """
 
 from __future__ import annotations
@@ -26,9 +25,7 @@ from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
 
 QUORUM_REQUEST_TIMEOUT_MS = 2_000
-"""The default of controller.quorum.request.timeout.ms. A leader waits no longer for the new voter, whatever the request
-says.
-"""
+"""The default of controller.quorum.request.timeout.ms, which caps the leader's wait for the new voter."""
 
 
 @decides_itself(ApiKey.ADD_RAFT_VOTER, operation=AclOperation.ALTER)

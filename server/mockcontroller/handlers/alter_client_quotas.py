@@ -3,11 +3,11 @@
 Errors of one entity are all INVALID_REQUEST (42):
 
 * The entity is empty, has an empty name or an unknown type, or is an address together with anything else.
-* An operation is there twice, or names a quota that such an entity doesn't have.
-* A value isn't above 0, or is a fraction or too large where whole numbers count.
-* The entity is there again. As in Kafka, the first change is made all the same, and the error is the only answer.
+* An operation is duplicated, or names a quota that the entity type lacks.
+* A value is not positive, or for an integer quota is fractional or too large.
+* The entity is duplicated. As in Kafka, the first change is still applied, but only the error is reported.
 
-What is set to the value that it has, or removed without being there, writes no record.
+An operation that changes nothing writes no record.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ NEARLY = 1e-6
 
 @writes(ApiKey.ALTER_CLIENT_QUOTAS, left_out="enforcement: no client is throttled; host names are not resolved")
 def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Set and remove the quotas that can be."""
+    """Apply the valid quota changes."""
     request = context.request.body
     assert isinstance(request, AlterClientQuotasRequest)
     results: dict[Hashable, response.EntryData] = {}

@@ -1,11 +1,10 @@
 """AlterConfigs, key 33, versions 0–2, both listeners. KIP-133; superseded by key 44.
 
-The request has all configs that a resource is to have. Configs that it does not name are taken away, and so are those
-with a null value. If a name is there twice, the last value counts. With validation on, a null value and a repeated name
-are refused with INVALID_REQUEST (42).
+The request replaces all configs of a resource; null deletes one, and the last duplicate wins. With validation on, a
+null value or a duplicate gets INVALID_REQUEST (42).
 
-The other errors of a resource are those of ``config_changes``. Resources without an error are written in one batch.
-At a broker's listener, the errors of ``config_forwarding`` come before all others.
+The other errors of a resource are those of ``configs.changes``. Resources without an error are written in one batch. At
+a broker's listener, the errors of ``config_validation`` come before all others.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ from mockcontroller.state.node import NodeState
 
 @decides_itself(ApiKey.ALTER_CONFIGS, left_out="policies")
 def alter_configs(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Write what gives each resource the configs of the request."""
+    """Replace the configs of each resource."""
     request = context.request.body
     assert isinstance(request, AlterConfigsRequest)
     resources = [Resource(resource.resource_type, resource.resource_name) for resource in request.resources]
@@ -46,7 +45,7 @@ def alter_configs(node: NodeState, context: RequestContext) -> ControllerResult:
 
 @decides_itself(ApiKey.ALTER_CONFIGS, listener="broker")
 def check_and_forward(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
-    """Do what a broker does."""
+    """Validate and forward, as a broker does."""
 
     def check(resource: Resource, asked: AlterConfigsResource) -> None:
         if resource.type == ConfigResourceType.BROKER_LOGGER:

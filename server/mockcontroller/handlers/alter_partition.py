@@ -1,6 +1,6 @@
 """AlterPartition, key 56, versions 2–3, controller listener. KIP-497, KIP-704, KIP-903.
 
-The leader of a partition tells which replicas are in sync. Errors of the whole request, in this order:
+The leader of a partition proposes a new ISR. Errors of the whole request, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION.
 2. NOT_CONTROLLER (41) if the node is not active.
@@ -86,7 +86,7 @@ def alter_partition(node: NodeState, context: RequestContext) -> ControllerResul
 
 
 def _faults(node: NodeState, broker_id: int, partition: PartitionRecord, asked: PartitionData) -> Iterator[ErrorCode]:
-    """The errors of one partition, in the order of the checks. The first one is answered."""
+    """The errors of one partition, in the order of the checks. The first one is returned."""
     if asked.leader_epoch > partition.leader_epoch or asked.partition_epoch > partition.partition_epoch:
         yield ErrorCode.NOT_CONTROLLER
     if asked.leader_epoch < partition.leader_epoch:

@@ -3,14 +3,15 @@
 Errors of one partition, in this order:
 
 1. UNKNOWN_TOPIC_OR_PARTITION (3).
-2. NO_REASSIGNMENT_IN_PROGRESS (85) if one is to be given up, and there is none.
-3. INVALID_REPLICA_ASSIGNMENT (39) if giving up would leave no replica in sync, and the topic forbids unclean elections.
-4. INVALID_REPLICA_ASSIGNMENT (39) for no replicas, and for brokers that aren't registered, or stand twice.
+2. NO_REASSIGNMENT_IN_PROGRESS (85) if there is none to cancel.
+3. INVALID_REPLICA_ASSIGNMENT (39) if cancelling would leave no replica in sync, and the topic forbids unclean
+   elections.
+4. INVALID_REPLICA_ASSIGNMENT (39) for no replicas, and for brokers that aren't registered, or are duplicated.
 5. INVALID_REPLICATION_FACTOR (38) for another number of replicas, unless the request allows that. Below version 1 it
    always does.
 
 New replicas are added first, and old ones leave once the new ones are in sync (kafka-behaviour § 12). A reassignment
-that only takes replicas away, or puts them into another order, is done at once.
+that only removes or reorders replicas completes at once.
 """
 
 from __future__ import annotations
@@ -44,11 +45,11 @@ from mockcontroller.state.node import NodeState
 
 @writes(ApiKey.ALTER_PARTITION_REASSIGNMENTS)
 def alter_partition_reassignments(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Begin reassignments, and give others up."""
+    """Start and cancel reassignments."""
     request = context.request.body
     assert isinstance(request, AlterPartitionReassignmentsRequest)
     if not request.topics:
-        # Unlike the others, this answer has an empty text.
+        # Unlike the others, this error has an empty message.
         return ControllerResult.nothing_to_write(AlterPartitionReassignmentsResponse())
     changes, placer = PartitionChanges(node), ReplicaPlacer(node)
     answer = AlterPartitionReassignmentsResponse(

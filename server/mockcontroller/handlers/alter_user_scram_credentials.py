@@ -8,7 +8,7 @@ Errors of one user, in this order:
 4. RESOURCE_NOT_FOUND (91) for a credential to delete that isn't there.
 5. UNACCEPTABLE_CREDENTIAL (93) for fewer than 4,096 or more than 16,384 iterations.
 
-A user who is there again gets the error of the first time, or DUPLICATE_RESOURCE (92) if there was none.
+A duplicate user gets the error of its first entry, or DUPLICATE_RESOURCE (92).
 
 The log has keys that are made from the salted password, not that itself.
 """
@@ -30,18 +30,18 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import SCRAM_LEVEL
+from kafkaproto.protocol.scram import HASHES, ITERATIONS, ScramKeys
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
-from mockcontroller.security.scram import HASHES, ITERATIONS, ScramKeys
 from mockcontroller.state.node import NodeState
 
 
 @writes(ApiKey.ALTER_USER_SCRAM_CREDENTIALS)
 def alter_user_scram_credentials(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Delete and set the credentials that can be."""
+    """Apply the valid deletions and upsertions."""
     request = context.request.body
     assert isinstance(request, AlterUserScramCredentialsRequest)
     wanted: Iterable[tuple[str, Callable[[], Message]]] = [

@@ -2,8 +2,8 @@
 
 Errors:
 
-* UNSUPPORTED_VERSION (35) for a version outside the range. It is answered in version 0, and lists only ApiVersions.
-* INVALID_REQUEST (42) if the name or version of the client's software is no word (from version 3 on), or if only one of
+* UNSUPPORTED_VERSION (35) for a version outside the range. The response is in version 0, and lists only ApiVersions.
+* INVALID_REQUEST (42) if the name or version of the client's software is invalid (from version 3 on), or if only one of
   ClusterId and NodeId is there (version 5).
 
 A broker's listener has some differences:
@@ -12,9 +12,8 @@ A broker's listener has some differences:
 * Produce is listed from version 0 on, though it is taken from 3 on. Old clients would give up otherwise.
 * The epoch of the finalized features moves with each record.
 
-The answer comes from the committed image. Finalized features are in the order of their names, after metadata.version.
-Kafka's order is that of a hash map. The marker of decommissioned controllers is in no answer, because the supported
-features are those of the release (D13).
+The response comes from the committed image. Finalized features are sorted by name after metadata.version; Kafka uses
+hash order. Supported features are the release's, so the decommission marker never appears.
 """
 
 from __future__ import annotations
@@ -46,7 +45,7 @@ _SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9.-]*[a-zA-Z0-9])?")
 @reads(ApiKey.API_VERSIONS)
 @reads(ApiKey.API_VERSIONS, listener="broker")
 def api_versions(node: NodeState, context: RequestContext) -> ReadResult:
-    """What this node takes and runs, and what the cluster has finalized."""
+    """The node's APIs and supported features, and the cluster's finalized features."""
     request, version = context.request.body, context.request.api_version
     assert isinstance(request, ApiVersionsRequest)
     at_broker = context.client.kind == "broker"

@@ -1,7 +1,6 @@
 """AssignReplicasToDirs, key 73, version 0, controller listener. KIP-858.
 
-A broker with several log directories tells in which of them its replicas are. Errors of the whole request, in this
-order:
+A broker with several log directories reports where its replicas are. Errors of the whole request, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION.
 2. NOT_CONTROLLER (41) if the node is not active.

@@ -1,6 +1,6 @@
 """BeginQuorumEpoch, key 53, versions 0–1, controller listener. KIP-595, KIP-853.
 
-A node that was elected tells the voters which don't fetch from it that it leads.
+A new leader announces itself to the voters that do not fetch from it.
 
 Errors of the whole request: CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER;
 INCONSISTENT_CLUSTER_ID (104); INVALID_REQUEST (42) for anything but partition 0 of __cluster_metadata.  Errors of the

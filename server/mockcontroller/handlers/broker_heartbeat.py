@@ -9,12 +9,12 @@ Errors, in this order:
 A broker has caught up once it has read its own registration. Then it is unfenced, unless it asks to be fenced. It leads
 partitions that had no leader, if it may.
 
-A broker that wants to shut down may go at once if it leads nothing. Otherwise others lead first, and it may go when all
-of them have heard of that: their heartbeats tell how far they have read the log (kafka-behaviour § 12).
+A broker that leads nothing may shut down at once. Otherwise its partitions get new leaders, and it may shut down when
+the heartbeats of all other brokers show that they have read those changes (kafka-behaviour § 12).
 
 Log directories that went offline, and cordoned ones, are recorded if the finalized metadata.version knows them.
 
-Each heartbeat keeps the broker's session alive. A broker that is not heard of for broker.session.timeout.ms is fenced.
+A broker without a heartbeat for broker.session.timeout.ms is fenced.
 """
 
 from __future__ import annotations
@@ -49,21 +49,21 @@ from mockcontroller.state.node import NodeState
 
 
 class BrokerControlState(Enum):
-    """How a broker stands after a heartbeat."""
+    """A broker's state after a heartbeat."""
 
     OUT = auto()
     """Fenced."""
     IN = auto()
     """Unfenced."""
     LEAVING = auto()
-    """Unfenced, while others take over what it led."""
+    """In controlled shutdown."""
     GONE = auto()
-    """Fenced, and free to end."""
+    """Fenced, and free to shut down."""
 
 
 @writes(ApiKey.BROKER_HEARTBEAT, operation=AclOperation.CLUSTER_ACTION)
 def broker_heartbeat(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
-    """Note that the broker lives, and let it into or out of the cluster."""
+    """Extend the broker's session, and fence or unfence it."""
     request = context.request.body
     assert isinstance(request, BrokerHeartbeatRequest)
     was_leader = request.want_shut_down and is_leader(node, request.broker_id)
@@ -126,8 +126,8 @@ def _standing(
 
 
 def _moves(node: NodeState, broker: BrokerRegistration, standing: BrokerControlState) -> Iterator[Message]:
-    """The records by which the broker comes to stand so, with those of its partitions."""
-    # A broker that may go is recorded as fenced, even if it was fenced before.
+    """The records of the state transition, with its partition changes."""
+    # A broker that may shut down gets a fencing record even if it is already fenced.
     if standing is BrokerControlState.GONE or (standing is BrokerControlState.OUT and not broker.fenced):
         yield from handle_broker_fenced(node, broker.broker_id)
         yield fencing_record(broker, FENCED)

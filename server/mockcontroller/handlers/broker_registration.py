@@ -1,7 +1,7 @@
 """BrokerRegistration, key 62, versions 0–4, controller listener. KIP-500, KIP-584, KIP-858, KIP-966.
 
-With ``--static-configs`` there are versions up to 6 (draft KIP, C1). Version 5 adds cordoned log directories, and
-version 6 static configs, which no constraint refuses here. Both are kept from metadata.version 30 on.
+With ``--static-configs`` there are versions up to 6 (draft KIP). Version 5 adds cordoned log directories, and version 6
+static configs, which are not validated here. Both are kept from metadata.version 30 on.
 
 Errors, in this order:
 
@@ -11,20 +11,19 @@ Errors, in this order:
 4. DUPLICATE_BROKER_REGISTRATION (101) if a broker with this id and another incarnation is alive.
 5. BROKER_ID_NOT_REGISTERED (102) for a broker that migrates from ZooKeeper.
 6. INVALID_REGISTRATION (119) from metadata.version 17 on, if there are no log directories, or if one is reserved, is
-   there twice, or belongs to another broker.
-7. UNKNOWN_SERVER_ERROR (-1) for an endpoint that no record can hold. A real active controller resigns over it, and this
-   one stays.
+   duplicated, or belongs to another broker.
+7. UNKNOWN_SERVER_ERROR (-1) for an invalid endpoint. A real controller also resigns; the mock does not.
 8. UNSUPPORTED_VERSION (35) for a feature whose range excludes the finalized level, which is 0 if there is none.
 9. INVALID_REGISTRATION (119) if metadata.version is not named.
 10. UNSUPPORTED_VERSION (35) if another finalized feature is not named.
 
 So brokers, unlike controllers, are checked against what is finalized.
 
-If the same incarnation registers again, it keeps its epoch. Any other gets the offset of its batch as its epoch. If the
-name of a listener is there twice, it keeps its first place and takes the later address.
+The same incarnation keeps its epoch; any other gets the offset of its batch. A duplicate listener name keeps its first
+position and takes the later address.
 
-A broker tells the epoch that it had before. If it tells another one, it has crashed, and may have lost the end of its
-logs. Its partitions then change in the same batch, before its registration (kafka-behaviour § 12).
+A broker that does not report its previous epoch had an unclean shutdown and may have lost data. Its partitions then
+change in the same batch, before its registration (kafka-behaviour § 12).
 """
 
 from __future__ import annotations
@@ -52,14 +51,14 @@ from mockcontroller.metadata.registrations import FeatureRange
 from mockcontroller.state.node import NodeState
 
 RESERVED_DIRECTORY_IDS = range(100)
-"""Kafka keeps the lowest ids for meanings of its own."""
+"""Kafka reserves the lowest directory ids."""
 CORDONED_LOG_DIRS_VERSION = 5
-"""From this version on a broker says at once which of its log directories are cordoned (draft KIP)."""
+"""From this version on a registration includes the cordoned log directories (draft KIP)."""
 
 
 @writes(ApiKey.BROKER_REGISTRATION, operation=AclOperation.CLUSTER_ACTION)
 def broker_registration(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
-    """Write what the request says as a RegisterBrokerRecord."""
+    """Write a RegisterBrokerRecord."""
     request = context.request.body
     # With --static-configs it is the overlay's class, which has the same fields and more.
     request = cast("BrokerRegistrationRequest", request)
@@ -123,7 +122,7 @@ def _registration(node: NodeState, request: BrokerRegistrationRequest, version: 
 
 
 def _faults(node: NodeState, request: BrokerRegistrationRequest) -> Iterator[ErrorCode]:
-    """The errors of the request, in the order of the checks. The first one is answered."""
+    """The request's errors in the order of the checks. The first is returned."""
     if request.cluster_id != node.cluster_id:
         yield ErrorCode.INCONSISTENT_CLUSTER_ID
     before = node.pending.brokers.get(request.broker_id)

@@ -5,20 +5,19 @@ Errors, in this order:
 1. CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION.
 2. NOT_CONTROLLER (41) if the node is not active.
 3. UNSUPPORTED_VERSION (35) below metadata.version 15.
-4. UNKNOWN_SERVER_ERROR (-1) for an endpoint that no record can hold. That is one with a security protocol that Kafka
-   has no id for, with an empty host, or with port 0. A real active controller resigns over it, and this one stays.
+4. UNKNOWN_SERVER_ERROR (-1) for an endpoint with an unknown security protocol, an empty host or port 0. A real
+   controller also resigns; the mock does not.
 
-Hardly anything else is checked. These are taken as they come (E2, E8):
+As in Kafka, all of these are accepted:
 
 * No listeners, or no features.
-* Names that are there twice.
+* Duplicate names.
 * Inverted ranges, and ranges that exclude the finalized levels.
 * A feature that has the name of the decommission marker.
 
-Every registration writes a record, which replaces the one before, whether the incarnation is a new one or not. So a
-controller that registers anew counts for upgrades again (D3, U3).
+Every registration replaces the previous one, so a controller that registers again counts for upgrades again.
 
-If the name of a listener is there twice, it keeps its first place and takes the later address, as in Kafka's map.
+A duplicate listener name keeps its first position and takes the later address, as in Kafka.
 """
 
 from __future__ import annotations
@@ -46,7 +45,7 @@ AnyListener = ControllerListener | BrokerListener
 
 @writes(ApiKey.CONTROLLER_REGISTRATION, operation=AclOperation.CLUSTER_ACTION)
 def controller_registration(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Write what the request says as a RegisterControllerRecord."""
+    """Write a RegisterControllerRecord."""
     request = context.request.body
     assert isinstance(request, ControllerRegistrationRequest)
     node.registered_by[request.controller_id] = context.client.peer
@@ -79,7 +78,7 @@ def controller_registration(node: NodeState, context: RequestContext) -> Control
 
 
 def endpoints_of(listeners: Sequence[AnyListener]) -> tuple[Endpoint, ...]:
-    """The endpoints of a registration. A name that is there twice keeps its first place, with the later address."""
+    """The endpoints of a registration, without duplicate names."""
     return tuple(
         {
             listener.name: Endpoint(listener.name, listener.host, listener.port, listener.security_protocol)
@@ -91,8 +90,7 @@ def endpoints_of(listeners: Sequence[AnyListener]) -> tuple[Endpoint, ...]:
 def unrecordable_listener(listeners: Sequence[AnyListener]) -> AnyListener | None:
     """The first listener that real controllers can't write.
 
-    It has no host, no port, or a security protocol that doesn't exist. If a name is there twice, only the later host
-    and port are looked at, since only these would be written.
+    It has no host, no port or an unknown security protocol. Of duplicates, only the later address is checked.
     """
     last = {listener.name: listener for listener in listeners}
     for listener in listeners:

@@ -4,7 +4,7 @@ If a code is UNKNOWN (0), the connection is closed. Errors for the whole request
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
 2. SECURITY_DISABLED (54) without an authorizer.
-3. UNKNOWN_SERVER_ERROR (-1) if an ACL says ANY or MATCH, which are for filters.
+3. UNKNOWN_SERVER_ERROR (-1) if an ACL has ANY or MATCH, which are for filters.
 4. POLICY_VIOLATION (44) for more than 10,000 new ACLs.
 
 Errors of one ACL, in this order:
@@ -16,7 +16,7 @@ Errors of one ACL, in this order:
 4. From 4.4 on, INVALID_REQUEST (42) for an empty host, UNSUPPORTED_VERSION (35) for a range of hosts below
    metadata.version 32 (4.4-IV1), and INVALID_REQUEST (42) for an invalid range.
 
-ACLs without an error are written in one batch. One that exists already, or is there twice, succeeds without a record.
+Valid ACLs are written in one batch. An existing or duplicate one succeeds without a record.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """CreateDelegationToken, key 38, versions 1–3, both listeners. KIP-48, KIP-373.
 
-Always refused, as by a controller that has no key for tokens: ``decisions/delegation_tokens.py`` says how. The answer
-names who asked, and for whom.
+Always rejected, as by a controller without a token key. The response names the requester and the owner.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ FIRST_VERSION_WITH_REQUESTER = 3
 @reads(ApiKey.CREATE_DELEGATION_TOKEN, left_out="delegation.token.secret.key, without which there are no tokens")
 @reads(ApiKey.CREATE_DELEGATION_TOKEN, listener="broker")
 def create_delegation_token(node: NodeState, context: RequestContext) -> ReadResult:
-    """Refuse."""
+    """Reject the request."""
     request = context.request.body
     assert isinstance(request, CreateDelegationTokenRequest)
     code, time_ms = reject_token_request(context)

@@ -2,7 +2,7 @@
 
 Errors of one topic, in this order:
 
-1. INVALID_REQUEST (42) for a name that is there twice.
+1. INVALID_REQUEST (42) for a duplicate name.
 2. TOPIC_AUTHORIZATION_FAILED (29) without ALTER on the topic.
 3. UNKNOWN_TOPIC_OR_PARTITION (3).
 4. INVALID_PARTITIONS (37) unless there will be more partitions than now.
@@ -11,8 +11,7 @@ Errors of one topic, in this order:
 6. INVALID_REPLICATION_FACTOR (38) without an assignment, if there are too few brokers for as many replicas as the topic
    has.
 
-If the node is not active, all topics that have come so far get NOT_CONTROLLER (41). The new partitions are written in
-one batch of PartitionRecords.
+On an inactive node, the remaining topics get NOT_CONTROLLER (41). New partitions are written in one batch.
 """
 
 from __future__ import annotations

@@ -2,12 +2,11 @@
 
 Errors of one topic, in this order:
 
-1. INVALID_REQUEST (42) for a name that is there twice, and for __cluster_metadata.
+1. INVALID_REQUEST (42) for a duplicate name, and for __cluster_metadata.
 2. TOPIC_AUTHORIZATION_FAILED (29) without CREATE on CLUSTER or the topic.
-3. If a topic has come so far, all topics of the request may be refused: with REQUEST_TIMED_OUT (7) for a time-out of 0
-   ms, with NOT_CONTROLLER (41) if the node is not active, and with POLICY_VIOLATION (44) for more than 10,000
-   partitions.
-4. INVALID_TOPIC_EXCEPTION (17) for a name that no topic can have.
+3. If any topic remains, the whole request can fail: with REQUEST_TIMED_OUT (7) for a timeout of 0 ms, NOT_CONTROLLER
+   (41) on an inactive node, or POLICY_VIOLATION (44) for more than 10,000 partitions.
+4. INVALID_TOPIC_EXCEPTION (17) for an invalid name.
 5. TOPIC_ALREADY_EXISTS (36).
 6. INVALID_TOPIC_EXCEPTION (17) for a name that differs from that of another topic only by dots and underscores.
 7. INVALID_CONFIG (40) for a config without a value, or one that no topic can have. With validation on, the rules of the
@@ -17,9 +16,8 @@ Errors of one topic, in this order:
 9. Without an assignment, INVALID_REPLICATION_FACTOR (38) or INVALID_PARTITIONS (37) for a count below 1. Then 38 again
    for more replicas than brokers, or if all brokers are fenced.
 
-Topics without an error are written in one batch: TopicRecord, ConfigRecords, PartitionRecords. A count of -1 stands for
-num.partitions or default.replication.factor. From version 5 on the answer lists the topic's configs, in the order of
-their names. A longer time-out has no effect, since nothing here takes long.
+Valid topics are written in one batch: TopicRecord, ConfigRecords, PartitionRecords. A count of -1 selects
+num.partitions or default.replication.factor. From version 5 on the response lists the topic's configs by name.
 """
 
 from __future__ import annotations
@@ -70,7 +68,7 @@ class NewTopic(NamedTuple):
 
 @decides_itself(ApiKey.CREATE_TOPICS, left_out="policies, mutation quotas")
 def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Create the topics that can be."""
+    """Create the valid topics."""
     request = context.request.body
     assert isinstance(request, CreateTopicsRequest)
     counts = Counter(topic.name for topic in request.topics)
@@ -117,7 +115,7 @@ def _refused_as_one(request: CreateTopicsRequest, refusal: Refusal) -> CreateTop
 
 
 def _partitions(node: NodeState, creatable: CreatableTopic) -> int:
-    """How many partitions the topic asks for."""
+    """The requested partition count."""
     named = len(creatable.assignments) or creatable.num_partitions
     count: int = node.config.values["num_partitions"] if named == DEFAULT else named
     return max(0, count)
@@ -126,7 +124,7 @@ def _partitions(node: NodeState, creatable: CreatableTopic) -> int:
 def _refusal_at_once(
     node: NodeState, context: RequestContext, name: str, count: int, *, any_topic: bool
 ) -> Refusal | None:
-    """Make the checks that come before the one whether the node is active."""
+    """The checks that precede the leadership check."""
     if count > 1:
         return ErrorCode.INVALID_REQUEST, "duplicate topic in the request"
     if name == METADATA_TOPIC:

@@ -2,7 +2,7 @@
 
 Errors of one topic:
 
-* INVALID_REQUEST (42) if it has neither a name nor an id, or has both, or is there twice.
+* INVALID_REQUEST (42) if it has neither a name nor an id, or has both, or is a duplicate.
 * TOPIC_AUTHORIZATION_FAILED (29) without DELETE on the topic or on CLUSTER.
 * UNKNOWN_TOPIC_OR_PARTITION (3) for a name that no topic has, and UNKNOWN_TOPIC_ID (100) for such an id.
 
@@ -11,8 +11,7 @@ Errors of the whole request:
 * REQUEST_TIMED_OUT (7) for a time-out of 0 ms, if there is a topic without the first of these errors.
 * NOT_CONTROLLER (41) if the node is not active, and there is a topic to delete.
 
-Topics without an error are deleted in one batch of RemoveTopicRecords, which also take away their configs. A longer
-time-out has no effect, since nothing here takes long.
+The other topics are deleted, with their configs, in one batch of RemoveTopicRecords.
 """
 
 from __future__ import annotations

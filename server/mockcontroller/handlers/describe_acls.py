@@ -6,7 +6,7 @@ Errors, in this order:
 1. CLUSTER_AUTHORIZATION_FAILED (31) without DESCRIBE on CLUSTER.
 2. SECURITY_DISABLED (54) without an authorizer.
 
-The answer comes from the committed image, even if the node is not active. Resources and ACLs are in ascending order.
+The response comes from the committed image, even if the node is not active. Resources and ACLs are in ascending order.
 Kafka's order is that of a hash map.
 """
 

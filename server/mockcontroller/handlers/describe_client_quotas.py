@@ -4,8 +4,7 @@ A filter has components, each for one type of entity: a name, the default, or an
 quotas of entities that have no other types. Errors:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without DESCRIBE_CONFIGS on CLUSTER.
-2. INVALID_REQUEST (42) for a type that is empty or there twice, for addresses beside users or clients, and for a match
-   that doesn't fit its type.
+2. INVALID_REQUEST (42) for an empty or duplicate type, an ip with a user or client, or an invalid match.
 3. UNSUPPORTED_VERSION (35) for a type of entities that doesn't exist.
 """
 

@@ -3,16 +3,14 @@
 Errors on a controller's listener, in this order:
 
 1. UNSUPPORTED_VERSION (35) below metadata.version 15.
-2. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER. A broker asks for less.
+2. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER. A broker requires less.
 3. MISMATCHED_ENDPOINT_TYPE (114) if brokers are asked for, and UNSUPPORTED_ENDPOINT_TYPE (115) for an endpoint type
    that doesn't exist. In version 0 both are INVALID_REQUEST (42).
 
-The answer comes from the committed image, even if the node is not active. It lists the registered controllers that have
-an endpoint with the name of the listener that was asked, in ascending order of their ids. Decommissioned ones are among
-them (D13). The active controller's id is -1 if that is not in the list.
+The response comes from the committed image, even on an inactive node. It lists by id the registered controllers,
+including decommissioned ones, that have an endpoint for this listener. An unlisted active controller is reported as -1.
 
-On a broker's listener there is only error 114 or 115, for any endpoint type but brokers. The answer lists the brokers
-that serve, and if asked for the fenced ones too.
+A broker listener has only the endpoint type errors. It lists the unfenced brokers, and fenced ones on request.
 """
 
 from __future__ import annotations

@@ -7,15 +7,15 @@ resource, in this order:
 2. INVALID_TOPIC_EXCEPTION (17) for a name that no topic can have, and UNKNOWN_TOPIC_OR_PARTITION (3) for a topic that
    doesn't exist.
 3. INVALID_REQUEST (42) for another broker than the node itself, for the loggers of one, and for client metrics and
-   groups without a name. With ``--static-configs`` every registered broker is described, by the configs that it told.
+   groups without a name. With ``--static-configs`` every registered broker is described, by the configs that it
+   reported.
 
 The default of all brokers has only what was set. Every other resource has all configs of Kafka 4.4.0, but no internal
 ones that were not set. Each has its source and, if asked for, what else it could come from. If the request names no
 configs, all are meant.
 
-A sensitive value is null, and so is the value of a config that has no definition (C8). The answer comes from the
-committed image. Unlike a real node's, it has configs in the order of their names, and documentation only for those that
-the user defined.
+Sensitive and undefined configs have null values. The response comes from the committed image. Unlike a real node's, it
+is sorted by name and has documentation only for user-defined configs.
 """
 
 from __future__ import annotations
@@ -146,7 +146,7 @@ def _result(entry: Entry, synonyms: bool, documentation: bool) -> DescribeConfig
 
 
 def _identity(node: NodeState, resource: Resource) -> tuple[Resource, Configured]:
-    """What the description depends on, where the resource is there: on the name for brokers alone."""
+    """The inputs of the resource's description. Only a broker's depends on its name."""
     if resource.type == ConfigResourceType.BROKER_LOGGER:
         return resource, ()
     check_name(resource)
@@ -155,7 +155,7 @@ def _identity(node: NodeState, resource: Resource) -> tuple[Resource, Configured
         itself = whole_number(resource.name, 32) == node.node_id
         return Resource(resource.type, str(node.node_id)) if itself else resource, ()
     if resource.type == ConfigResourceType.TOPIC and node.committed.topics.id_of(resource.name) is None:
-        # Without a text, as from a real node.
+        # A real node sends no message either.
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "")
     return Resource(resource.type, ""), tuple(node.committed.configs.get(resource, {}).items())
 
@@ -224,7 +224,7 @@ def _controller_settings(node: NodeState) -> dict[str, str]:
 
 
 def _own_static_configs(node: NodeState) -> Mapping[str, str]:
-    """What a real node would be started with to be like this one. Where its data are is left out."""
+    """The static configs of an equivalent real node, without its directories."""
     name = node.config.listener_name
     found = {
         **_controller_settings(node),

@@ -1,7 +1,6 @@
 """DescribeDelegationToken, key 41, versions 1–3, both listeners.
 
-Controllers list this api, and have no answer to it: always UNKNOWN_SERVER_ERROR (-1). Brokers refuse it as
-``decisions/delegation_tokens.py`` says.
+Controllers advertise this API but always return UNKNOWN_SERVER_ERROR (-1). Brokers reject it.
 """
 
 from __future__ import annotations
@@ -18,11 +17,11 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.DESCRIBE_DELEGATION_TOKEN, listener="broker")
 def refuse_to_describe(node: NodeState, context: RequestContext) -> ReadResult:
-    """Refuse."""
+    """Reject the request."""
     return ReadResult(DescribeDelegationTokenResponse(error_code=reject_token_request(context).error_code))
 
 
 @reads(ApiKey.DESCRIBE_DELEGATION_TOKEN)
 def describe_delegation_token(node: NodeState, context: RequestContext) -> ReadResult:
-    """Fail, as there."""
+    """Fail like a real controller."""
     return ReadResult(DescribeDelegationTokenResponse(error_code=int(ErrorCode.UNKNOWN_SERVER_ERROR)))

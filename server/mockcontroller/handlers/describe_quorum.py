@@ -6,9 +6,8 @@ Errors, in this order:
 2. UNKNOWN_TOPIC_OR_PARTITION (3) for each partition, unless only partition 0 of __cluster_metadata is asked for.
 3. NOT_LEADER_OR_FOLLOWER (6) for the partition, if the node does not lead.
 
-The answer comes from the state of raft: the voters at the log end, the high watermark, and the end of the leader's own
-log. Other nodes of the same mock have what is committed. Nodes that fetch have what their last fetch told, and are
-listed for five minutes after it. Those of both kinds that are no voters are the observers.
+The response has the voters at the log end, the high watermark and the leader's log end offset. Local followers are at
+the high watermark. Remote nodes are listed with their last fetch, for five minutes. Non-voters are observers.
 
 Voters that neither run nor fetch have -1 for offset and times. Version 2 adds the voters' addresses.
 """
@@ -31,9 +30,7 @@ from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 VOTER_IDENTITY_FIRST_VERSION = 2
-"""From this version on, directory ids and addresses are told. Earlier versions don't have the fields, and can't ignore
-them.
-"""
+"""From this version on the response has directory ids and endpoints, which are not ignorable in earlier ones."""
 
 
 @reads(ApiKey.DESCRIBE_QUORUM, operation=AclOperation.DESCRIBE)

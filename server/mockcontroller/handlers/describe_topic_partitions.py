@@ -2,15 +2,14 @@
 
 Errors of one topic, in this order:
 
-1. TOPIC_AUTHORIZATION_FAILED (29) without DESCRIBE on the topic. Of all topics, those are left out.
-2. INVALID_TOPIC_EXCEPTION (17) for a name that no topic can have.
+1. TOPIC_AUTHORIZATION_FAILED (29) without DESCRIBE on the topic. A request for all topics omits it.
+2. INVALID_TOPIC_EXCEPTION (17) for an invalid name.
 3. UNKNOWN_TOPIC_OR_PARTITION (3) for a topic that doesn't exist.
 
-All topics get INVALID_REQUEST (42) if the one to go on with isn't among them, or if its partition is negative. They get
-UNKNOWN_SERVER_ERROR (-1) if one is named by an empty text, and the answer begins with it.
+All topics get INVALID_REQUEST (42) if the cursor's topic is not among them or its partition is negative, and
+UNKNOWN_SERVER_ERROR (-1) if the response would start with an empty name.
 
-Topics are in the order of their names. The answer ends after so many partitions as the request allows, and names the
-next one, with which the client asks again.
+Topics are sorted by name. At the partition limit the response ends with a cursor for the next request.
 """
 
 from __future__ import annotations
@@ -46,7 +45,7 @@ MOST_PARTITIONS = 2_000
 
 @reads(ApiKey.DESCRIBE_TOPIC_PARTITIONS, listener="broker")
 def describe_topic_partitions(node: NodeState, context: RequestContext) -> ReadResult:
-    """Topics with their partitions, and who may lead these."""
+    """Describe one page of partitions."""
     request = context.request.body
     assert isinstance(request, DescribeTopicPartitionsRequest)
     response = DescribeTopicPartitionsResponse()

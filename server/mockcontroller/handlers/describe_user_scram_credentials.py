@@ -1,12 +1,12 @@
 """DescribeUserScramCredentials, key 50, version 0, both listeners. KIP-554.
 
-Controllers list this api, and have no answer to it: always UNKNOWN_SERVER_ERROR (-1). At a broker's listener the whole
-request gets CLUSTER_AUTHORIZATION_FAILED (31) without DESCRIBE on CLUSTER. Errors of one user:
+Controllers advertise this API but always return UNKNOWN_SERVER_ERROR (-1). At a broker's listener the whole request
+gets CLUSTER_AUTHORIZATION_FAILED (31) without DESCRIBE on CLUSTER. Errors of one user:
 
-1. DUPLICATE_RESOURCE (92) for one who is named twice.
+1. DUPLICATE_RESOURCE (92) for a duplicate.
 2. RESOURCE_NOT_FOUND (91) for one without credentials.
 
-If the request names nobody, all users are listed that have credentials.
+A request without users lists all that have credentials.
 """
 
 from __future__ import annotations
@@ -34,14 +34,14 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS)
 def describe_user_scram_credentials(node: NodeState, context: RequestContext) -> ReadResult:
-    """Fail, as there."""
+    """Fail like a real controller."""
     code = int(ErrorCode.UNKNOWN_SERVER_ERROR)
     return ReadResult(DescribeUserScramCredentialsResponse(error_code=code, error_message=None))
 
 
 @reads(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, operation=AclOperation.DESCRIBE, listener="broker")
 def describe_users(node: NodeState, context: RequestContext) -> ReadResult:
-    """The mechanisms by which each user can log in."""
+    """The SCRAM mechanisms of each user."""
     request = context.request.body
     assert isinstance(request, DescribeUserScramCredentialsRequest)
     known: defaultdict[str, list[CredentialInfo]] = defaultdict(list)

@@ -3,11 +3,11 @@
 The whole request gets INVALID_REQUEST (42) for an unknown type of election. Errors of one partition, in this order:
 
 1. UNKNOWN_TOPIC_OR_PARTITION (3).
-2. ELECTION_NOT_NEEDED (84) if the first replica leads already, or for an unclean election, if anybody leads.
+2. ELECTION_NOT_NEEDED (84) if the preferred replica leads, or for an unclean election if there is a leader.
 3. PREFERRED_LEADER_NOT_AVAILABLE (80) if the first replica can't lead, or for an unclean election
    ELIGIBLE_LEADERS_NOT_AVAILABLE (83) if no replica can.
 
-Without a list all partitions are meant, and those that need no election are left out of the answer.
+A null list means all partitions; those that need no election are then omitted from the response.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ NOT_AVAILABLE = {
 
 @writes(ApiKey.ELECT_LEADERS)
 def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
-    """Elect the leaders that can be."""
+    """Run the elections."""
     request = context.request.body
     assert isinstance(request, ElectLeadersRequest)
     if request.election_type not in range(len(ELECTIONS)):

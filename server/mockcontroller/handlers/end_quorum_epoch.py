@@ -6,7 +6,7 @@ Errors of the whole request: CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_A
 INCONSISTENT_CLUSTER_ID (104); INVALID_REQUEST (42) for anything but partition 0 of __cluster_metadata.  Errors of the
 partition: FENCED_LEADER_EPOCH (74) and UNKNOWN_LEADER_EPOCH (75) for another epoch than the node's.
 
-Nothing follows from it here: a node whose leader runs elsewhere asks the voters all the time who leads.
+It has no effect, since a node with a remote leader polls the voters anyway.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from mockcontroller.state.node import NodeState
 
 @decides_itself(ApiKey.END_QUORUM_EPOCH)
 def end_quorum_epoch(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Take note."""
+    """Acknowledge the request."""
 
     def decide(ended: Ended) -> PartitionData:
         return PartitionData(error_code=int(check_epoch(node, ended.leader_epoch) or ErrorCode.NONE))

@@ -1,6 +1,6 @@
 """Envelope, key 58, version 0, controller listener. KIP-590.
 
-A broker forwards the request of a client, which is answered as if the client had sent it. Errors, in this order:
+A broker forwards the request of a client, which is handled as if the client had sent it. Errors, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION.
 2. PRINCIPAL_DESERIALIZATION_FAILURE (97) for a principal that can't be read.
@@ -8,7 +8,7 @@ A broker forwards the request of a client, which is answered as if the client ha
 4. UNSUPPORTED_VERSION (35) for a request without a header that can be read.
 5. INVALID_REQUEST (42) for a request that brokers don't forward, another Envelope among them.
 6. UNSUPPORTED_VERSION (35) for a request that can't be read, or of an unsupported version.
-7. NOT_CONTROLLER (41) if the answer to the request says so anywhere. The broker then looks for the new controller.
+7. NOT_CONTROLLER (41) if the inner response contains it. The broker then finds the new controller.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from mockcontroller.state.node import NodeState
 
 @decides_itself(ApiKey.ENVELOPE, left_out="custom principal serialization")
 def envelope(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
-    """Take the request out, and put its answer in."""
+    """Unwrap the request, and wrap its response."""
     outer = context.request.body
     assert isinstance(outer, EnvelopeRequest)
     try:

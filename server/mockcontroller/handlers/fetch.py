@@ -9,16 +9,15 @@ Errors of the partition, in this order: 42 for a negative offset, epoch or waiti
 UNKNOWN_LEADER_EPOCH (75) for another epoch than the node's; NOT_LEADER_OR_FOLLOWER (6) where it doesn't lead; 42 for a
 last epoch above its own.
 
-Where nobody leads, the answer comes after the time that the node allows to wait, or when somebody does.  Real leaders
-that resigned answer at once, but not for long; nodes ask again without a pause, a thousand times a second.
+Without a leader, the response waits for one, up to the request's max wait. A resigned real leader responds at once, but
+only briefly; nodes retry without backoff, a thousand times a second.
 
-Every answer for the partition names the leader with its address, errors too: without it real nodes end, or ask again
-without a pause.  A success has one of four things:
+Every response, even an error, has the leader and its endpoint; without them real nodes exit or spin. A success has:
 
 * a snapshot's id, for a node that begins at offset 0, or before the log does, or with a log that is lost;
 * the diverging epoch, for a node whose log isn't a beginning of this one;
 * records: whole batches, the first one however large it is;
-* nothing, at once if the node doesn't know the latest high watermark, or else after the time that it allows to wait.
+* or nothing: at once if the node's high watermark is stale, otherwise after its max wait.
 
 Records that the leader itself may still lose are not sent.  Left out: fetch sessions and limits of partitions, which no
 node uses here.
@@ -52,13 +51,13 @@ from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER
 
 UNKNOWN_HIGH_WATERMARK = 2**63 - 1
-"""What the field has in the requests of earlier versions, which lack it."""
+"""The field's default in versions that lack it."""
 
 MOST_BYTES = 1_048_576
-"""What nodes of 4.4 ask for. Earlier ones ask for more, but so many answers may wait for slow readers at once."""
+"""The size that 4.4 nodes request. Older ones request more, but many responses may be buffered at once."""
 
 MOST_WAIT_S = 30.0
-"""Real nodes wait for 0.5 s. A client that is gone keeps its connection until it is answered."""
+"""Real nodes wait 0.5 s. A vanished client holds its connection until the response is sent."""
 
 logger = logging.getLogger("mockcontroller.handlers")
 
@@ -90,7 +89,7 @@ def fetch(node: NodeState, context: RequestContext) -> ControllerResult | Deferr
 def _find(
     node: NodeState, request: FetchRequest, wanted: FetchPartition, *, waited: bool = False
 ) -> ControllerResult | DeferredResult | None:
-    """The answer, what has to be read for it, or ``None`` if there is nothing new."""
+    """The response, a function that reads it, or ``None`` if there is nothing new."""
     offset, raft = wanted.fetch_offset, node.raft
     refusal = _refusal(node, request, wanted)
     nobody_leads = refusal is ErrorCode.NOT_LEADER_OR_FOLLOWER and raft.leader_id == NO_LEADER

@@ -1,11 +1,10 @@
 """FetchSnapshot, key 59, versions 0–1, controller listener. KIP-630, KIP-853.
 
-A node that Fetch told the id of a snapshot reads it here, from position 0 until it has its size.  Batches may be cut
-anywhere.
+A node reads the snapshot that a Fetch response named, in chunks that need not end at batch boundaries.
 
-Errors: CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER; INCONSISTENT_CLUSTER_ID (104).  Everything
-else that is wrong gets UNKNOWN_SERVER_ERROR (-1) and no topics, as at real controllers of 4.2 and 4.4: another topic,
-an unknown snapshot, a position outside of it, another epoch, and a node that doesn't lead.  Nodes then fetch again.
+Errors: CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER; INCONSISTENT_CLUSTER_ID (104). Any other
+invalid request gets UNKNOWN_SERVER_ERROR (-1) and no topics, as at real controllers of 4.2 and 4.4: another topic, an
+unknown snapshot, a position outside of it, another epoch, and a node that doesn't lead. Nodes then fetch again.
 """
 
 from __future__ import annotations

@@ -1,16 +1,14 @@
 """IncrementalAlterConfigs, key 44, versions 0–1, both listeners. KIP-339.
 
-The errors of one resource are those of ``config_changes``. Its operations may have these, in the order of the configs:
+The errors of one resource are those of ``configs.changes``. Its operations may have these, in the order of the configs:
 
-* INVALID_CONFIG (40) if a value is appended to, or subtracted from, a config that is no list.
-* UNKNOWN_SERVER_ERROR (-1) for an operation that doesn't exist, or a list that is null. A real active controller
-  resigns over both, and this one stays.
+* INVALID_CONFIG (40) if a value is appended to, or subtracted from, a config that is not a list.
+* UNKNOWN_SERVER_ERROR (-1) for an unknown operation or a null list. A real controller also resigns.
 
-As on a real controller, to set a config to null takes it away. If a name is there twice, the last operation counts.
-With validation on, a null value, a repeated name and an unknown operation are refused with INVALID_REQUEST (42), as
-Kafka's brokers do before they forward a request.
+As on a real controller, setting null deletes a config, and the last of duplicate operations wins. With validation on, a
+null value, a duplicate and an unknown operation get INVALID_REQUEST (42), as from a real broker.
 
-Resources without an error are written in one batch. At a broker's listener, the errors of ``config_forwarding`` come
+Resources without an error are written in one batch. At a broker's listener, the errors of ``config_validation`` come
 before all others.
 """
 
@@ -144,7 +142,7 @@ def _changed(parts: Sequence[str], text: str, operation: ConfigOperation) -> str
     if operation == ConfigOperation.APPEND:
         there = set(parts)
         return ",".join([*parts, *(part for part in dict.fromkeys(changes) if part not in there)])
-    # Of an entry that stands several times, as many are taken away as are named.
+    # Each named entry removes one occurrence.
     gone, left = Counter(changes), []
     for part in parts:
         if gone[part]:

@@ -25,7 +25,7 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.LIST_CONFIG_RESOURCES, operation=AclOperation.DESCRIBE_CONFIGS, listener="broker")
 def list_config_resources(node: NodeState, context: RequestContext) -> ReadResult:
-    """What has configs, or can have them."""
+    """List the resources that have or can have configs."""
     request = context.request.body
     assert isinstance(request, ListConfigResourcesRequest)
     if context.request.api_version == 0:

@@ -1,9 +1,7 @@
 """ListPartitionReassignments, key 46, version 0, both listeners.  KIP-455.
 
-Errors: 31 without DESCRIBE on CLUSTER.
-Lists the partitions whose replicas are on their way to other brokers: all of them, or those asked about. Others are
-left out, known or not. The answer comes from the committed image, also where the node is not active. Nothing is waited
-for, so the timeout has no effect.
+Requires DESCRIBE on CLUSTER. Lists all ongoing reassignments, or those of the requested partitions, from the committed
+image, even on an inactive node.
 """
 
 from __future__ import annotations
@@ -25,7 +23,7 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.LIST_PARTITION_REASSIGNMENTS, left_out="the requested topics in a CLUSTER_AUTHORIZATION_FAILED response")
 def list_partition_reassignments(node: NodeState, context: RequestContext) -> ReadResult:
-    """What is on its way. A success has no message."""
+    """List the ongoing reassignments. A success has no error message."""
     request = context.request.body
     assert isinstance(request, ListPartitionReassignmentsRequest)
     topics = node.committed.topics

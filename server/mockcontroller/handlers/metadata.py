@@ -2,15 +2,15 @@
 
 Errors of one topic, in this order:
 
-1. TOPIC_AUTHORIZATION_FAILED (29) without DESCRIBE on the topic. Of all topics, those are left out.
+1. TOPIC_AUTHORIZATION_FAILED (29) without DESCRIBE on the topic. A request for all topics omits it.
 2. UNKNOWN_TOPIC_ID (100) for an id that no topic has.
-3. INVALID_TOPIC_EXCEPTION (17) for a name that no topic can have.
+3. INVALID_TOPIC_EXCEPTION (17) for an invalid name.
 4. 29 again for a topic that would be created, without CREATE on it or on CLUSTER.
 5. UNKNOWN_TOPIC_OR_PARTITION (3) for a topic that doesn't exist. It is created meanwhile if the client allows that, but
    for internal topics, which only real brokers create.
 
-LEADER_NOT_AVAILABLE (5) for a partition whose leader is no broker that the client could reach. In version 0, replicas
-that can't be reached are left out, with REPLICA_NOT_AVAILABLE (9).
+LEADER_NOT_AVAILABLE (5) for a partition whose leader the client cannot reach. In version 0, replicas that can't be
+reached are left out, with REPLICA_NOT_AVAILABLE (9).
 
 If a request has ids, names don't count; in versions 10 and 11 it gets INVALID_REQUEST (42). Topics are in the order of
 the request, or of their creation. Kafka's order is that of a hash map.
@@ -103,7 +103,7 @@ def _creation(context: RequestContext, names: list[str]) -> RequestContext:
 
 
 class _Topics:
-    """What one request is told of topics. ``missing`` are those that have to be created for it."""
+    """The topics of one response. ``missing`` are those to auto-create."""
 
     def __init__(self, node: NodeState, context: RequestContext, view: MetadataCache, request: MetadataRequest) -> None:
         self.missing: list[str] = []

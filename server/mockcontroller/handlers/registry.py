@@ -1,50 +1,37 @@
 """How to write a handler, and the registry that finds the one for a request.
 
-One module of this folder answers one api, and says all that is particular to it.  Its name is that of the api in
-``ApiKey``, in lower case; its tests are in ``tests/unit/handlers``.  Nothing else has to be told: the first request of
-an api imports the module of that name, and in there a decorator registers the function that answers.  This is
-``unregister_broker.py``, shortened::
+Each module in this package handles one API, and is named after its ``ApiKey`` in lower case. The API's first request
+imports it, and a decorator registers the handler. This is ``unregister_broker.py``, shortened::
 
     @writes(ApiKey.UNREGISTER_BROKER, operation=AclOperation.ALTER)
-    def unregister_broker(node: NodeState, context: RequestContext) -> Outcome:
+    def unregister_broker(node: NodeState, context: RequestContext) -> ControllerResult:
         request = context.request.body
         assert isinstance(request, UnregisterBrokerRequest)
         broker = node.pending.brokers.get(request.broker_id)
         if broker is None:
-            return Outcome.refuses(UnregisterBrokerResponse(error_code=ErrorCode.BROKER_ID_NOT_REGISTERED))
+            return ControllerResult.refuses(UnregisterBrokerResponse(error_code=ErrorCode.BROKER_ID_NOT_REGISTERED))
         record = UnregisterBrokerRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch)
-        return Outcome.writes(UnregisterBrokerResponse(), data_batch(node, record))
+        return ControllerResult.writes(UnregisterBrokerResponse(), data_batch(node, record))
 
-A handler looks at the node and the request, and returns what is to be done.  It never waits, and it changes neither the
-log nor the images: the controller does what the handler returned.  There are three decorators:
+A handler never blocks, and changes neither log nor images; the controller applies its result. To wait, or to do long
+work, it returns a ``DeferredResult``. There are three decorators:
 
-* ``reads`` is for a handler that only looks.  It runs on every node and looks at ``node.committed``, the state up to
-  the last commit.  It returns an ``ReadResult``, which holds the body of the response.
-* ``writes`` is for a handler that changes the cluster.  It runs on the active controller alone; every other node
-  answers NOT_CONTROLLER (41) by itself.  It looks at ``node.pending``, which also has what is written but not yet
-  committed.  It returns an ``ControllerResult``, which holds the body of the response and the records to write:
-  ``Outcome.writes`` is answered once the records are committed. ``Outcome.nothing_to_write`` is for what is so already,
-  and is answered once what it was decided on is committed. ``Outcome.refuses`` writes nothing and is answered at once.
-* ``decides_itself`` is for a handler that changes the cluster, and has an answer of its own for nodes that are not
-  active.  On any node it checks ``node.is_active`` or ``node.leader_id``, and returns an ``ControllerResult``.  If
-  another node has to be asked first, it returns a ``DeferredResult``, which decides after waiting.
-  For a request inside another one it returns a ``ForwardedRequest``.
+* ``reads`` runs on every node, uses ``node.committed`` and returns a ``ReadResult``.
+* ``writes`` runs only on the active controller; other nodes respond with NOT_CONTROLLER (41). It uses ``node.pending``,
+  which includes uncommitted records, and returns a ``ControllerResult``.
+* ``decides_itself`` is a write handler with its own response on inactive nodes, so it checks ``node.is_active`` itself.
+  It may also return a ``ForwardedRequest``.
 
-Each decorator takes the api key, and four more things where they are needed:
+Each decorator takes the API key, and optionally:
 
-* ``operation`` is what the client must be allowed to do to the cluster.  A client without that right gets
-  CLUSTER_AUTHORIZATION_FAILED (31), and the handler does not run.  Where it is left out, ``USUAL_OPERATIONS`` says it,
-  if the api is there.  A handler that needs rights on topics or other
-  resources asks ``node.permits`` itself.
-* ``refuses_at_once`` is a function that gets the body of each request before it is handled.  If it returns a reason,
-  the connection is closed without an answer, and the reason is logged.  Kafka does this with some values that it
-  refuses while it reads a request.
+* ``operation``: the permission required on CLUSTER, by default from ``USUAL_OPERATIONS``. Without it a client gets
+  CLUSTER_AUTHORIZATION_FAILED (31). For other resources, the handler calls ``node.permits``.
+* ``refuses_at_once``: a check of the request body. If it returns a reason, that is logged and the connection is closed
+  without a response, as Kafka does for values that it rejects while parsing.
 * ``left_out`` names what a real controller does for this api and the mock doesn't, for ``docs/requests.md``.
-* ``listener`` is the kind of listener that the handler is for: ``"controller"``, which is the default, or ``"broker"``.
-  A module may register one handler for each.  What brokers forward needs none for them: see ``decisions/forwarding``.
+* ``listener``: ``"controller"`` (the default) or ``"broker"``. Forwarded APIs need no broker handler.
 
-What needs messages, groups or transactions is refused by one module, ``data_plane``.  Any other api without a module is
-answered by ``unserved``.
+``data_plane`` rejects the APIs that need records, group members or transactions. ``unserved`` handles the rest.
 """
 
 from __future__ import annotations
@@ -82,15 +69,14 @@ USUAL_OPERATIONS: Mapping[int, AclOperation] = {
     ApiKey.FETCH_SNAPSHOT: AclOperation.CLUSTER_ACTION,
     ApiKey.ASSIGN_REPLICAS_TO_DIRS: AclOperation.CLUSTER_ACTION,
 }
-"""What real controllers ask for first, on CLUSTER, by api.
+"""The permission on CLUSTER that real controllers check first, by API.
 
-It counts for an api without a handler, and for a handler that names no operation: so none is open to everybody because
-somebody forgot it.
+It applies unless the handler names an operation, so that no API is left open by omission.
 """
 
 
 class Handler(NamedTuple, Generic[F]):
-    """A function that answers requests, and what its decorator was told."""
+    """A handler function with its decorator's arguments."""
 
     function: F
     operation: AclOperation | None = None
@@ -142,7 +128,7 @@ HANDLERS: dict[ListenerKind, dict[int, Handler[Any]]] = {"controller": {}, "brok
 
 
 def handler_of(key: int, listener: ListenerKind = "controller") -> Handler[Any] | None:
-    """Who answers that api on that kind of listener; ``None`` where nobody does."""
+    """The handler of that API on that kind of listener, if any."""
     _import_module_of(key)
     if listener == "broker":
         import_module(f"{__package__}.data_plane")
@@ -159,7 +145,7 @@ def _import_module_of(key: int) -> None:
         # No release has it, but a proposal may.
         return
     name = f"{__package__}.{api.name.lower()}"
-    # Looked for first, so that a module which fails to import is an error, and not an api that nobody answers.
+    # Check first, so that a failing import is an error instead of an unserved API.
     if find_spec(name) is not None:
         import_module(name)
 

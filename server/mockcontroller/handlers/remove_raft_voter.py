@@ -2,9 +2,8 @@
 
 Errors, in this order: 31 without ALTER on CLUSTER; 104 another cluster's id; 6 where the node does not lead; 42 without
 a valid id and directory id; 7 while another change waits; 35 at kraft.version 0; 7 while another change is uncommitted;
-127 where no voter has this id and directory, or it is the only one; 7 where no majority of those left is alive.
-Success carries no message, and leaves after the commit (U4).  The leader may be removed: it resigns a moment later.
-Left out: nothing.
+127 where no voter has this id and directory, or it is the only one; 7 where no majority of those left is alive. Success
+carries no message, and is sent after the commit (U4). The leader may be removed: it resigns a moment later.
 """
 
 from __future__ import annotations

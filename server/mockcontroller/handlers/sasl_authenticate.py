@@ -1,7 +1,7 @@
 """SaslAuthenticate, key 36, versions 0–2, both listeners. KIP-152, KIP-368.
 
-Always ILLEGAL_SASL_STATE (34). Logins are decided by the listener. Here comes only what nobody has asked for: at a
-listener without logins, or from a client that has logged in and needn't do it again.
+Always ILLEGAL_SASL_STATE (34). The listener handles authentication, so only unexpected requests arrive here: on a
+listener without SASL, or from a client that need not re-authenticate.
 """
 
 from __future__ import annotations
@@ -18,6 +18,6 @@ from mockcontroller.state.node import NodeState
 @reads(ApiKey.SASL_AUTHENTICATE)
 @reads(ApiKey.SASL_AUTHENTICATE, listener="broker")
 def sasl_authenticate(node: NodeState, context: RequestContext) -> ReadResult:
-    """Refuse."""
+    """Reject the request."""
     text = "no SASL authentication is in progress"
     return ReadResult(SaslAuthenticateResponse(error_code=int(ErrorCode.ILLEGAL_SASL_STATE), error_message=text))

@@ -1,7 +1,6 @@
 """SaslHandshake, key 17, versions 0–1, both listeners.
 
-The answer is always ILLEGAL_SASL_STATE (34) with an empty list of mechanisms. Logins are decided by the listener, as
-`sasl_authenticate` says.
+Always ILLEGAL_SASL_STATE (34) with no mechanisms, since the listener handles authentication.
 """
 
 from __future__ import annotations
@@ -18,5 +17,5 @@ from mockcontroller.state.node import NodeState
 @reads(ApiKey.SASL_HANDSHAKE)
 @reads(ApiKey.SASL_HANDSHAKE, listener="broker")
 def sasl_handshake(node: NodeState, context: RequestContext) -> ReadResult:
-    """Refuse."""
+    """Reject the request."""
     return ReadResult(SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE))

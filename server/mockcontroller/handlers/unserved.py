@@ -1,8 +1,6 @@
-"""Every api that is advertised and has no handler yet: the answer is UNSUPPORTED_VERSION (35), and a warning is logged.
-Who has no rights on the cluster gets 31 first, as there.
+"""The fallback for an advertised API without a handler: authorization, a warning and UNSUPPORTED_VERSION (35).
 
-The node advertises what a real one of its release does, so that clients choose the versions that they would choose
-there; an answer in the api's own form tells them at once what a closed connection would not.
+The node advertises what its real release does, so that clients choose the same versions.
 """
 
 from __future__ import annotations
@@ -20,7 +18,7 @@ logger = logging.getLogger("mockcontroller.handlers")
 
 
 def unserved(key: int) -> ReadHandler:
-    """Who answers that api, which has no handler."""
+    """The fallback handler for that API."""
     return ReadHandler(_refuse, USUAL_OPERATIONS.get(key))
 
 

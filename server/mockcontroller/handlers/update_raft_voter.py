@@ -14,12 +14,12 @@ Errors, in this order:
 9. INVALID_REQUEST (42) if the range lacks the finalized kraft.version.
 10. VOTER_NOT_FOUND (127) if no voter has this id and directory. At kraft.version 0 only the id counts.
 
-Every answer but the first error names the leader.
+Every response but the first error names the leader.
 
-Success is answered before the commit. A record is written even if it says nothing new, but none at kraft.version 0. A
-real leader also remembers what it was told at kraft.version 0, for a later upgrade of that. This one doesn't.
+Success is sent before the commit. A record is written even if nothing changes, except at kraft.version 0, where a real
+leader keeps the update in memory for a later upgrade and the mock does not.
 
-A real leader from 4.1 on stops with a fault if it is told to update itself. This one does it, as 4.0 did.
+A real leader from 4.1 on crashes on an update of itself. The mock applies it, as 4.0 did.
 """
 
 from __future__ import annotations

@@ -1,16 +1,16 @@
 """Vote, key 52, versions 0–2, controller listener. KIP-595, KIP-853; pre-votes are KIP-996.
 
-A real node asks for votes when its leader has not answered for 2 s.
+A real node requests votes when its leader has not responded for 2 s.
 
 Errors of the whole request: CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER;
 INCONSISTENT_CLUSTER_ID (104); INVALID_REQUEST (42) for anything but partition 0 of __cluster_metadata.  Errors of the
 partition: FENCED_LEADER_EPOCH (74) for an epoch that is over; 42 for one close to the last that an int32 can name.
 
-A later epoch ends the leadership of this node.  The vote is granted where nobody leads, to the first candidate of an
-epoch that has all of this node's log.  A pre-vote changes nothing.
+A later epoch ends the leadership of this node. The vote is granted if there is no leader, to the first candidate of an
+epoch that has all of this node's log. A pre-vote changes nothing.
 
-One vote is refused that a real node grants: that to a voter which needs this node for its majority.  It could commit
-nothing, as this node never fetches, and the cluster would have no leader of use any more.
+Unlike a real node, the mock denies a candidate that needs it for a majority. The mock never fetches, so that leader
+could commit nothing.
 """
 
 from __future__ import annotations

@@ -48,12 +48,12 @@ from mockcontroller.logs.formatters import request_log
 from mockcontroller.security.hosts import client_host
 
 if TYPE_CHECKING:
+    from kafkaproto.protocol.scram import ScramKeys
     from kafkaproto.sets import SchemaSet
     from mockcontroller.listener.handshake import LimitedSession
     from mockcontroller.listener.sockets import SocketWatch
     from mockcontroller.options.listeners import ListenerConfig, ListenerKind
     from mockcontroller.security.listener_security import ListenerSecurity
-    from mockcontroller.security.scram import ScramKeys
 
 logger = logging.getLogger("mockcontroller.server")
 

@@ -21,10 +21,10 @@ from mockcontroller.handlers.registry import handler_of
 from mockcontroller.options.overlay import load_overlay
 
 if TYPE_CHECKING:
+    from kafkaproto.protocol.scram import ScramKeys
     from kafkaproto.sets import SchemaSet
     from mockcontroller.controller.controller import Controller
     from mockcontroller.options.listeners import ListenerKind
-    from mockcontroller.security.scram import ScramKeys
 
 M = TypeVar("M", bound=Message)
 

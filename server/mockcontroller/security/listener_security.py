@@ -12,6 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from kafkaproto.config.values import ConfigError
+from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
 from kafkaproto.schema.config_facts import config_facts
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.jaas import jaas_from_environment, parse_jaas
@@ -22,7 +23,6 @@ from mockcontroller.security.principal_mapping import SETTING as RULES
 from mockcontroller.security.principal_mapping import PrincipalRules, subject_of
 from mockcontroller.security.sasl_mechanisms import BearerExchange, Exchange, PlainExchange, ScramExchange
 from mockcontroller.security.sasl_server import Mechanism
-from mockcontroller.security.scram import MECHANISMS, ScramKeys
 
 if TYPE_CHECKING:
     from ssl import SSLContext

@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Mapping
 from typing import NamedTuple, Protocol
 
-from mockcontroller.security.scram import ScramKeys
+from kafkaproto.protocol.scram import ScramKeys
 
 _PARTS_OF_PLAIN = 3
 _BEARER = re.compile(

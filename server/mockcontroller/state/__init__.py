@@ -1,1 +1,1 @@
-"""What a node knows: its images, its quorum, and the sessions of its brokers."""
+"""A node's state: its images, its quorum and its broker sessions."""

@@ -1,8 +1,7 @@
-"""Sessions of brokers: when each broker was last heard of, and how far it had read the log. Only the active controller
-knows that.
+"""Broker sessions on the active controller: each broker's last heartbeat and metadata offset.
 
-Nothing of this is in the log.  A session belongs to a broker epoch and begins with its first heartbeat; a new leader
-gives every unfenced broker a fresh one.  A broker whose session is over is fenced.
+Sessions are not in the log. One belongs to a broker epoch and starts with its first heartbeat; a new leader starts one
+for every unfenced broker. A broker whose session expires is fenced.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from mockcontroller.metadata.brokers import BrokerRegistration, Brokers
 class Session:
     """``offset`` is that of the last record which the broker has read.
 
-    ``leaves_at`` is there while the broker shuts down: it may go once all other brokers have read that offset.
+    ``leaves_at`` is set during a controlled shutdown, which ends once all other brokers have read that offset.
     """
 
     __slots__ = ("heard", "leaves_at", "offset")
@@ -29,8 +28,8 @@ class Session:
 
 
 class BrokerSessions:
-    """``epoch`` is the leader's. ``never_over`` says which brokers have no session, because they are nodes of the mock.
-    ``is_absent`` selects brokers that are not expected to send heartbeats. They get a session only by sending one.
+    """``epoch`` is the leader's. ``never_over`` selects mock nodes, which need no session. ``is_absent`` selects
+    brokers that are not expected to send heartbeats. They get a session only by sending one.
 
     Sessions are measured by the clock of the event loop, since a wall clock that is set ahead would end them all.
     """
@@ -48,7 +47,7 @@ class BrokerSessions:
         self._sessions: dict[tuple[int, int], Session] = {}
 
     def touch(self, broker: BrokerRegistration, epoch: int, offset: int) -> Session:
-        """That broker was heard of, and has read the log up to the offset."""
+        """Record a heartbeat with the broker's metadata offset."""
         self._begin(epoch)
         session = self._sessions.setdefault((broker.broker_id, broker.epoch), Session(0.0))
         session.heard, session.offset = trio.current_time(), offset
@@ -60,12 +59,12 @@ class BrokerSessions:
             session.heard = trio.current_time()
 
     def alive(self, broker: BrokerRegistration, epoch: int) -> bool:
-        """Whether it was heard of in this epoch, and not too long ago; an unfenced one counts as heard of at first."""
+        """Whether the broker has a session that has not expired."""
         session = self.of(broker, epoch)
         return self._never_over(broker) or (session is not None and self._seconds_left(session) > 0)
 
     def of(self, broker: BrokerRegistration, epoch: int) -> Session | None:
-        """The broker's session. One that this leader found unfenced has its time from the first look on."""
+        """The broker's session. For a broker that this leader found unfenced, it starts at the first call."""
         self._begin(epoch)
         key = (broker.broker_id, broker.epoch)
         if not broker.fenced and key not in self._sessions and not self._is_absent(broker):
@@ -73,7 +72,7 @@ class BrokerSessions:
         return self._sessions.get(key)
 
     def lowest_offset(self, brokers: Brokers, epoch: int) -> float:
-        """What all brokers have read that are unfenced and stay."""
+        """The lowest metadata offset of the active brokers."""
         staying = (
             session for broker, session in self._all(brokers, epoch) if not broker.fenced and session.leaves_at is None
         )
@@ -98,7 +97,7 @@ class BrokerSessions:
         return expired
 
     def seconds_left(self, brokers: Brokers, epoch: int) -> float | None:
-        """Until the next session is over; ``None`` where there is none."""
+        """The time until the next session expires, or ``None`` without sessions."""
         return min((self._seconds_left(session) for _, session in self._all(brokers, epoch)), default=None)
 
     def _seconds_left(self, session: Session) -> float:

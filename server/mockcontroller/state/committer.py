@@ -1,6 +1,4 @@
-"""Says when records are committed. In a quorum the voters decide that, by acknowledging them, and in a test the
-test.
-"""
+"""Committers decide when records are committed, in place of the voters."""
 
 from __future__ import annotations
 
@@ -14,7 +12,7 @@ class CommitFailedError(Exception):
 
 
 class Committer(Protocol):
-    """What the controller needs to have records committed."""
+    """The interface by which the controller commits records."""
 
     async def commit(self, end_offset: int) -> None:
         """Return once every record below ``end_offset`` is committed.
@@ -26,7 +24,7 @@ class Committer(Protocol):
 
 
 class HeldCommitter:
-    """Commits when a test says so.
+    """Commits under a test's control.
 
     At first it holds each commit. ``held`` waits until there is one, so that a test needs no sleeping. ``release`` lets
     it succeed, and ``fail`` lets it fail. Later commits then succeed at once, until ``hold`` is called.
@@ -63,11 +61,11 @@ class HeldCommitter:
 
     @property
     def holding(self) -> bool:
-        """Whether commits that come are held."""
+        """Whether new commits are held."""
         return self._holding
 
     def hold(self) -> None:
-        """Hold the commits that come."""
+        """Hold new commits."""
         self._holding = True
 
     def release(self, *, keep_holding: bool = False) -> None:
@@ -76,9 +74,7 @@ class HeldCommitter:
         self._decide(failed=False, keep_holding=keep_holding)
 
     def fail(self, *, keep_holding: bool = False) -> None:
-        """Let the held commit fail, or the next one if none is held: who asks for this can't see how far a request has
-        come.  Later ones succeed at once unless ``keep_holding``.
-        """
+        """Fail the held commit, or the next one if none is held. Later ones succeed at once unless ``keep_holding``."""
         self._fails_next = self._waiting is None
         self._decide(failed=True, keep_holding=keep_holding)
 

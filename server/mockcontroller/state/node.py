@@ -1,4 +1,4 @@
-"""The node as handlers see it: what it was made from, its images, and where it stands in the quorum."""
+"""The node as handlers see it: its config, its images and its role in the quorum."""
 
 from __future__ import annotations
 
@@ -33,17 +33,17 @@ M = TypeVar("M", bound="Message")
 
 
 authorizer_logger = logging.getLogger("mockcontroller.authorizer")
-"""One INFO line for each refusal."""
+"""One INFO line for each denial."""
 
 
 class ApiVersionsProbe(Protocol):
-    """Asks the node at that address for its api versions. Returns ``None`` if nobody answers within ``seconds``."""
+    """Sends ApiVersions to that address. Returns ``None`` without a response within ``seconds``."""
 
     async def __call__(self, host: str, port: int, seconds: float, /) -> ApiVersionsResponse | None: ...
 
 
 class RequestSender(Protocol):
-    """Sends a request to the node at that address. Returns ``None`` if no answer comes within ``seconds``."""
+    """Sends a request to that address. Returns ``None`` without a response within ``seconds``."""
 
     async def __call__(
         self, host: str, port: int, seconds: float, request: Message, answer: type[M], /
@@ -53,15 +53,15 @@ class RequestSender(Protocol):
 class NodeState:
     """State of one node. Only the controller's task changes it; handlers read it.
 
-    * ``authorizer`` says who may do what. Without one everybody may do everything.
+    * ``authorizer`` checks permissions. Without one everything is allowed.
     * ``committed`` is the image at the high watermark, and ``pending`` the one at the log end.
     * ``clock`` gives seconds since 1970.
-    * ``is_connected`` says whether the node of an id looks alive from here. It is ``None`` if nobody can tell.
+    * ``is_connected`` reports whether a node appears to be alive, if that can be known.
     * ``raft`` is the quorum that the node is a member of.
     * ``dial`` reaches a node that is to become a voter. ``voter_change_epoch`` is the epoch in which one is waited for.
     * ``ask`` reaches voters that run elsewhere.
-    * ``data_plane_missed`` says whether a client has wanted messages or groups, which the mock doesn't have.
-    * ``sessions`` are those of brokers. A handler that hears of a broker tells it there.
+    * ``data_plane_missed``: whether a client has needed a real broker.
+    * ``sessions`` are the broker sessions, which handlers update.
     * ``registered_by`` has, for each controller, the client that last registered it here, as logs name that client.
     """
 
@@ -101,12 +101,12 @@ class NodeState:
 
     @property
     def facts(self) -> ReleaseFacts:
-        """What a node of this release knows."""
+        """The APIs, features and error codes of this node's release."""
         return self.config.facts
 
     @cached_property
     def sessions(self) -> BrokerSessions:
-        """When each broker was last heard of."""
+        """The broker sessions."""
         return BrokerSessions(
             self.config.values["broker_session_timeout_ms"] / 1000,
             lambda broker: broker.broker_id in self.raft.brokers and self.is_own(broker),
@@ -127,7 +127,7 @@ class NodeState:
 
     @cached_property
     def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]:
-        """What the node takes, by kind of listener: lowest and highest version by api key."""
+        """The supported version range of each API key, by kind of listener."""
         from mockcontroller.state.api_versions import list_api_versions
 
         proposed = self.config.values["overlay"]
@@ -142,9 +142,7 @@ class NodeState:
 
     @property
     def leads(self) -> bool:
-        """Whether this node leads.  ``leader_id`` and ``epoch`` are what it last heard: after a resignation it names
-        itself until the next epoch begins, as real ones do.
-        """
+        """Whether this node leads. After a resignation, ``leader_id`` still names it until the next epoch, as in Kafka."""
         return self.raft.leader_id == self.node_id
 
     @property
@@ -162,7 +160,7 @@ class NodeState:
     ) -> bool:
         """Whether the sender of the request may do the operation on that resource, or on the cluster if none is given.
 
-        The committed ACLs decide. A refusal is logged, unless ``quietly`` is set.
+        The committed ACLs decide. A denial is logged, unless ``quietly`` is set.
         """
         if self.authorizer is None:
             return True
@@ -188,7 +186,7 @@ class NodeState:
         return decision.allowed
 
     def not_controller(self) -> tuple[ErrorCode, str]:
-        """Error and text for a write that came to a node which is not active, or not any more."""
+        """The error code and message for a write to an inactive node."""
         from kafkaproto.protocol.error_codes import ErrorCode
 
         if self.leader_id in (NO_LEADER, self.node_id):
@@ -196,10 +194,9 @@ class NodeState:
         return ErrorCode.NOT_CONTROLLER, f"the active controller appears to be node {self.leader_id}"
 
     def address_of(self, node_id: int, listener: str, host: str, port: int) -> tuple[str, int]:
-        """The address that clients are told for a node which has this host and port in the log.
+        """The address to advertise for a node that has this host and port in the log.
 
-        In metadata that was copied from another cluster, the addresses are left out. Until such a node registers here,
-        clients are told the leader's address, or else that of this node.
+        Copied addresses are redacted. Until such a node registers, the leader's address or this node's is used.
         """
         if host != LEFT_OUT_HOST:
             return host, port
@@ -212,7 +209,7 @@ class NodeState:
 
     @property
     def leader_address(self) -> tuple[str, int] | None:
-        """Where nodes reach the leader; ``None`` if nobody knows who leads, or where."""
+        """The leader's address, if known."""
         listener = self.config.listener_name
         if self.leader_id in self.raft.addresses:
             return self.raft.addresses[self.leader_id]
@@ -225,7 +222,7 @@ class NodeState:
         return found[0] if found else None
 
     def endpoints_of(self, voter: Voter) -> list[tuple[str, str, int]]:
-        """Listener, host and port of each endpoint of a voter, as clients are told them."""
+        """The listener, host and port of each advertised endpoint of a voter."""
         return [(name, *self.address_of(voter.voter_id, name, host, port)) for name, host, port in voter.endpoints]
 
     def live_voters(self) -> tuple[Voter, ...]:

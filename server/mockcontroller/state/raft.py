@@ -1,12 +1,10 @@
-"""One quorum in one process: the log that its nodes share, its epoch, and who leads.
+"""A quorum within one process: the shared log, the epoch and the leader.
 
-Promises: each leader has an epoch of its own, and a majority of its voters; what it has not committed is dropped when
-it stops leading; members hear of a new leader, and of what is committed, before anybody is answered.  Does not elect by
-votes: the next voter leads when a leader resigns or is killed, or the one that is told to.
+Each leader has its own epoch and a majority. Its uncommitted records are dropped when it stops leading. Members see a
+new leader or commit before any response is sent. Elections are simulated: the next voter, or a chosen one, leads.
 
-Nodes outside of this process may fetch the leader's log.  A voter among them is *real*: it acknowledges what it has
-fetched, and it may lead the quorum itself.  Nobody here leads beside it then, and nobody here fetches its log.  Voters
-that neither run here nor ever fetched are only played: they acknowledge everything at once.
+Remote nodes may fetch the log. A voter among them is *real*: it acknowledges what it has fetched and may become the
+leader, whose log no local node fetches. Voters that never ran are simulated, and acknowledge everything at once.
 
 Everything here belongs to one trio run and never waits, so no member sees another in the middle of a change.
 """
@@ -40,38 +38,38 @@ class NotLeaderError(Exception):
 
 
 class Member(Protocol):
-    """What the quorum needs of a node that runs."""
+    """A running node, as the quorum sees it."""
 
     @property
     def node_id(self) -> int: ...
 
     @property
     def voter_ids(self) -> Sequence[int]:
-        """The voters by which it acts: those of its log's end."""
+        """The voters at its log end."""
         ...
 
     def look_for_leader(self) -> None:
-        """A node elsewhere leads, or wants to.  Find out who does, and lead if nobody does."""
+        """A remote node leads or is a candidate. Discover the leader, and lead if there is none."""
         ...
 
     def lost_broker(self) -> None:
-        """A node here that was a broker too was killed. From now on its session runs. Called for the leader only."""
+        """A combined node was killed, so its broker session starts to expire. Called for the leader only."""
         ...
 
     def step_down(self) -> None:
-        """Stop leading: drop what isn't committed, and let those who waited know.  Called for the leader only."""
+        """Stop leading: drop uncommitted records and notify their waiters. Called for the leader only."""
         ...
 
     def follow(self, leader_id: int, epoch: int) -> None:
-        """Take note of who leads. This is called for the leader too."""
+        """Record the new leader. Called for the leader too."""
         ...
 
     def miss_leader(self) -> None:
-        """Nothing comes from the leader any more. Notice that after a while, and have another one elected."""
+        """The leader died. Start an election after the fetch timeout."""
         ...
 
     def heard_of(self, voter_id: int) -> None:
-        """A real voter is alive.  Look what a majority has now, and commit that.  Called for the leader only."""
+        """A real voter is alive. Advance the high watermark. Called for the leader only."""
         ...
 
     def advance(self, high_watermark: int) -> None:
@@ -91,12 +89,12 @@ class Member(Protocol):
         ...
 
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
-        """Answer a request without waiting: see `Controller.answer`."""
+        """Handle a request without blocking: see `Controller.answer`."""
         ...
 
 
 class LeaderAndEpoch(NamedTuple):
-    """What another node knows: its epoch, and who leads in it. ``address`` is the leader's, if it is known."""
+    """The epoch and leader that another node reports, with the leader's address if known."""
 
     epoch: int
     leader_id: int = NO_LEADER
@@ -106,8 +104,8 @@ class LeaderAndEpoch(NamedTuple):
 class Raft:
     """``high_watermark`` is the offset after the last committed record, and ``epoch`` the last epoch that began.
 
-    ``image`` is what every member begins with. It has what came before the log, or in the part that was read already.
-    ``snapshots`` is the folder that has snapshots of the log, or the image that one is made of when a node needs it.
+    ``image`` is each member's initial image. ``snapshots`` is the snapshot directory, or the image from which a
+    snapshot is written on demand.
     """
 
     def __init__(
@@ -132,12 +130,11 @@ class Raft:
         self.acknowledged_end = high_watermark
         """Up to where the leader itself acknowledges its log. Nodes that fetch are sent no more than that."""
         self.addresses: dict[int, tuple[str, int]] = {}
-        """What clients of each node are told; of nodes that don't run, where their registrations say."""
+        """Each node's advertised address; for nodes that do not run, the registered one."""
         self.brokers: dict[int, tuple[Endpoint, ...]] = {}
-        """The nodes here that are to be brokers too, with the addresses that their clients are told."""
+        """The local nodes with the broker role, and their advertised endpoints."""
         self.dead: set[int] = set()
-        """Nodes that neither lead nor acknowledge: those that were killed, and absent ones that are to count so.  Any
-        other node that is a voter acknowledges everything at once, be it one that runs here or not."""
+        """Nodes that neither lead nor acknowledge: killed ones, and absent voters that count as down."""
         self.background_changes = True
         """Whether periodic elections run, and brokers that never sent a heartbeat are fenced."""
         self.last_fetch_ms: dict[int, int] = {}
@@ -158,7 +155,7 @@ class Raft:
     def fork(self, image: Image | None = None) -> Raft:
         """A quorum of its own that begins with what is committed here. ``image`` is that, or what this one began with.
 
-        Voters that are real here are only played there.
+        Real voters become simulated ones in the fork.
         """
         image = image or self.image
         assert image is not None, "nothing has begun"
@@ -188,7 +185,7 @@ class Raft:
 
     @property
     def replication(self) -> Replication:
-        """What is kept for the nodes elsewhere that fetch the log."""
+        """The state for remote nodes that fetch the log."""
         if self._replication is None:
             # Imported only here, because no other node fetches from most mocks.
             from mockcontroller.replication.replication import Replication
@@ -202,13 +199,13 @@ class Raft:
             self._replication.snapshots.close()
 
     def grew(self) -> None:
-        """Tell those that wait that there is something new."""
+        """Wake the waiting fetches."""
         if self._replication is not None:
             self._replication.growth.happened()
 
     @property
     def leader(self) -> Member | None:
-        """The member that leads. ``None`` if nobody leads, or a node that doesn't run here."""
+        """The leader, if it is a local member."""
         return self._members.get(self.leader_id)
 
     def has_majority(self, voter_ids: Sequence[int]) -> bool:
@@ -218,7 +215,7 @@ class Raft:
     def fetched(
         self, replica_id: int, directory_id: uuid.UUID, offset: int, voters: Iterable[Voter], now_ms: int
     ) -> None:
-        """A node elsewhere has the leader's log up to that offset, and asks for more."""
+        """Record a remote node's fetch offset."""
         self.replication.followers.fetched(replica_id, directory_id, offset, self.log.end_offset, now_ms)
         self.met(replica_id, directory_id, voters)
 
@@ -273,7 +270,7 @@ class Raft:
         member.advance(self.high_watermark)
 
     def leave(self, member: Member) -> None:
-        """A node ends, as all of them do when the quorum is stopped.  Had it led, nobody does now."""
+        """Remove a node that stops. If it was the leader, there is none now."""
         if self._members.get(member.node_id) is member:
             if self.leader is member:
                 self.vacate()
@@ -282,8 +279,7 @@ class Raft:
     def kill(self, node_id: int) -> None:
         """A node that runs is dead from now on.
 
-        If it led, the others notice only after a while that nothing comes from it, and elect then. A leader without a
-        majority resigns at once.
+        If it led, the others elect a leader after the fetch timeout. A leader without a majority resigns at once.
         """
         member = self._members.pop(node_id)
         self.dead.add(node_id)
@@ -303,7 +299,7 @@ class Raft:
             self.leader.lost_broker()
 
     def begin_epoch(self, leader_id: int, epoch: int | None = None) -> None:
-        """That node leads from now on; with ``NO_LEADER`` nobody knows yet who does.
+        """Begin an epoch with that leader, or with ``NO_LEADER``.
 
         This is the next epoch, unless another one is given.
         """
@@ -320,7 +316,7 @@ class Raft:
         self.on_change()
 
     def hear_of(self, heard: LeaderAndEpoch) -> None:
-        """A node elsewhere told who leads.  Nothing changes for an earlier epoch, and for one whose leader is known."""
+        """Adopt the leader that a remote node reports, unless its epoch is stale or already has a known leader."""
         known = self.leader_id if self.leader_id != NO_LEADER else heard.leader_id
         if heard.epoch < self.epoch or (heard.epoch == self.epoch and known == self.leader_id):
             return
@@ -333,7 +329,7 @@ class Raft:
     def vote(self, candidate: tuple[int, uuid.UUID]) -> bool:
         """Whether a candidate elsewhere has the vote in this epoch. The first one that asks for it gets it.
 
-        Raises ``OSError`` if the vote can't be kept for the next start. Nobody has it then.
+        Raises ``OSError``, without granting the vote, if it cannot be persisted.
         """
         if self._voted_for is None:
             self.log.keep_vote(self.epoch, *candidate)
@@ -343,9 +339,9 @@ class Raft:
         return voter_id == candidate[0] and directory_id in (ZERO_UUID, candidate[1])
 
     def vacate(self) -> None:
-        """Whoever leads stops, and nobody does until the next epoch begins.
+        """Make the leader step down, leaving none until the next epoch.
 
-        The former leader isn't told that nobody leads: real ones go on naming themselves.
+        As in Kafka, the former leader still reports itself as the leader.
         """
         leader = self.leader
         if leader is not None:
@@ -357,14 +353,13 @@ class Raft:
         self.on_change()
 
     def elect_next(self, asked: Member, former: int) -> None:
-        """Whoever leads stops, and the next voter leads: in the order of the voters, after the former leader.
+        """Make the leader step down, and elect the voter after ``former``.
 
-        Where no other voter runs here, one that was never started is named: that is where a client of a real quorum
-        would be sent.  An only voter leads again itself.  Without a majority nobody leads.  Real voters elect one of
-        them by themselves, if they can do without those here.
+        If no other voter runs here, one that never started is named, as a real quorum would. A sole voter leads again.
+        Without a majority there is no leader. Real voters that form a majority hold their own election.
         """
         self.vacate()
-        # What it had not committed is gone now, be it a change of the voters.
+        # Its uncommitted records are gone, which may include a voter change.
         voter_ids = asked.voter_ids
         if not self.has_majority(voter_ids):
             return

@@ -5,11 +5,11 @@
         run("kafka-cluster.sh", "unregister-controller", "--bootstrap-controller", mock.bootstrap, "--id", "9990")
         assert 9990 not in mock.registrations
 
-A test that fails has in its report, under "Captured log call", what the mocks were asked and how they answered.
+The report of a failing test lists the mocks' requests and results under "Captured log call".
 
-Each fixture works in two worlds. In a sync test the mock runs in a thread of its own; in a trio test (one with
-pytest-trio's ``trio`` marker, which it gives to every async test where ``trio_mode`` is on) it runs in the test's own
-nursery, and ``make_mock_controller`` is awaited. pytest-trio is needed for the second only.
+In a sync test the mock runs in a thread of its own; in a trio test (one with pytest-trio's ``trio`` marker, which it
+gives to every async test where ``trio_mode`` is on) it runs in the test's own nursery, and ``make_mock_controller`` is
+awaited. pytest-trio is needed for the second only.
 
 This module is loaded by every run of pytest in an environment that has the package, so it imports nothing but pytest.
 """
@@ -87,7 +87,7 @@ def _noted(request: pytest.FixtureRequest, mock: W) -> W:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
-    """Fail a test whose faults met no request. If it fails anyway, that may be why, so it is said there."""
+    """Fail a test whose faults never triggered. If it fails anyway, add that as a possible cause."""
     try:
         yield
     except Exception as error:
@@ -108,7 +108,7 @@ def _is_trio(request: pytest.FixtureRequest) -> bool:
 
 @pytest.fixture
 def _requests_in_the_report() -> Iterator[None]:
-    """A test that fails shows what the mocks were asked and answered, among the log lines that pytest captures."""
+    """Add the mocks' requests and results to the log that pytest captures."""
     from mockcontroller.logs.formatters import request_logger
 
     told = [
@@ -215,8 +215,7 @@ def received(mock_controller: MockController | AsyncMockController) -> list[Rece
 def kafka_tools() -> GetKafkaTools:
     """Real Kafka's command-line tools: ``kafka_tools("4.4.0").cluster("cluster-id", ...)``.
 
-    They are fetched once by Maven and kept. Where Java or Maven is missing the test is skipped; where the environment
-    says CI=true it fails.
+    They are fetched once by Maven and kept. Where Java or Maven is missing the test is skipped; with CI=true it fails.
     """
     known: dict[str, KafkaTools | str] = {}
 
@@ -259,7 +258,7 @@ def real_broker(
     server.properties, with ``_`` for ``.``. The brokers end with the test, and a test that fails has their logs in its
     report.
     """
-    # The mocks must end after their brokers, which is why this fixture asks for what makes them.
+    # Depending on the mock factories makes the mocks stop after their brokers.
     yield from _real_nodes(request, kafka_tools, "broker", 1)
 
 
@@ -300,7 +299,7 @@ def _real_nodes(
     in_trio = _is_trio(request)
     yield start_in_trio if in_trio else start  # type: ignore[misc]
     for node in reversed(started):
-        # In a trio test the mock has ended by now, and nobody lets a broker go.
+        # In a trio test the mock has already stopped, so a controlled shutdown cannot complete.
         node.end(timeout=0.0 if in_trio else None)
 
 

@@ -20,12 +20,12 @@ from kafkaproto.messages import (
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.scram import ScramKeys
 from mockcontroller.exchange.requests import Reply, RequestCheck, RequestContext
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import OpenListener, Server
 from mockcontroller.logs import formatters
 from mockcontroller.options.listeners import ListenerConfig, ListenerKind
-from mockcontroller.security.scram import ScramKeys
 from tests.unit.listener.inputs import GATE, SCHEMA_SET, frame, unregister
 
 DESCRIBE_CLUSTER = frame("003c 0002 00000008 0003 726177 00  00 02 00 00")

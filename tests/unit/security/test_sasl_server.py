@@ -22,6 +22,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.frames import Request
+from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
 from mockcontroller.security.sasl_mechanisms import (
     Authenticated,
     BearerExchange,
@@ -36,7 +37,6 @@ from mockcontroller.security.sasl_server import (
     SaslServer,
     Session,
 )
-from mockcontroller.security.scram import MECHANISMS, ScramKeys
 
 SCHEMA_SET = SchemaSet.bundled()
 PASSWORD = "secret-of-alice-9b1e"

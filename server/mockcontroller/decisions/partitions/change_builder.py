@@ -1,8 +1,7 @@
-"""The rules by which a partition changes: who leads it, who is in sync, and who else may lead.
+"""Builds a PartitionChangeRecord: leader election, ISR and eligible leader replicas.
 
-``change`` is a pure function. From the state of one partition, what an event asks of it, and what is so around it, it
-makes the one record that a real controller writes, or none if nothing changes. Everything that touches a partition
-comes here (KIP-455, KIP-841, KIP-858, KIP-966; kafka-behaviour § 12).
+`build_change_record` is a pure function of a partition's state, the requested change and its context. Every partition
+change goes through it (KIP-455, KIP-841, KIP-858, KIP-966; kafka-behaviour § 12).
 """
 
 from __future__ import annotations
@@ -18,27 +17,27 @@ from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL, KEPT_LEADER_E
 
 NO_LEADER = -1
 RECOVERED, RECOVERING = 0, 1
-"""States of a leader. One that was elected though it was not in sync recovers first."""
+"""Leader recovery states. An uncleanly elected leader recovers first."""
 
 
 class Election(Enum):
-    """Who becomes leader. Each kind begins with the leader that there is, unless it is ``PREFERRED``."""
+    """The election type. All but ``PREFERRED`` keep the current leader if possible."""
 
     ONLINE = auto()
-    """A replica that has everything, in the order of the replicas."""
+    """The first replica that has all committed records."""
     PREFERRED = auto()
     """The same, but the first replica before all others."""
     UNCLEAN = auto()
-    """If there is none, any replica that lives. What it doesn't have is lost."""
+    """Failing that, any live replica, which may lose records."""
 
 
 class PartitionContext(NamedTuple):
-    """What decides about a partition besides its own state.
+    """The inputs of a change besides the partition's own state.
 
-    * ``may_lead`` says whether the broker of a replica is unfenced, stays, and has the replica's directory.
+    * ``may_lead``: whether a replica's broker is active and its directory online.
     * ``directory_of`` has the directory for a new replica on a broker.
     * ``min_isr`` is the topic's min.insync.replicas, or the number of its replicas if that is lower.
-    * ``elr`` says whether eligible leader replicas are finalized.
+    * ``elr``: whether eligible leader replicas are enabled.
     """
 
     may_lead: Callable[[int], bool]
@@ -49,10 +48,9 @@ class PartitionContext(NamedTuple):
 
 
 class PartitionChange(NamedTuple):
-    """What an event asks of a partition. What is ``None`` stays as it is.
+    """A requested change. Fields that are ``None`` stay as they are.
 
-    ``directories`` are those that a broker tells of its own replicas, and ``crashed`` is a broker that may have lost
-    the end of its log.
+    ``directories`` are assignments that a broker reports, and ``crashed`` is a broker after an unclean shutdown.
     """
 
     isr: Sequence[int] | None = None
@@ -66,7 +64,7 @@ class PartitionChange(NamedTuple):
 
 
 class _Placement(NamedTuple):
-    """Where the replicas are, and which of them come and go."""
+    """The replicas, with those being added and removed."""
 
     isr: list[int]
     replicas: list[int]
@@ -77,7 +75,7 @@ class _Placement(NamedTuple):
 def build_change_record(
     old: PartitionRecord, topic_id: uuid.UUID, wish: PartitionChange, around: PartitionContext
 ) -> PartitionChangeRecord | None:
-    """The record that fulfils the wish as far as the rules allow. ``None`` if everything stays as it is."""
+    """The record that applies the change as far as the rules allow, or ``None`` if nothing changes."""
     isr, replicas, removing, adding = _finished(_wished(old, wish))
     eligible = _eligible(old, isr, wish.crashed, around)
     leader, clean = _elected(old, wish.election, replicas, isr, eligible, around)
@@ -92,7 +90,7 @@ def build_change_record(
         isr = old.isr
     lost_replica = not set(old.replicas) <= set(replicas)
     left_isr = around.metadata_version < KEPT_LEADER_EPOCH_LEVEL and not set(old.isr) <= set(isr)
-    # A record that names the leader raises its epoch, so that brokers look at the partition anew.
+    # Naming the leader bumps the leader epoch, which makes brokers reload the partition.
     named = elected or lost_replica or left_isr
     new: dict[str, object] = {
         "isr": isr,
@@ -118,21 +116,21 @@ def build_change_record(
 
 
 def reassign(old: PartitionRecord, target: Sequence[int]) -> PartitionChange:
-    """Ask for other replicas. Old ones stay until the new ones are in sync."""
+    """Start a reassignment. Old replicas stay until the new ones are in sync."""
     removing, adding = sorted(set(old.replicas) - set(target)), sorted(set(target) - set(old.replicas))
-    # What another reassignment has begun to add or remove stays noted, as in Kafka.
+    # As in Kafka, the adding and removing lists of an earlier reassignment are kept.
     return PartitionChange(replicas=[*target, *removing], removing=removing or None, adding=adding or None)
 
 
 def cancel_reassignment(old: PartitionRecord, election: Election) -> PartitionChange:
-    """Ask for the replicas from before the reassignment. If none of them is in sync, the first one leads."""
+    """Revert to the original replicas. If none is in sync, the first one leads."""
     replicas = [replica for replica in old.replicas if replica not in old.adding_replicas]
     isr = [replica for replica in old.isr if replica not in old.adding_replicas] or replicas[:1]
     return PartitionChange(isr=isr, replicas=replicas, removing=[], adding=[], election=election)
 
 
 def is_reassigning(partition: PartitionRecord) -> bool:
-    """Whether replicas are on their way to or from other brokers."""
+    """Whether a reassignment is in progress."""
     return bool(partition.removing_replicas or partition.adding_replicas)
 
 
@@ -165,7 +163,7 @@ def _finished(placed: _Placement) -> _Placement:
 def _eligible(old: PartitionRecord, isr: Sequence[int], crashed: int | None, around: PartitionContext) -> list[int]:
     """The replicas that have left the ISR, and still have everything that was committed.
 
-    That is so while fewer replicas are in sync than a write needs.
+    This holds while the ISR is below min.insync.replicas.
     """
     if not around.elr or len(isr) >= around.min_isr:
         return []
@@ -188,7 +186,7 @@ def _elected(
     last_known = old.last_known_elr or ()
     if around.elr and not isr and not eligible and len(last_known) == 1:
         (last,) = last_known
-        # It may be a replica no more. A real controller resigns over that.
+        # After a cancelled reassignment it may no longer be a replica. A real controller then fails and resigns.
         if last in replicas and around.may_lead(last):
             return last, False
     alive = filter(around.may_lead, replicas if election is Election.UNCLEAN else ())

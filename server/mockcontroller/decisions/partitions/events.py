@@ -1,7 +1,6 @@
-"""What happens to partitions when brokers come and go, or when somebody asks for a change.
+"""The effects of broker events and elections on partitions.
 
-Here the pending image of a node becomes what ``partition_rules`` decide by. Records are made for one batch at a time,
-and decided on the image as it is before that batch.
+This adapts the pending image for ``change_builder``. A batch is decided on the image as it was before that batch.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.state.node import NodeState
 
 UNASSIGNED_DIRECTORY, LOST_DIRECTORY = uuid.UUID(int=1), uuid.UUID(int=2)
-"""These stand for a directory that the broker is still to choose, and for one that it no longer has."""
+"""Placeholders for a directory that the broker has yet to choose, and for one that it has lost."""
 
 UNCLEAN_LEADER_ELECTION = "unclean.leader.election.enable"
 
@@ -70,17 +69,17 @@ class PartitionChanges:
         self._node = node
         self._gone = (gone,) if isinstance(gone, int) else gone or ()
         active = [broker for broker in node.pending.brokers.values() if broker.active or broker.broker_id == back]
-        # A broker that registered before directories counted has told none.
+        # A broker that registered before JBOD support has no directories.
         self._directories = {
             broker.broker_id: frozenset(broker.log_dirs) for broker in active if broker.broker_id not in self._gone
         }
         self._elr = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
         self._min_isr = cache(partial(_min_isr, node))
         self.election_of = cache(partial(_election_of, node))
-        """How the leaders of a topic are elected, by its id, when nobody asks for another election."""
+        """The default election type, by topic id."""
 
     def change(self, found: TopicPartitionState, wish: PartitionChange) -> PartitionChangeRecord | None:
-        """The record that fulfils the wish as far as the rules allow. ``None`` if nothing changes."""
+        """The record that applies the change as far as the rules allow, or ``None`` if nothing changes."""
         around = PartitionContext(
             partial(self._may_lead, found.partition),
             partial(choose_directory, self._node),
@@ -93,7 +92,7 @@ class PartitionChanges:
     def of(
         self, concerned: Iterable[TopicPartitionState], *, crashed: bool = False, election: Election | None = None
     ) -> list[PartitionChangeRecord]:
-        """The records for these partitions. ``crashed`` says that the broker which is gone may have lost something."""
+        """The records for these partitions. ``crashed`` means that the leaving broker may have lost data."""
         records = []
         for found in concerned:
             old = found.partition
@@ -246,7 +245,7 @@ def _election_of(node: NodeState, topic_id: uuid.UUID) -> Election:
 
 def _min_isr(node: NodeState, topic_id: uuid.UUID) -> int:
     first = next(iter(node.pending.topics.partitions(topic_id).values()))
-    # A controller takes any text for the default of all brokers.
+    # A controller does not validate the cluster default.
     wanted = whole_number(_setting(node, topic_id, MIN_INSYNC_REPLICAS), 32)
     return min(1 if wanted is None else wanted, len(first.replicas))
 

@@ -1,9 +1,8 @@
 """Places the replicas of new partitions on brokers.
 
-As in Kafka, the replicas of a partition are spread over the racks, so that each rack has at most one more than any
-other. The first replica is always on an unfenced broker, and in each rack unfenced ones are taken first. Each partition
-begins with the next rack, and there with the next broker. Kafka begins with any of them, here it is the one with the
-lowest id. Brokers that shut down, and those all of whose log directories are cordoned (KIP-1066), take none.
+As in Kafka, replicas are spread evenly over the racks, unfenced brokers first, and the first replica is always
+unfenced. Each partition starts at the next rack and broker; Kafka starts at a random one, the mock at the lowest id.
+Brokers in controlled shutdown, and those whose log directories are all cordoned (KIP-1066), get no replicas.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ class _Rack(NamedTuple):
     fenced: Sequence[int]
 
     def broker(self, number: int, start: int) -> int | None:
-        """The one that takes a replica after so many others here, if the unfenced ones begin at ``start``."""
+        """The rack's broker at this position, with the unfenced ones rotated by ``start``."""
         if number < len(self.unfenced):
             return self.unfenced[(start + number) % len(self.unfenced)]
         number -= len(self.unfenced)
@@ -64,7 +63,7 @@ class ReplicaPlacer:
         self._directory_of = cache(partial(choose_directory, node))
 
     def place(self, first: int, partitions: int, replicas: int) -> list[list[int]]:
-        """The replicas of so many partitions, of which the first one has that index.
+        """The replicas of ``partitions`` new partitions, starting at index ``first``.
 
         Raises ``ApiError`` with INVALID_REPLICATION_FACTOR (38) if there are too few brokers.
         """
@@ -129,5 +128,5 @@ class ReplicaPlacer:
 
 
 def _is_cordoned(broker: BrokerRegistration) -> bool:
-    """Whether all its log directories are. One that tells no directories takes replicas."""
+    """Whether all its log directories are cordoned. A broker that reports none is not."""
     return bool(broker.log_dirs) and set(broker.log_dirs) <= set(broker.cordoned_log_dirs or ())
