@@ -37,11 +37,11 @@ def check_and_forward(
     respond: Callable[[Iterable[Result]], Message],
 ) -> ControllerResult | ForwardedRequest:
     """Forward the resources for which ``check`` returns nothing. ``respond`` builds the whole response."""
-    asked: list[Any] = context.request.body.resources  # type: ignore[attr-defined]
-    resources = [Resource(entry.resource_type, entry.resource_name) for entry in asked]
+    requested: list[Any] = context.request.body.resources  # type: ignore[attr-defined]
+    resources = [Resource(entry.resource_type, entry.resource_name) for entry in requested]
     counts = Counter(resources)
     answered: dict[int, Refusal] = {}
-    for place, (resource, entry) in enumerate(zip(resources, asked, strict=True)):
+    for place, (resource, entry) in enumerate(zip(resources, requested, strict=True)):
         try:
             found = _TWICE if counts[resource] > 1 else check(resource, entry)
         except ApiError as error:
@@ -60,7 +60,7 @@ def check_and_forward(
     if len(answered) == len(resources):
         return ControllerResult.refuses(answer({}))
     request: Any = copy(context.request.body)
-    request.resources = [entry for place, entry in enumerate(asked) if place not in answered]
+    request.resources = [entry for place, entry in enumerate(requested) if place not in answered]
     return ForwardedRequest(build_forwarded_request(context, request), wrap, to_leader=True)
 
 

@@ -28,11 +28,11 @@ def build_forwarded_request(context: RequestContext, body: Message, version: int
     header = context.request.header
     key = body.schema().api_key
     assert key is not None
-    asked = RequestHeader(
+    requested = RequestHeader(
         request_api_key=key,
         request_api_version=header.request_api_version if version is None else version,
         correlation_id=header.correlation_id,
         client_id=header.client_id,
     )
     client = context.client._replace(kind="controller", forwarded=True)
-    return RequestContext(Request(asked, context.request.header_version, body), client)
+    return RequestContext(Request(requested, context.request.header_version, body), client)

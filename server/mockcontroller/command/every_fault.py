@@ -1,4 +1,4 @@
-"""``mock-controller every-fault`` runs a command once for each fault at each of its requests (P3)."""
+"""``mock-controller every-fault`` runs a command once for each fault at each of its requests."""
 
 from __future__ import annotations
 
@@ -53,10 +53,10 @@ def main(argv: Sequence[str]) -> int:
     """Run the command. Returns its exit code, or raises SystemExit for ``--help`` and wrong options."""
     own, command = _divided(argv)
     parser = build_parser()
-    said = vars(parser.parse_args(own if command or {"-h", "--help"} & {*own} else []))
+    given = vars(parser.parse_args(own if command or {"-h", "--help"} & {*own} else []))
     if not command:
         parser.error("expected a command after two dashes: every-fault -- COMMAND {bootstrap_controller}")
-    forms = {name: said.pop(name) for name in ("form", "junit_xml", "html")}
+    forms = {name: given.pop(name) for name in ("form", "junit_xml", "html")}
 
     # What comes next is not needed for the help.
     from mockcontroller.failure_points.client_under_test import Command
@@ -64,10 +64,10 @@ def main(argv: Sequence[str]) -> int:
     from mockcontroller.failure_points.redaction import Redactor
     from mockcontroller.failure_points.runner import BaselineFailedError, Settings, run_every_fault
 
-    settings = Settings(**{name: said.pop(name) for name in SETTINGS})
+    settings = Settings(**{name: given.pop(name) for name in SETTINGS})
     try:
         subject = Command(command)
-        options = mock_options({**({"broker_listen": "127.0.0.1:0"} if subject.wants_broker else {}), **said})
+        options = mock_options({**({"broker_listen": "127.0.0.1:0"} if subject.wants_broker else {}), **given})
         check(options)
         redactor = Redactor(options, command)
     except ValueError as error:

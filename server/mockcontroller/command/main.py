@@ -107,10 +107,10 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _serve(arguments: Sequence[str]) -> int:
     exit_on_signal()
     parser = build_parser()
-    said = vars(parser.parse_args(arguments))
-    process = Process(parser, said)
+    given = vars(parser.parse_args(arguments))
+    process = Process(parser, given)
     try:
-        plan = _plan(parser, said)
+        plan = _plan(parser, given)
         plan.limits.raise_descriptor_limit()
         return process.run(plan)
     except Exception:
@@ -120,7 +120,7 @@ def _serve(arguments: Sequence[str]) -> int:
         return EXIT_FAILED
 
 
-def _plan(parser: argparse.ArgumentParser, said: Mapping[str, Any]) -> Plan:
+def _plan(parser: argparse.ArgumentParser, given: Mapping[str, Any]) -> Plan:
     """Make the plan from the given options.
 
     Raises SystemExit, after one line on stderr, if the options are wrong or a directory can't be used.
@@ -128,17 +128,17 @@ def _plan(parser: argparse.ArgumentParser, said: Mapping[str, Any]) -> Plan:
     from mockcontroller.node.plan import STORED, Plan
 
     unusable: tuple[type[Exception], ...] = ()
-    if said.keys() & STORED:
+    if given.keys() & STORED:
         from mockcontroller.storage.errors import DirectoryError
 
         unusable = (DirectoryError,)
-        if "from_controller" in said:
+        if "from_controller" in given:
             from kafkaproto.client import ClientError
 
             unusable += (ClientError,)
         gc.enable()
     try:
-        plan = Plan.of(said)
+        plan = Plan.of(given)
     except ValueError as error:
         parser.error(str(error))
     except unusable as error:

@@ -6,7 +6,7 @@ It prints exactly one line on stdout, when it is ready. Everything else goes to 
 * 1 if it could not register, or if nobody let it go in time.
 * 2 for wrong options.
 
-With 1 and 2 comes one line that says why. No output ever has the value of a property (C8).
+With 1 and 2 comes one line that says why. No output ever has the value of a property.
 """
 
 from __future__ import annotations
@@ -165,10 +165,10 @@ def _settings(parser: argparse.ArgumentParser, options: argparse.Namespace) -> B
     from mockcontroller.mock_broker.settings import BrokerSettings
 
     own = {"shutdown_timeout", "log_format", "log_level", "command_config"}
-    said = {name: value for name, value in vars(options).items() if name not in own}
+    given = {name: value for name, value in vars(options).items() if name not in own}
     try:
         client = None if options.command_config is None else read_config(options.command_config, PROGRAM)
-        return BrokerSettings.of(**said, client=client)
+        return BrokerSettings.of(**given, client=client)
     except (ValueError, ClientError) as error:
         parser.error(str(error))
 

@@ -50,9 +50,9 @@ class Process:
         from mockcontroller.logs import formatters
 
         own = [option for option in OPTIONS.values() if option.scope is Scope.PROCESS]
-        self._said = {option.name: said.pop(option.name, option.default) for option in own}
-        formatters.configure(self._said["log_format"], level=getattr(logging, self._said["log_level"].upper()))
-        if self._said["control"] is not None:
+        self._given = {option.name: said.pop(option.name, option.default) for option in own}
+        formatters.configure(self._given["log_format"], level=getattr(logging, self._given["log_level"].upper()))
+        if self._given["control"] is not None:
             try:
                 self._check_control()
             except ValueError as error:
@@ -67,10 +67,10 @@ class Process:
             text = f"--control: the package {error.name} is missing: pip install 'kafkaproto[control]'"
             raise OptionError(text) from None
         try:
-            address = self._said["control"] = Address.parse(self._said["control"])
+            address = self._given["control"] = Address.parse(self._given["control"])
         except ValueError as error:
             raise OptionError(f"--control: {error}") from None
-        if not self._said["control_token"] and not is_loopback(address.host):
+        if not self._given["control_token"] and not is_loopback(address.host):
             raise OptionError(f"--control {address}: a non-loopback address requires --control-token")
 
     def run(self, plan: Plan | None) -> int:
@@ -90,7 +90,7 @@ class Process:
         with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
             async with trio.open_nursery() as outer:
                 outer.start_soon(_stop_on_signal, signals, served.stop, outer.cancel_scope)
-                if self._said["end_with_stdin"]:
+                if self._given["end_with_stdin"]:
                     outer.start_soon(_stop_with_stdin, served.stop)
                 async with trio.open_nursery() as inner:
                     try:
@@ -105,7 +105,7 @@ class Process:
         return 0
 
     def _made(self, plan: Plan | None) -> Service:
-        if self._said["control"] is None:
+        if self._given["control"] is None:
             from mockcontroller.node.cluster import Cluster
 
             assert plan is not None, "there is something to serve"
@@ -113,17 +113,17 @@ class Process:
         from mockcontroller.control.service import ControlService
 
         return ControlService(
-            self._said["control"], self._said["control_token"], plan, self._said["max_request_history"]
+            self._given["control"], self._given["control_token"], plan, self._given["max_request_history"]
         )
 
 
 async def _stop_on_signal(signals: AsyncIterator[int], stop: Callable[[], None], everything: trio.CancelScope) -> None:
     # The first signal stops gracefully, the second at once.
-    asked = False
+    requested = False
     async for _ in signals:
-        if asked:
+        if requested:
             everything.cancel()
-        asked = True
+        requested = True
         stop()
 
 

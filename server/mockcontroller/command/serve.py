@@ -1,4 +1,4 @@
-"""``mock-controller serve``: one process that makes clusters whenever a program asks for them (P2)."""
+"""``mock-controller serve``: one process that makes clusters whenever a program asks for them."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Control from any language: clusters, faults, requests and records over HTTP, as JSON (P2)."""
+"""Control from any language: clusters, faults, requests and records over HTTP, as JSON."""

@@ -129,11 +129,11 @@ def _app(clusters: Clusters, guard: Guard) -> Starlette:
             *(route(operation.path, operation.method, partial(answer, operation)) for operation in OPERATIONS),
             Mount("/", _Page(directory=PAGE, html=True)),
         ],
-        exception_handlers={Exception: _failed, HTTPException: _refused, **dict.fromkeys(_STATUS, _refused)},
+        exception_handlers={Exception: _failed, HTTPException: _rejected, **dict.fromkeys(_STATUS, _rejected)},
     )
 
 
-async def _refused(_: Request, error: Exception) -> Response:
+async def _rejected(_: Request, error: Exception) -> Response:
     """The response to a request that is invalid or conflicts with the current state."""
     if isinstance(error, HTTPException):
         detail = (
@@ -152,15 +152,15 @@ async def _failed(_: Request, error: Exception) -> Response:
 async def _arguments(run: Callable[..., object], request: Request) -> dict[str, Any]:
     """The keyword arguments for a route's function."""
     types = {name: annotation for name, annotation in get_type_hints(run).items() if name not in ("clusters", "return")}
-    said: dict[str, Any] = {**request.path_params}
+    given: dict[str, Any] = {**request.path_params}
     for name, value in request.query_params.multi_items():
-        if name not in types or name == "body" or name in said:
+        if name not in types or name == "body" or name in given:
             known = ", ".join(
                 annotation for annotation in types if annotation != "body" and annotation not in request.path_params
             )
             raise OptionError(f"{name}: unknown or repeated query parameter; expected {known or 'none'}")
-        said[name] = value
-    found = {name: _read(name, value, types[name]) for name, value in said.items()}
+        given[name] = value
+    found = {name: _read(name, value, types[name]) for name, value in given.items()}
     return {**found, "body": await _body(request)} if "body" in types else found
 
 

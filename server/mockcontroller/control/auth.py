@@ -43,8 +43,8 @@ class Guard:
             if host not in self._hosts:
                 raise HTTPException(403, f"invalid Host header {host!r}: expected {min(self._hosts)}")
         else:
-            said = request.headers.get("authorization", "")
-            if not hmac.compare_digest(said.encode(), f"Bearer {self._token}".encode()):
+            given = request.headers.get("authorization", "")
+            if not hmac.compare_digest(given.encode(), f"Bearer {self._token}".encode()):
                 raise HTTPException(401, "missing or invalid Authorization header: expected Bearer TOKEN")
         origin = request.headers.get("origin")
         if origin is not None and origin != f"http://{host}":

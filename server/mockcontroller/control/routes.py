@@ -239,8 +239,8 @@ async def list_requests(
 
     def find() -> Iterator[RequestShape]:
         first = max(offset, mock.received.evicted)
-        came = enumerate(mock.received[first - mock.received.evicted :], first)
-        return (request_shape(index, request) for index, request in came if key in (None, request.api_key))
+        arrived = enumerate(mock.received[first - mock.received.evicted :], first)
+        return (request_shape(index, request) for index, request in arrived if key in (None, request.api_key))
 
     return await _found(mock, find, wait, api or "request")
 

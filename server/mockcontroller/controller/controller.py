@@ -107,7 +107,7 @@ class Controller:
             from mockcontroller.controller.combined_nodes import CombinedNodes
 
             self._own_brokers = CombinedNodes(self._state, self._task)
-        self._answering: RequestDispatcher | None = None
+        self._dispatcher: RequestDispatcher | None = None
 
     # -- Properties
 
@@ -122,7 +122,7 @@ class Controller:
 
     @property
     def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]:
-        """Lowest and highest version by api key, for each kind of listener."""
+        """Lowest and highest version by API key, for each kind of listener."""
         return self._state.gates
 
     def check_of(self, api_key: int, listener: ListenerKind = "controller") -> RequestCheck | None:
@@ -188,14 +188,14 @@ class Controller:
         Returns the response, or an awaitable for it, which must be awaited at once and raises
         ``trio.ClosedResourceError`` if ``run`` ends first. A caller with many requests must yield between them.
         """
-        answering = self._answering or self._begin_answering()
+        dispatcher = self._dispatcher or self._begin_dispatcher()
         if not self._task.idle:
-            return self._task.ask(partial(answering.answer_to, context))
+            return self._task.ask(partial(dispatcher.answer_to, context))
         # The controller's task is idle, so its work may run here: see ``event_queue``.
-        answer = answering.answer(context)
-        if not isinstance(answer, Promise):
-            return answer
-        return answer.result if answer.settled else self._task.wait(answer)
+        response = dispatcher.answer(context)
+        if not isinstance(response, Promise):
+            return response
+        return response.result if response.settled else self._task.wait(response)
 
     async def register_self(self, *endpoints: Endpoint) -> None:
         """Commit the node's own registration, with its advertised controller endpoints.
@@ -245,11 +245,11 @@ class Controller:
         """Resign, so that the next voter leads; without effect where the node doesn't lead."""
         self._leadership.hand_over()
 
-    def _begin_answering(self) -> RequestDispatcher:
+    def _begin_dispatcher(self) -> RequestDispatcher:
         from mockcontroller.controller.dispatcher import RequestDispatcher
 
-        self._answering = RequestDispatcher(self._state, self._task, self._pipeline)
-        return self._answering
+        self._dispatcher = RequestDispatcher(self._state, self._task, self._pipeline)
+        return self._dispatcher
 
 
 def _authorizer_of(config: NodeConfig) -> Authorizer | None:

@@ -59,9 +59,9 @@ class RequestDispatcher:
 
     def answer_to(self, context: RequestContext, promise: Promise[Reply]) -> None:
         """Resolve the promise with the response once it may be sent."""
-        answer = self.answer(context, promise)
-        if isinstance(answer, Reply):
-            promise.keep(answer)
+        response = self.answer(context, promise)
+        if isinstance(response, Reply):
+            promise.keep(response)
 
     def answer(self, context: RequestContext, promise: Promise[Reply] | None = None) -> Reply | Promise[Reply]:
         """The response, or a promise of it if it must wait. Never raises.
@@ -121,9 +121,9 @@ class RequestDispatcher:
                 found.wrap(inner_reply.body, inner_reply.version), version, forwarded=(found.context, inner_reply)
             ),
         )
-        answer = self.answer(found.context, inner)
-        if isinstance(answer, Reply):
-            return inner.outer_of(answer)
+        response = self.answer(found.context, inner)
+        if isinstance(response, Reply):
+            return inner.outer_of(response)
         return promise
 
     async def _ask_beside(self, context: RequestContext) -> None:
@@ -135,16 +135,16 @@ class RequestDispatcher:
         def finished(reply: Reply) -> Reply:
             return Reply(found.wrap(reply.body, reply.version), reply.version, reply.records)
 
-        answer = self.answer(found.context) if self._state.is_active else None
-        if isinstance(answer, Promise) and answer.settled:
-            answer = answer.result
-        if isinstance(answer, Reply) and not is_not_leader_response(answer):
-            return finished(answer)
+        response = self.answer(found.context) if self._state.is_active else None
+        if isinstance(response, Promise) and response.settled:
+            response = response.result
+        if isinstance(response, Reply) and not is_not_leader_response(response):
+            return finished(response)
 
         async def wait() -> None:
             try:
-                if isinstance(answer, Promise):
-                    reply = await self._task.wait(answer)
+                if isinstance(response, Promise):
+                    reply = await self._task.wait(response)
                     if not is_not_leader_response(reply):
                         promise.keep(finished(reply))
                         return
@@ -174,18 +174,18 @@ class RequestDispatcher:
         def decide() -> None:
             if later.changes_voters and self._state.voter_change_epoch == epoch:
                 self._state.voter_change_epoch = -1
-            answer: Reply | Promise[Reply]
+            response: Reply | Promise[Reply]
             try:
                 if needs_leader and not self._state.is_active:
-                    answer = self._not_controller(context)
+                    response = self._not_controller(context)
                 else:
-                    answer = self._complete(later.then(self._state, found.result), context, kept, needs_leader)
+                    response = self._complete(later.then(self._state, found.result), context, kept, needs_leader)
             except NotLeaderError:
-                answer = self._not_controller(context)
+                response = self._not_controller(context)
             except Exception as error:
-                answer = self._crashed(context, error)
-            if isinstance(answer, Reply):
-                kept.keep(answer)
+                response = self._crashed(context, error)
+            if isinstance(response, Reply):
+                kept.keep(response)
 
         self._task.start_soon(step)
         return kept

@@ -35,7 +35,7 @@ class EventQueue:
         self._attendant = trio.lowlevel.ParkingLot()
         self._nursery: trio.Nursery | None = None
         self._ended = False
-        self._unkept: set[Promise[Any]] = set()
+        self._unresolved: set[Promise[Any]] = set()
         self._on_commit: list[Callable[[], None]] = []
 
     async def run(self, begin: Callable[[], None]) -> None:
@@ -56,7 +56,7 @@ class EventQueue:
         finally:
             self.idle, self._ended, self._nursery = False, True, None
             self._events.clear()
-            for promise in self._unkept:
+            for promise in self._unresolved:
                 promise.fail(trio.ClosedResourceError(ENDED))
 
     # -- Events
@@ -84,11 +84,11 @@ class EventQueue:
 
     async def wait(self, promise: Promise[V]) -> V:
         """Wait for a promise that the task has given. Raises ``trio.ClosedResourceError`` if the task ends before."""
-        self._unkept.add(promise)
+        self._unresolved.add(promise)
         try:
             return await promise.wait()
         finally:
-            self._unkept.discard(promise)
+            self._unresolved.discard(promise)
 
     def later(self, seconds: float, event: Callable[[], None]) -> None:
         """Put a function into the queue after a delay."""

@@ -34,7 +34,7 @@ async def send_to_leader(node: NodeState, context: RequestContext) -> Reply:
     """The response of the active controller, or REQUEST_TIMED_OUT (7) if there is none for a minute."""
     with trio.move_on_after(TIMEOUT_S):
         while True:
-            reply = await _asked_once(node, context)
+            reply = await _requested_once(node, context)
             if reply is not None and not is_not_leader_response(reply):
                 return reply
             await trio.sleep(RETRY_S)
@@ -43,10 +43,10 @@ async def send_to_leader(node: NodeState, context: RequestContext) -> Reply:
     return Reply(body, context.request.api_version)
 
 
-async def _asked_once(node: NodeState, context: RequestContext) -> Reply | None:
+async def _requested_once(node: NodeState, context: RequestContext) -> Reply | None:
     leader = node.raft.leader
     if leader is None:
-        return await _asked_elsewhere(node, context)
+        return await _requested_elsewhere(node, context)
     # The leader may stop meanwhile.
     with suppress(trio.ClosedResourceError):
         found = leader.answer(context)
@@ -54,7 +54,7 @@ async def _asked_once(node: NodeState, context: RequestContext) -> Reply | None:
     return None
 
 
-async def _asked_elsewhere(node: NodeState, context: RequestContext) -> Reply | None:
+async def _requested_elsewhere(node: NodeState, context: RequestContext) -> Reply | None:
     """Forward the request to a real leader in an Envelope (58)."""
     address, codec = node.leader_address, node.schema_set
     if address is None or node.ask is None:
@@ -69,13 +69,13 @@ async def _asked_elsewhere(node: NodeState, context: RequestContext) -> Reply | 
         request_principal=encode_versioned(codec, DefaultPrincipalData(type=kind, name=name), 0),
         client_host_address=ipaddress.ip_address(client.host or "127.0.0.1").packed,
     )
-    answer = await node.ask(*address, ANSWER_TIMEOUT_S, envelope, EnvelopeResponse)
-    if answer is None:
+    response = await node.ask(*address, ANSWER_TIMEOUT_S, envelope, EnvelopeResponse)
+    if response is None:
         return None
-    if answer.response_data is None:
+    if response.response_data is None:
         body = error_response(
-            codec, request, ErrorCode(answer.error_code), "the active controller rejected the request"
+            codec, request, ErrorCode(response.error_code), "the active controller rejected the request"
         )
     else:
-        body = codec.decode_response(with_length(answer.response_data), request.api_key, request.api_version).body
+        body = codec.decode_response(with_length(response.response_data), request.api_key, request.api_version).body
     return Reply(body, request.api_version)

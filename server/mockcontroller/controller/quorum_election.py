@@ -36,7 +36,7 @@ class QuorumElection:
         self._state = state
         self._task = task
         self._lead = lead
-        self._told = told
+        self._reported = told
         self._elsewhere = RemoteVoters(state)
         self._running = False
 
@@ -75,7 +75,7 @@ class QuorumElection:
             else:
                 # A vote request disrupts the others, which may be about to elect a leader.
                 rounds_to_wait, waited = min(2 * rounds_to_wait + 1, 15), 0
-            await self._task.do(self._told)
+            await self._task.do(self._reported)
             await trio.sleep(ROUND_S if raft.leader_id == NO_LEADER else FOLLOWING_ROUND_S)
         self._running = False
 

@@ -55,8 +55,8 @@ class RemoteVoters:
         request = FetchRequest(
             cluster_id=self._state.cluster_id, topics=[FetchTopic(topic_id=METADATA_TOPIC_ID, partitions=[partition])]
         )
-        answers = await self._ask_all(lambda _: request, FetchResponse)
-        heard = [leader for answer in answers.values() for leader in _leaders(answer)]
+        responses = await self._ask_all(lambda _: request, FetchResponse)
+        heard = [leader for response in responses.values() for leader in _leaders(response)]
         self.reached = len(heard)
         return max(heard, default=LeaderAndEpoch(0), key=lambda leader: leader[:2])
 
@@ -84,16 +84,16 @@ class RemoteVoters:
                 topics=[TopicData(topic_name=METADATA_TOPIC, partitions=[candidate])],
             )
 
-        answers = await self._ask_all(request, VoteResponse)
-        return {voter_id for voter_id, answer in answers.items() if _granted(answer)}
+        responses = await self._ask_all(request, VoteResponse)
+        return {voter_id for voter_id, response in responses.items() if _granted(response)}
 
-    async def _ask_all(self, request: Callable[[Voter], Message], answer: type[M]) -> dict[int, M]:
+    async def _ask_all(self, request: Callable[[Voter], Message], response: type[M]) -> dict[int, M]:
         """The responses by voter id."""
         found: dict[int, M] = {}
 
         async def ask(voter: Voter, host: str, port: int) -> None:
             assert self._state.ask is not None
-            answered = await self._state.ask(host, port, ANSWER_TIMEOUT_S, request(voter), answer)
+            answered = await self._state.ask(host, port, ANSWER_TIMEOUT_S, request(voter), response)
             if answered is not None:
                 found[voter.voter_id] = answered
 
@@ -103,13 +103,13 @@ class RemoteVoters:
         return found
 
 
-def _leaders(answer: FetchResponse) -> list[LeaderAndEpoch]:
-    addresses = {endpoint.node_id: (endpoint.host, endpoint.port) for endpoint in answer.node_endpoints}
-    leaders = [partition.current_leader for topic in answer.responses for partition in topic.partitions]
+def _leaders(response: FetchResponse) -> list[LeaderAndEpoch]:
+    addresses = {endpoint.node_id: (endpoint.host, endpoint.port) for endpoint in response.node_endpoints}
+    leaders = [partition.current_leader for topic in response.responses for partition in topic.partitions]
     return [
         LeaderAndEpoch(leader.leader_epoch, leader.leader_id, addresses.get(leader.leader_id)) for leader in leaders
     ]
 
 
-def _granted(answer: VoteResponse) -> bool:
-    return any(partition.vote_granted for topic in answer.topics for partition in topic.partitions)
+def _granted(response: VoteResponse) -> bool:
+    return any(partition.vote_granted for topic in response.topics for partition in topic.partitions)

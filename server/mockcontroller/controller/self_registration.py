@@ -1,7 +1,7 @@
-"""Registers a node at its start, and again whenever it reads that its registration is gone (U3).
+"""Registers a node at its start, and again whenever it reads that its registration is gone.
 
 A node that finds itself registered with its own incarnation id does not register again, even if that registration is
-marked as decommissioned (D3).
+marked as decommissioned.
 """
 
 from __future__ import annotations

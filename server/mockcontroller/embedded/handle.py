@@ -74,17 +74,19 @@ class _Handle:
 
         This is called at the end of a test, and of a block of ``running``.
         """
-        unmet = self._in_its_run(self._cluster.take_unmet_faults)
-        if unmet:
-            raise FaultNotTriggeredError(f"no request triggered the fault {', nor '.join(unmet)}; {self._came()}")
+        untriggered = self._in_its_run(self._cluster.take_unmet_faults)
+        if untriggered:
+            raise FaultNotTriggeredError(
+                f"no request triggered the fault {', nor '.join(untriggered)}; {self._arrived()}"
+            )
 
     def _set_fault(self, api: str | int | None, words: FaultOptions) -> Fault:
         from mockcontroller.faults.fault import Fault
         from mockcontroller.options.faults import split_parameters
 
-        said = split_parameters(api) if isinstance(api, str) else {"api": api}
+        given = split_parameters(api) if isinstance(api, str) else {"api": api}
         own = {} if self._watched_id is None else {"node": self._watched_id}
-        fault = Fault.parse({**said, **own, **words})
+        fault = Fault.parse({**given, **own, **words})
         self._in_its_run(lambda: self._cluster.faults.add(fault))
         return fault
 
@@ -97,7 +99,7 @@ class _Handle:
         keys = api_keys()
         if what in keys or not isinstance(what, str):
             api = PARAMETERS["api"].read(what)
-            return lambda: self.received.first(keys[api]), lambda: f"no {api} arrived; {self._came()}"
+            return lambda: self.received.first(keys[api]), lambda: f"no {api} arrived; {self._arrived()}"
         records = [name for name in SchemaSet.bundled().names if not name.endswith(("Request", "Response"))]
         if what not in records:
             raise OptionError(f"{what} is neither an API nor a record type{suggest_name(what, (*keys, *records))}")
@@ -110,7 +112,7 @@ class _Handle:
             (record.message for batch in batches for record in batch.records if name == record.message.NAME), None
         )
 
-    def _came(self) -> str:
+    def _arrived(self) -> str:
         counts = Counter(request.api for request in list(self.received))
         return f"received: {', '.join(f'{api} ({count})' for api, count in counts.items()) or 'nothing'}"
 

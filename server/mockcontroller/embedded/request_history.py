@@ -46,7 +46,7 @@ class ReceivedRequests(list[ReceivedRequest]):
             del self[: -self.limit]
 
     def first(self, api_key: int) -> ReceivedRequest | None:
-        """The first request of that api, if there is one."""
+        """The first request of that API, if there is one."""
         return next((request for request in list(self) if request.api_key == api_key), None)
 
     def forget(self, end_offset: int) -> None:

@@ -249,8 +249,8 @@ def _plan_of_several(options: Mapping[str, Any]) -> Plan:
 
 
 def _plan_in_a_program(options: Mapping[str, Any]) -> Plan:
-    said = {name: value for name, value in options.items() if value is not None}
-    for name in said:
+    given = {name: value for name, value in options.items() if value is not None}
+    for name in given:
         if name in OPTIONS and OPTIONS[name].scope is Scope.PROCESS:
             raise OptionError(f"{OPTIONS[name].flag}: available only on the command line")
-    return Plan.of({"listen": _ANY_PORT, **said})
+    return Plan.of({"listen": _ANY_PORT, **given})

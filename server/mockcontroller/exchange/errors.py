@@ -1,6 +1,6 @@
 """Builds an error response for any API, and summarizes the errors of a response.
 
-Both are done by the schemas, so that a new api needs nothing here.
+Both are done by the schemas, so that a new API needs nothing here.
 """
 
 from __future__ import annotations
@@ -90,11 +90,11 @@ class _Maker:
             if child is not None and isinstance(field.type, ArrayType) and leads_to_error(field, self.schema):
                 setattr(made, field.attribute, self._items(child, asked, asked_struct))
 
-    def _items(self, child: StructSpec, asked: Struct, asked_struct: str) -> list[Struct]:
+    def _items(self, child: StructSpec, requested: Struct, requested_struct: str) -> list[Struct]:
         items: dict[Hashable, Struct] = {}
         nameless = self._nameless(child)
-        for field in self._sources(child, asked_struct):
-            for element in getattr(asked, field.attribute) or ():
+        for field in self._sources(child, requested_struct):
+            for element in getattr(requested, field.attribute) or ():
                 item = self._item(child, field, element)
                 # A result that names nothing belongs to its request by its place alone.
                 items.setdefault(len(items) if item == nameless else _content(item), item)
@@ -108,12 +108,12 @@ class _Maker:
         self.fill(item, child.name, item, child.name)
         return item
 
-    def _sources(self, child: StructSpec, asked_struct: str) -> list[FieldSpec]:
+    def _sources(self, child: StructSpec, requested_struct: str) -> list[FieldSpec]:
         """The arrays of the request that have most fields in common with the results."""
         names = {field.name for field in self._fields(self.schema, child.name)}
         arrays = [
             candidate
-            for candidate in self._fields(self.request_schema, asked_struct)
+            for candidate in self._fields(self.request_schema, requested_struct)
             if isinstance(candidate.type, ArrayType)
         ]
         common = {}
@@ -135,19 +135,19 @@ class _Maker:
             self.fill(item, child.name, item, child.name)
         return item
 
-    def _copy(self, made: Struct, struct: str, asked: Struct, asked_struct: str) -> None:
+    def _copy(self, made: Struct, struct: str, requested: Struct, requested_struct: str) -> None:
         """Copy the fields that have the same name and kind in both.
 
         If there are none, the first field of the request names the item.
         """
-        theirs = {field.name: field for field in self._fields(self.request_schema, asked_struct)}
+        theirs = {field.name: field for field in self._fields(self.request_schema, requested_struct)}
         copied = False
         for field in self._fields(self.schema, struct):
             other = theirs.get(field.name)
             if other is None or leads_to_error(field, self.schema):
                 continue
             child, other_child = self.schema.struct_of(field), self.request_schema.struct_of(other)
-            value = getattr(asked, other.attribute)
+            value = getattr(requested, other.attribute)
             if child is None and field.type == other.type:
                 setattr(made, field.attribute, value)
                 copied = True
@@ -156,7 +156,7 @@ class _Maker:
                 copied = True
         if not copied and theirs:
             first = next(iter(theirs.values()))
-            self._name(made, self.schema.struct(struct), first, getattr(asked, first.attribute))
+            self._name(made, self.schema.struct(struct), first, getattr(requested, first.attribute))
 
     def _twin(self, child: StructSpec, element: Struct, other_child: StructSpec) -> Struct:
         twin = self.response_type.STRUCTS[child.name]()

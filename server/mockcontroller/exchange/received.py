@@ -38,7 +38,7 @@ class ReceivedRequest:
 
     @property
     def api(self) -> str:
-        """Kafka's name of the api, such as ``DescribeCluster``."""
+        """Kafka's name of the API, such as ``DescribeCluster``."""
         return self.body.NAME.removesuffix("Request")
 
     @property

@@ -73,9 +73,9 @@ def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultO
 
 async def aevery_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultOptions]) -> Report:
     """Like `every_fault`, in the trio run that calls it."""
-    said: dict[str, Any] = {**options}
-    settings = Settings(**{name: said.pop(name) for name in SETTINGS if said.get(name) is not None})
-    of_mock = mock_options(said)
+    given: dict[str, Any] = {**options}
+    settings = Settings(**{name: given.pop(name) for name in SETTINGS if given.get(name) is not None})
+    of_mock = mock_options(given)
     report = await run_every_fault(Function(function), of_mock, settings)
     return Redactor(of_mock).report(report)
 

@@ -1,4 +1,4 @@
-"""Where faults strike: at a request of a client, named by its api and its number, as UnregisterController#1."""
+"""Where faults strike: at a request of a client, named by its API and its number, as UnregisterController#1."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _PLACE = re.compile(r"(\w+)(?:#([1-9]\d{0,5}))?")
 
 
 class Point(NamedTuple):
-    """The n-th request of an api."""
+    """The n-th request of an API."""
 
     api: str
     nth: int
@@ -70,7 +70,7 @@ class BaselineRequest(NamedTuple):
 
 
 class _Wanted(NamedTuple):
-    """A fault as a user named it, with the requests that it is for: any, those of an api, or a single one."""
+    """A fault as a user named it, with the requests that it is for: any, those of an API, or a single one."""
 
     fault: str
     api: str | None
@@ -95,14 +95,14 @@ class _Wanted(NamedTuple):
         return cls(fault, found[1], int(found[2]) if found[2] else None)
 
     def strikes(self, seen: Iterable[BaselineRequest]) -> Iterator[Injection]:
-        for point, refusal in seen:
+        for point, rejection in seen:
             if self.api in (None, point.api) and self.nth in (None, point.nth):
                 words = {"api": point.api, "skip": point.nth - 1, **parse_fault(self.fault)}
                 if words.get("error") == "NOT_CONTROLLER":
                     # Clients get this from a follower alone, and in its form.
-                    if refusal is None:
+                    if rejection is None:
                         continue
-                    words["error"] = refusal
+                    words["error"] = rejection
                 yield Injection(self.fault, point, words)
 
     def first_strike(self, seen: Sequence[BaselineRequest]) -> Injection | None:
@@ -127,12 +127,12 @@ def build_cases(text: str, seen: Sequence[BaselineRequest]) -> list[Case]:
         if len(several) == 1:
             found += [(injection,) for injection in several[0].strikes(seen)]
             continue
-        strikes = [strike for spec in several if (strike := spec.first_strike(seen)) is not None]
-        if len(strikes) == len(several):
-            found.append(tuple(strikes))
+        injections = [strike for spec in several if (strike := spec.first_strike(seen)) is not None]
+        if len(injections) == len(several):
+            found.append(tuple(injections))
     if not found:
-        came = ", ".join(str(request.point) for request in seen) or "none"
-        raise OptionError(f"--faults {text}: matches no request; the baseline run sent {came}")
+        arrived = ", ".join(str(request.point) for request in seen) or "none"
+        raise OptionError(f"--faults {text}: matches no request; the baseline run sent {arrived}")
     order = {request.point: number for number, request in enumerate(seen)}
     return sorted(found, key=lambda case: (len(case), order.get(case[0].point, len(order))))
 
@@ -141,11 +141,11 @@ def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[
     """So many pairs of these faults, at random. The second one may strike when the client tries the first one's request
     again.
     """
-    strikes = [strike for case in singles if len(case) == 1 for strike in case]
+    injections = [injection for case in singles if len(case) == 1 for injection in case]
     possible = {
         format_case(case): case
-        for first in strikes
-        for second in (*strikes, *(_at_the_next_try(first, strike) for strike in strikes))
+        for first in injections
+        for second in (*injections, *(_at_the_next_try(first, injection) for injection in injections))
         if first.point != second.point
         for case in [(first, second)]
     }

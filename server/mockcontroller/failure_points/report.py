@@ -135,8 +135,8 @@ class Report(NamedTuple):
         cases = f"{len(self.results)} case{'s' * (len(self.results) != 1)} in {self.seconds:.1f} s"
         wrong = f"{len(self.wrong)} wrong" if self.wrong else "none wrong"
         missed = sum(result.outcome is Outcome.NOT_MET for result in self.results)
-        told = f", {missed} not met" if missed else ""
-        console.print(Text(f"\n{cases}: {wrong}{told}", "bold red" if self.wrong else "bold green"), soft_wrap=True)
+        reported = f", {missed} not met" if missed else ""
+        console.print(Text(f"\n{cases}: {wrong}{reported}", "bold red" if self.wrong else "bold green"), soft_wrap=True)
 
 
 WIDE = 1000

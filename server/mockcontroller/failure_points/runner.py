@@ -42,7 +42,7 @@ _TRIES = 3
 """A wrong case is tried so often: some clients ask their first question at random, and are wrong now and then."""
 _QUIET_S = 0.1
 """A client that has asked before, and now asks nothing for so long, waits for something."""
-_REFUSALS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
+_REJECTIONS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
 
 
 class BaselineFailedError(Exception):
@@ -156,7 +156,7 @@ class _Trial:
                     how = "it times out" if run.ended.exit is None else f"it exits with {run.ended.exit}"
                     raise BaselineFailedError(f"without any fault {how}:\n{run.ended.output}".rstrip(":\n"))
                 seen = [
-                    BaselineRequest(point, await _refusal(cluster.cluster, request))
+                    BaselineRequest(point, await _rejection(cluster.cluster, request))
                     for point, request in zip(_points(run.requests), run.requests, strict=True)
                 ]
             runs.append(run)
@@ -187,11 +187,11 @@ class _Trial:
             for fault in faults:
                 cluster.cluster.faults.add(fault)
             run = await self._run(cluster)
-            asked = [request_shape(number, request) for number, request in enumerate(run.requests)]
+            requested = [request_shape(number, request) for number, request in enumerate(run.requests)]
             difference = self._comparison.difference(run.after, self._wanted, killed=killed)
             exit_code, output = run.ended
             if not all(fault.hits for fault in faults):
-                return Result(case, Outcome.NOT_MET, 0, 1, exit_code, output, asked, difference)
+                return Result(case, Outcome.NOT_MET, 0, 1, exit_code, output, requested, difference)
             outcome = self._outcome(run, killed=killed)
             right = outcome is Outcome.SAME or (
                 outcome is Outcome.CLEAN_FAILURE and any(injection.lasts for injection in case)
@@ -202,7 +202,7 @@ class _Trial:
                     fault.remove()
                 again = await self._run(cluster)
                 rerun, rerun_exit = self._comparison.same(again.after, self._wanted, killed=killed), again.ended.exit
-            return Result(case, outcome, int(not right), 1, exit_code, output, asked, difference, rerun, rerun_exit)
+            return Result(case, outcome, int(not right), 1, exit_code, output, requested, difference, rerun, rerun_exit)
 
     def _outcome(self, run: _Run, *, killed: bool) -> Outcome:
         def now_like(state: State) -> bool:
@@ -289,7 +289,7 @@ def _points(requests: Sequence[ReceivedRequest]) -> list[Point]:
     return found
 
 
-async def _refusal(cluster: Cluster, received: ReceivedRequest) -> str | None:
+async def _rejection(cluster: Cluster, received: ReceivedRequest) -> str | None:
     """The error by which a follower refuses this request. ``None`` if it doesn't, as brokers never do."""
     follower = next((node for node_id, node in cluster.nodes.items() if node_id != cluster.active_id), None)
     if follower is None or received.listener == "broker":
@@ -298,6 +298,6 @@ async def _refusal(cluster: Cluster, received: ReceivedRequest) -> str | None:
         request_api_key=received.api_key, request_api_version=received.api_version, client_id=received.client_id
     )
     client = Client(received.peer, received.peer.rpartition(":")[0], principal=received.principal)
-    answer = follower.controller.answer(RequestContext(Request(header, 1, received.body), client))
-    reply = answer if isinstance(answer, Reply) else await answer
-    return next((ErrorCode(code).name for code in errors_of(reply.body) if code in _REFUSALS), None)
+    response = follower.controller.answer(RequestContext(Request(header, 1, received.body), client))
+    reply = response if isinstance(response, Reply) else await response
+    return next((ErrorCode(code).name for code in errors_of(reply.body) if code in _REJECTIONS), None)

@@ -72,19 +72,19 @@ class FaultInjector:
             await fault.until_released()
         await self._change_leader(fault)
         if fault["error"] is not None:
-            reply = self._refuse(context, ErrorCode[fault["error"]])
+            reply = self._reject(context, ErrorCode[fault["error"]])
         elif fault["drop"] == "before":
             # This is the error by which clients know that they were cut off. It is only for the log.
-            reply = self._refuse(context, ErrorCode.NETWORK_EXCEPTION)
+            reply = self._reject(context, ErrorCode.NETWORK_EXCEPTION)
         elif fault["commit"] is not None:
             reply = await self._interfere_with_commit(fault, context)
         else:
-            reply = await self._answer(context)
+            reply = await self._respond(context)
         return apply_response_fault(reply, fault)
 
-    async def _answer(self, context: RequestContext) -> Reply:
-        answer = self._controller.answer(context)
-        return answer if isinstance(answer, Reply) else await answer
+    async def _respond(self, context: RequestContext) -> Reply:
+        response = self._controller.answer(context)
+        return response if isinstance(response, Reply) else await response
 
     async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
         """Hold or fail the next commit, if one precedes the response."""
@@ -103,7 +103,7 @@ class FaultInjector:
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(interfere)
-                reply = await self._answer(context)
+                reply = await self._respond(context)
                 nursery.cancel_scope.cancel()
         finally:
             committer.release(keep_holding=holding)
@@ -121,6 +121,6 @@ class FaultInjector:
         except ValueError as error:
             logger.warning("the fault %s changed nothing: %s", fault, error)
 
-    def _refuse(self, context: RequestContext, code: ErrorCode) -> Reply:
+    def _reject(self, context: RequestContext, code: ErrorCode) -> Reply:
         body = error_response(self._controller.schema_set, context.request, code, "error injected by the mock")
         return Reply(body, context.request.api_version)

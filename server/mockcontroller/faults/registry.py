@@ -57,7 +57,7 @@ class FaultRegistry(Mapping[int, Fault]):
 
     def take_unmet(self) -> list[Fault]:
         """Remove and return the required faults that never triggered."""
-        unmet = [fault for fault in self._by_id.values() if not (fault.hits or fault["optional"])]
-        for fault in unmet:
+        untriggered = [fault for fault in self._by_id.values() if not (fault.hits or fault["optional"])]
+        for fault in untriggered:
             fault.remove()
-        return unmet
+        return untriggered

@@ -49,6 +49,6 @@ def _throttled(body: Message, version: int, milliseconds: int) -> Message:
     ]
     if not fields:
         return body
-    told = copy.copy(body)
-    told.throttle_time_ms = milliseconds  # type: ignore[attr-defined]
-    return told
+    reported = copy.copy(body)
+    reported.throttle_time_ms = milliseconds  # type: ignore[attr-defined]
+    return reported

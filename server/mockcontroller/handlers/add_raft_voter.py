@@ -33,7 +33,7 @@ def add_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult
     """Dial the new voter, then write the voters with the new one."""
     request = context.request.body
     assert isinstance(request, AddRaftVoterRequest)
-    refusal = changes.find_first_error(
+    rejection = changes.find_first_error(
         changes.check_cluster_id(node, request.cluster_id),
         changes.check_leader(node),
         changes.check_voter_key(request.voter_id, request.voter_directory_id),
@@ -43,8 +43,8 @@ def add_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult
         changes.check_voters_committed(node),
         _known(node, request.voter_id),
     )
-    if refusal is not None:
-        return _refuses(*refusal)
+    if rejection is not None:
+        return _refuses(*rejection)
     epoch, dial = node.epoch, node.dial
     address = changes.endpoint_of(node, changes.endpoints(request.listeners))
     assert address is not None
@@ -80,9 +80,9 @@ def _decide(node: NodeState, request: AddRaftVoterRequest, found: ApiVersionsRes
         )
     voter = Voter(request.voter_id, request.voter_directory_id, changes.endpoints(request.listeners), (lowest, highest))
     voters = [*node.live_voters(), voter]
-    refusal = changes.report_no_majority(node, voters)
-    if refusal is not None:
-        return _refuses(*refusal)
+    rejection = changes.report_no_majority(node, voters)
+    if rejection is not None:
+        return _refuses(*rejection)
     node.raft.becomes_voter(voter)
     return ControllerResult(
         AddRaftVoterResponse(error_message=None),

@@ -47,11 +47,11 @@ def alter_configs(node: NodeState, context: RequestContext) -> ControllerResult:
 def check_and_forward(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
     """Validate and forward, as a broker does."""
 
-    def check(resource: Resource, asked: AlterConfigsResource) -> None:
+    def check(resource: Resource, requested: AlterConfigsResource) -> None:
         if resource.type == ConfigResourceType.BROKER_LOGGER:
             raise ApiError(ErrorCode.INVALID_REQUEST, "this API cannot alter logger levels")
-        check_names(resource, asked.configs)
-        check_broker(node, resource, lambda: {config.name: config.value for config in asked.configs})
+        check_names(resource, requested.configs)
+        check_broker(node, resource, lambda: {config.name: config.value for config in requested.configs})
 
     return config_validation.check_and_forward(node, context, check, _response)
 

@@ -54,25 +54,25 @@ def alter_partition(node: NodeState, context: RequestContext) -> ControllerResul
     for topic in request.topics:
         results = []
         known = node.pending.topics.partitions(topic.topic_id)
-        for asked in topic.partitions:
+        for requested in topic.partitions:
             if context.request.api_version < FIRST_VERSION_WITH_EPOCHS:
-                asked.new_isr_with_epochs = [BrokerState(broker_id=replica) for replica in asked.new_isr]
-            partition = known.get(asked.partition_index)
+                requested.new_isr_with_epochs = [BrokerState(broker_id=replica) for replica in requested.new_isr]
+            partition = known.get(requested.partition_index)
             if topic.topic_id not in node.pending.topics:
                 code = ErrorCode.UNKNOWN_TOPIC_ID
             elif partition is None:
                 code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
             else:
-                code = next(_faults(node, request.broker_id, partition, asked), ErrorCode.NONE)
+                code = next(_faults(node, request.broker_id, partition, requested), ErrorCode.NONE)
             if partition is None or code:
-                results.append(response.PartitionData(partition_index=asked.partition_index, error_code=int(code)))
+                results.append(response.PartitionData(partition_index=requested.partition_index, error_code=int(code)))
                 continue
-            wish = PartitionChange(
-                isr=[epoch.broker_id for epoch in asked.new_isr_with_epochs],
-                recovery_state=asked.leader_recovery_state,
+            change = PartitionChange(
+                isr=[epoch.broker_id for epoch in requested.new_isr_with_epochs],
+                recovery_state=requested.leader_recovery_state,
                 election=changes.election_of(topic.topic_id),
             )
-            record = changes.change(TopicPartitionState(topic.topic_id, partition), wish)
+            record = changes.change(TopicPartitionState(topic.topic_id, partition), change)
             if record is not None:
                 records.append(record)
                 partition = apply_change(partition, record)
@@ -85,23 +85,25 @@ def alter_partition(node: NodeState, context: RequestContext) -> ControllerResul
     )
 
 
-def _faults(node: NodeState, broker_id: int, partition: PartitionRecord, asked: PartitionData) -> Iterator[ErrorCode]:
+def _faults(
+    node: NodeState, broker_id: int, partition: PartitionRecord, requested: PartitionData
+) -> Iterator[ErrorCode]:
     """The errors of one partition, in the order of the checks. The first one is returned."""
-    if asked.leader_epoch > partition.leader_epoch or asked.partition_epoch > partition.partition_epoch:
+    if requested.leader_epoch > partition.leader_epoch or requested.partition_epoch > partition.partition_epoch:
         yield ErrorCode.NOT_CONTROLLER
-    if asked.leader_epoch < partition.leader_epoch:
+    if requested.leader_epoch < partition.leader_epoch:
         yield ErrorCode.FENCED_LEADER_EPOCH
     if partition.leader != broker_id:
         yield ErrorCode.INVALID_REQUEST
-    if asked.partition_epoch < partition.partition_epoch:
+    if requested.partition_epoch < partition.partition_epoch:
         yield ErrorCode.INVALID_UPDATE_VERSION
-    isr = [epoch.broker_id for epoch in asked.new_isr_with_epochs]
-    recovers = asked.leader_recovery_state == RECOVERING
+    isr = [epoch.broker_id for epoch in requested.new_isr_with_epochs]
+    recovers = requested.leader_recovery_state == RECOVERING
     if len(set(isr)) < len(isr) or not set(isr) <= set(partition.replicas) or partition.leader not in isr:
         yield ErrorCode.INVALID_REQUEST
     if recovers and (len(isr) > 1 or partition.leader_recovery_state == RECOVERED):
         yield ErrorCode.INVALID_REQUEST
-    if not all(_is_eligible(node, epoch) for epoch in asked.new_isr_with_epochs):
+    if not all(_is_eligible(node, epoch) for epoch in requested.new_isr_with_epochs):
         yield ErrorCode.INELIGIBLE_REPLICA
 
 

@@ -52,33 +52,33 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
         # Unlike the others, this error has an empty message.
         return ControllerResult.nothing_to_write(AlterPartitionReassignmentsResponse())
     changes, placer = PartitionChanges(node), ReplicaPlacer(node)
-    answer = AlterPartitionReassignmentsResponse(
+    response = AlterPartitionReassignmentsResponse(
         error_message=None, allow_replication_factor_change=request.allow_replication_factor_change
     )
     records: list[Message] = []
     for topic in request.topics:
         results = []
-        for asked in topic.partitions:
-            result = ReassignablePartitionResponse(partition_index=asked.partition_index, error_message=None)
+        for requested in topic.partitions:
+            result = ReassignablePartitionResponse(partition_index=requested.partition_index, error_message=None)
             try:
-                found = find_partition(node, topic.name, asked.partition_index)
-                if asked.replicas is None:
-                    wish = _given_up(found.partition, changes.election_of(found.topic_id))
+                found = find_partition(node, topic.name, requested.partition_index)
+                if requested.replicas is None:
+                    change = _given_up(found.partition, changes.election_of(found.topic_id))
                 else:
-                    placer.check(asked.partition_index, asked.replicas, leads=False)
+                    placer.check(requested.partition_index, requested.replicas, leads=False)
                     if not request.allow_replication_factor_change:
-                        _check_number(found.partition, asked.replicas)
-                    wish = reassign(found.partition, asked.replicas)
-                record = changes.change(found, wish)
+                        _check_number(found.partition, requested.replicas)
+                    change = reassign(found.partition, requested.replicas)
+                record = changes.change(found, change)
                 records += [] if record is None else [record]
             except ApiError as error:
                 result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
             results.append(result)
-        answer.responses.append(ReassignableTopicResponse(name=topic.name, partitions=results))
+        response.responses.append(ReassignableTopicResponse(name=topic.name, partitions=results))
     return (
-        ControllerResult.writes(answer, data_batch(node, *records))
+        ControllerResult.writes(response, data_batch(node, *records))
         if records
-        else ControllerResult.nothing_to_write(answer)
+        else ControllerResult.nothing_to_write(response)
     )
 
 

@@ -59,11 +59,11 @@ def alter_user_scram_credentials(node: NodeState, context: RequestContext) -> Co
             made[name] = make()
         except ApiError as error:
             result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
-    answer, records = AlterUserScramCredentialsResponse(results=list(results.values())), made.values()
+    response, records = AlterUserScramCredentialsResponse(results=list(results.values())), made.values()
     return (
-        ControllerResult.writes(answer, data_batch(node, *records))
+        ControllerResult.writes(response, data_batch(node, *records))
         if records
-        else ControllerResult.nothing_to_write(answer)
+        else ControllerResult.nothing_to_write(response)
     )
 
 

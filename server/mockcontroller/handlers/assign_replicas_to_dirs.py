@@ -38,10 +38,10 @@ def assign_replicas_to_dirs(node: NodeState, context: RequestContext) -> Control
     request = context.request.body
     assert isinstance(request, AssignReplicasToDirsRequest)
     if not node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL):
-        return _refused(ErrorCode.UNSUPPORTED_VERSION)
+        return _rejected(ErrorCode.UNSUPPORTED_VERSION)
     broker = current_broker(node, request.broker_id, request.broker_epoch)
     if broker is None:
-        return _refused(ErrorCode.STALE_BROKER_EPOCH)
+        return _rejected(ErrorCode.STALE_BROKER_EPOCH)
     changes = PartitionChanges(node)
     records: list[Message] = []
     lost: list[TopicPartitionState] = []
@@ -50,10 +50,10 @@ def assign_replicas_to_dirs(node: NodeState, context: RequestContext) -> Control
         topics = []
         for topic in directory.topics:
             partitions = []
-            for asked in topic.partitions:
-                found = _found(node, broker.broker_id, topic.topic_id, asked.partition_index)
+            for requested in topic.partitions:
+                found = _found(node, broker.broker_id, topic.topic_id, requested.partition_index)
                 code = 0 if isinstance(found, TopicPartitionState) else int(found)
-                partitions.append(PartitionData(partition_index=asked.partition_index, error_code=code))
+                partitions.append(PartitionData(partition_index=requested.partition_index, error_code=code))
                 if isinstance(found, TopicPartitionState):
                     record = changes.change(found, PartitionChange(directories={broker.broker_id: directory.id}))
                     records += [] if record is None else [record]
@@ -61,11 +61,11 @@ def assign_replicas_to_dirs(node: NodeState, context: RequestContext) -> Control
             topics.append(TopicData(topic_id=topic.topic_id, partitions=partitions))
         directories.append(DirectoryData(id=directory.id, topics=topics))
     records += PartitionChanges(node, gone=broker.broker_id).of(lost)
-    answer = AssignReplicasToDirsResponse(directories=directories)
+    response = AssignReplicasToDirsResponse(directories=directories)
     return (
-        ControllerResult.writes(answer, data_batch(node, *records))
+        ControllerResult.writes(response, data_batch(node, *records))
         if records
-        else ControllerResult.nothing_to_write(answer)
+        else ControllerResult.nothing_to_write(response)
     )
 
 
@@ -82,5 +82,5 @@ def _found(node: NodeState, broker_id: int, topic_id: uuid.UUID, index: int) -> 
     )
 
 
-def _refused(code: ErrorCode) -> ControllerResult:
+def _rejected(code: ErrorCode) -> ControllerResult:
     return ControllerResult.refuses(AssignReplicasToDirsResponse(error_code=int(code)))

@@ -40,11 +40,11 @@ def begin_quorum_epoch(node: NodeState, context: RequestContext) -> ControllerRe
         for voter in node.live_voters():
             if voter.voter_id == leader.leader_id:
                 node.raft.met(voter.voter_id, voter.directory_id, [voter])
-        refusal = check_new_epoch(node, leader.leader_epoch)
-        if refusal is None and leader.leader_id not in (NO_LEADER, *node.raft.members):
+        rejection = check_new_epoch(node, leader.leader_epoch)
+        if rejection is None and leader.leader_id not in (NO_LEADER, *node.raft.members):
             node.raft.hear_of(LeaderAndEpoch(leader.leader_epoch, leader.leader_id, address))
-        if refusal is None and leader.leader_id != node.leader_id:
-            refusal = ErrorCode.INVALID_REQUEST
-        return PartitionData(error_code=int(refusal or ErrorCode.NONE))
+        if rejection is None and leader.leader_id != node.leader_id:
+            rejection = ErrorCode.INVALID_REQUEST
+        return PartitionData(error_code=int(rejection or ErrorCode.NONE))
 
     return respond_as_voter(node, context, BeginQuorumEpochResponse, decide)

@@ -90,25 +90,25 @@ def _decide(node: NodeState, request: BrokerHeartbeatRequest, was_leader: bool) 
     if broker is None:
         return ControllerResult.refuses(BrokerHeartbeatResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
     caught_up = request.current_metadata_offset >= node.pending.brokers.record_offset(broker.broker_id)
-    standing = _standing(node, broker, request, caught_up, was_leader)
-    records = [*_moves(node, broker, standing), *_directories(node, broker, request)]
+    control_state = _control_state(node, broker, request, caught_up, was_leader)
+    records = [*_moves(node, broker, control_state), *_directories(node, broker, request)]
     # As in Kafka, how far a broker has read is forgotten when its registration changes, until its next heartbeat.
     session = node.sessions.touch(broker, node.epoch, -1 if records else request.current_metadata_offset)
-    if standing is not BrokerControlState.LEAVING:
+    if control_state is not BrokerControlState.LEAVING:
         session.leaves_at = None
     elif session.leaves_at is None:
         session.leaves_at = node.pending.end_offset + len(records) - 1
     response = BrokerHeartbeatResponse(
         is_caught_up=caught_up,
-        is_fenced=standing in (BrokerControlState.OUT, BrokerControlState.GONE),
-        should_shut_down=standing is BrokerControlState.GONE,
+        is_fenced=control_state in (BrokerControlState.OUT, BrokerControlState.GONE),
+        should_shut_down=control_state is BrokerControlState.GONE,
     )
     if not records:
         return ControllerResult.nothing_to_write(response)
     return ControllerResult.writes(response, data_batch(node, *records))
 
 
-def _standing(
+def _control_state(
     node: NodeState, broker: BrokerRegistration, request: BrokerHeartbeatRequest, caught_up: bool, was_leader: bool
 ) -> BrokerControlState:
     session = node.sessions.of(broker, node.epoch)
@@ -125,16 +125,16 @@ def _standing(
     return BrokerControlState.OUT if request.want_fence or (broker.fenced and not caught_up) else BrokerControlState.IN
 
 
-def _moves(node: NodeState, broker: BrokerRegistration, standing: BrokerControlState) -> Iterator[Message]:
+def _moves(node: NodeState, broker: BrokerRegistration, control_state: BrokerControlState) -> Iterator[Message]:
     """The records of the state transition, with its partition changes."""
     # A broker that may shut down gets a fencing record even if it is already fenced.
-    if standing is BrokerControlState.GONE or (standing is BrokerControlState.OUT and not broker.fenced):
+    if control_state is BrokerControlState.GONE or (control_state is BrokerControlState.OUT and not broker.fenced):
         yield from handle_broker_fenced(node, broker.broker_id)
         yield fencing_record(broker, FENCED)
-    elif standing is BrokerControlState.IN and broker.fenced:
+    elif control_state is BrokerControlState.IN and broker.fenced:
         yield fencing_record(broker, UNFENCED)
         yield from handle_broker_unfenced(node, broker.broker_id)
-    elif standing is BrokerControlState.LEAVING and not broker.in_controlled_shutdown:
+    elif control_state is BrokerControlState.LEAVING and not broker.in_controlled_shutdown:
         yield BrokerRegistrationChangeRecord(
             broker_id=broker.broker_id, broker_epoch=broker.epoch, in_controlled_shutdown=1
         )

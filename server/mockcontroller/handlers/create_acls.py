@@ -74,20 +74,20 @@ def create_acls(node: NodeState, context: RequestContext) -> ControllerResult:
             error_response(node.schema_set, context.request, ErrorCode.UNKNOWN_SERVER_ERROR)
         )
     named: list[Refusal | None] = [_wrong_name(creation) for creation in request.creations]
-    elsewhere = _response([refusal or node.not_controller() for refusal in named])
+    elsewhere = _response([rejection or node.not_controller() for rejection in named])
     if not node.is_active:
         return ControllerResult.refuses(elsewhere)
     results: list[Refusal | None] = []
     new: dict[Acl, uuid.UUID] = {}
-    for creation, refusal in zip(request.creations, named, strict=True):
-        refusal = refusal or _refusal(node, creation)
-        results.append(refusal)
+    for creation, rejection in zip(request.creations, named, strict=True):
+        rejection = rejection or _rejection(node, creation)
+        results.append(rejection)
         acl = _acl(creation)
-        if refusal is None and acl not in new and not node.pending.acls.has(acl):
+        if rejection is None and acl not in new and not node.pending.acls.has(acl):
             new[acl] = _new_id(node)
     if len(new) > RECORDS_MAX:
         too_many = (ErrorCode.POLICY_VIOLATION, f"one request may create {RECORDS_MAX} ACLs, and these are {len(new)}")
-        return ControllerResult.refuses(_response([refusal or too_many for refusal in named]))
+        return ControllerResult.refuses(_response([rejection or too_many for rejection in named]))
     body = _response(results)
     batches = (PendingBatch.data(*(acl.record(acl_id) for acl, acl_id in new.items())),) if new else ()
     return ControllerResult(body, batches, waits=None in results, lost=elsewhere)
@@ -97,9 +97,9 @@ def _response(results: list[Refusal | None]) -> CreateAclsResponse:
     return CreateAclsResponse(
         results=[
             AclCreationResult(error_message="")
-            if refusal is None
-            else AclCreationResult(error_code=int(refusal[0]), error_message=refusal[1])
-            for refusal in results
+            if rejection is None
+            else AclCreationResult(error_code=int(rejection[0]), error_message=rejection[1])
+            for rejection in results
         ]
     )
 
@@ -131,7 +131,7 @@ def _wrong_name(creation: AclCreation) -> Refusal | None:
     return None if creation.resource_name else _invalid("the name of the resource is empty")
 
 
-def _refusal(node: NodeState, creation: AclCreation) -> Refusal | None:
+def _rejection(node: NodeState, creation: AclCreation) -> Refusal | None:
     if normalize_code(AclResourceType, creation.resource_type) == AclResourceType.UNKNOWN:
         return _invalid(f"invalid resource type {creation.resource_type}")
     if normalize_code(PatternType, creation.resource_pattern_type) == PatternType.UNKNOWN:

@@ -52,10 +52,10 @@ def create_partitions(node: NodeState, context: RequestContext) -> ControllerRes
         except ApiError as error:
             result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
         results.append(result)
-    answer = CreatePartitionsResponse(results=results)
+    response = CreatePartitionsResponse(results=results)
     if not records or request.validate_only:
-        return ControllerResult.nothing_to_write(answer)
-    return ControllerResult.writes(answer, data_batch(node, *records))
+        return ControllerResult.nothing_to_write(response)
+    return ControllerResult.writes(response, data_batch(node, *records))
 
 
 def _check(node: NodeState, context: RequestContext, name: str, count: int) -> None:

@@ -74,44 +74,44 @@ def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     counts = Counter(topic.name for topic in request.topics)
     any_topic = node.permits(context, AclOperation.CREATE, quietly=True)
     topics = {topic.name: topic for topic in request.topics}
-    refusals = {name: _refusal_at_once(node, context, name, counts[name], any_topic=any_topic) for name in topics}
-    asked = [topic for topic in topics.values() if refusals[topic.name] is None]
-    whole = _whole_refusal(node, request.timeout_ms, asked)
+    rejections = {name: _rejection_at_once(node, context, name, counts[name], any_topic=any_topic) for name in topics}
+    requested = [topic for topic in topics.values() if rejections[topic.name] is None]
+    whole = _whole_rejection(node, request.timeout_ms, requested)
     if whole is not None:
-        return ControllerResult.refuses(_refused_as_one(request, whole))
+        return ControllerResult.refuses(_rejected_as_one(request, whole))
     placer = ReplicaPlacer(node)
     described = partial(_described, find_topic_defaults(node, node.pending.configs))
-    results = [_refused(name, *refusal) for name, refusal in refusals.items() if refusal is not None]
+    results = [_rejected(name, *rejection) for name, rejection in rejections.items() if rejection is not None]
     records: list[Message] = []
-    for creatable in asked:
+    for creatable in requested:
         try:
             new = _new_topic(node, creatable, placer)
         except ApiError as error:
-            results.append(_refused(creatable.name, *error.refusal))
+            results.append(_rejected(creatable.name, *error.refusal))
             continue
         records += _records(node, placer, creatable.name, new)
         results.append(_created(node, context, creatable.name, new, described))
     batches = (data_batch(node, *records),) if records and not request.validate_only else ()
     waits = any(not result.error_code for result in results)
-    lost = _refused_as_one(request, node.not_controller())
+    lost = _rejected_as_one(request, node.not_controller())
     return ControllerResult(CreateTopicsResponse(topics=results), batches, waits=waits, lost=lost)
 
 
-def _whole_refusal(node: NodeState, timeout_ms: int, asked: Sequence[CreatableTopic]) -> Refusal | None:
+def _whole_rejection(node: NodeState, timeout_ms: int, requested: Sequence[CreatableTopic]) -> Refusal | None:
     """The error for all topics of the request, if there is one that could be created."""
-    if not asked:
+    if not requested:
         return None
     if timeout_ms <= 0:
         return ErrorCode.REQUEST_TIMED_OUT, None
     if not node.is_active:
         return node.not_controller()
-    if sum(_partitions(node, creatable) for creatable in asked) > PARTITIONS_MAX:
+    if sum(_partitions(node, creatable) for creatable in requested) > PARTITIONS_MAX:
         return ErrorCode.POLICY_VIOLATION, f"one request may create {PARTITIONS_MAX} partitions"
     return None
 
 
-def _refused_as_one(request: CreateTopicsRequest, refusal: Refusal) -> CreateTopicsResponse:
-    return CreateTopicsResponse(topics=[_refused(topic.name, *refusal) for topic in request.topics])
+def _rejected_as_one(request: CreateTopicsRequest, rejection: Refusal) -> CreateTopicsResponse:
+    return CreateTopicsResponse(topics=[_rejected(topic.name, *rejection) for topic in request.topics])
 
 
 def _partitions(node: NodeState, creatable: CreatableTopic) -> int:
@@ -121,7 +121,7 @@ def _partitions(node: NodeState, creatable: CreatableTopic) -> int:
     return max(0, count)
 
 
-def _refusal_at_once(
+def _rejection_at_once(
     node: NodeState, context: RequestContext, name: str, count: int, *, any_topic: bool
 ) -> Refusal | None:
     """The checks that precede the leadership check."""
@@ -196,7 +196,7 @@ def _records(node: NodeState, placer: ReplicaPlacer, name: str, new: NewTopic) -
     yield from placer.records(new.topic_id, 0, new.replicas)
 
 
-def _refused(name: str, code: ErrorCode, text: str | None) -> CreatableTopicResult:
+def _rejected(name: str, code: ErrorCode, text: str | None) -> CreatableTopicResult:
     return CreatableTopicResult(name=name, topic_id=ZERO_UUID, error_code=int(code), error_message=text, configs=[])
 
 

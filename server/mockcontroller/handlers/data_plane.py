@@ -1,4 +1,4 @@
-"""The apis of messages, groups and transactions, at a broker's listener. The mock has none of these.
+"""The APIs of messages, groups and transactions, at a broker's listener. The mock has none of these.
 
 The answers are those of a real broker that leads no partition and coordinates no group. So clients look for one that
 does: a real broker, once it has joined. Until then the log says once how to start one.
@@ -68,7 +68,7 @@ REFUSED: Mapping[ApiKey, ErrorCode] = {
         NOT_COORDINATOR,
     ),
 }  # fmt: skip
-"""By api, the error that takes the place of what is asked for."""
+"""By API, the error that takes the place of what is asked for."""
 
 EMPTY = (ApiKey.LIST_GROUPS, ApiKey.LIST_TRANSACTIONS, ApiKey.DESCRIBE_LOG_DIRS)
 """Apis that list what there is."""
@@ -86,7 +86,7 @@ def point_to_real_brokers(node: NodeState) -> None:
         )
 
 
-def _refuse(code: ErrorCode) -> Callable[[NodeState, RequestContext], ReadResult]:
+def _reject(code: ErrorCode) -> Callable[[NodeState, RequestContext], ReadResult]:
     def refuse(node: NodeState, context: RequestContext) -> ReadResult:
         point_to_real_brokers(node)
         return ReadResult(error_response(node.schema_set, context.request, code))
@@ -99,13 +99,13 @@ def _list_nothing(node: NodeState, context: RequestContext) -> ReadResult:
     return ReadResult(response())
 
 
-def _refuse_without_answer(request: ProduceRequest) -> str | None:
+def _reject_without_response(request: ProduceRequest) -> str | None:
     return None if request.acks else "no message can be written here, and the client wants no answer"
 
 
 for _key, _code in REFUSED.items():
-    _check = _refuse_without_answer if _key == ApiKey.PRODUCE else None
-    reads(_key, listener="broker", refuses_at_once=_check)(_refuse(_code))
+    _check = _reject_without_response if _key == ApiKey.PRODUCE else None
+    reads(_key, listener="broker", refuses_at_once=_check)(_reject(_code))
 for _key in EMPTY:
     reads(_key, listener="broker")(_list_nothing)
 
@@ -154,7 +154,7 @@ def alter_replica_log_dirs(node: NodeState, context: RequestContext) -> ReadResu
                 for partition in topic.partitions
             ],
         )
-        for folder in request.dirs
-        for topic in folder.topics
+        for directory in request.dirs
+        for topic in directory.topics
     ]
     return ReadResult(AlterReplicaLogDirsResponse(results=results))

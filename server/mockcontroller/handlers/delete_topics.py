@@ -50,14 +50,14 @@ def delete_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     """Remove the topics that exist."""
     request = context.request.body
     assert isinstance(request, DeleteTopicsRequest)
-    asked = (
+    requested = (
         [TopicReference(topic.name, topic.topic_id) for topic in request.topics]
         if context.request.api_version >= FIRST_VERSION_WITH_IDS
         else [TopicReference(name, ZERO_UUID) for name in request.topic_names]
     )
     all_topics = node.permits(context, AclOperation.DELETE, quietly=True)
-    results = [_result(*target, fault) for target in asked if (fault := _fault(target)) is not None]
-    named = [target for target in asked if _fault(target) is None]
+    results = [_result(*target, fault) for target in requested if (fault := _fault(target)) is not None]
+    named = [target for target in requested if _fault(target) is None]
     counts = Counter(_identity(node, target) for target in named)
     alone = {target: counts[_identity(node, target)] == 1 for target in named}
     results += [
@@ -67,22 +67,22 @@ def delete_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     ]
     once = [target for target in alone if alone[target]]
     if once and request.timeout_ms <= 0:
-        return ControllerResult.refuses(_refused_as_one(asked, (ErrorCode.REQUEST_TIMED_OUT, None)))
+        return ControllerResult.refuses(_rejected_as_one(requested, (ErrorCode.REQUEST_TIMED_OUT, None)))
     gone = []
     for target in once:
         result = _checked(node, context, target, all_topics=all_topics)
         results.append(result)
         if result.error_code == ErrorCode.NONE:
             gone.append(result.topic_id)
-    lost = _refused_as_one(asked, node.not_controller())
+    lost = _rejected_as_one(requested, node.not_controller())
     if gone and not node.is_active:
         return ControllerResult.refuses(lost)
     batches = (data_batch(node, *(RemoveTopicRecord(topic_id=target) for target in gone)),) if gone else ()
     return ControllerResult(DeleteTopicsResponse(responses=results), batches, waits=bool(gone), lost=lost)
 
 
-def _refused_as_one(asked: Iterable[TopicReference], refusal: Refusal) -> DeleteTopicsResponse:
-    return DeleteTopicsResponse(responses=[_result(*target, refusal) for target in asked])
+def _rejected_as_one(requested: Iterable[TopicReference], rejection: Refusal) -> DeleteTopicsResponse:
+    return DeleteTopicsResponse(responses=[_result(*target, rejection) for target in requested])
 
 
 def _fault(target: TopicReference) -> Refusal | None:
@@ -120,6 +120,6 @@ def _checked(
     return _result(name, topic_id)
 
 
-def _result(name: str | None, topic_id: uuid.UUID, refusal: Refusal | None = None) -> DeletableTopicResult:
-    code, text = (ErrorCode.NONE, None) if refusal is None else refusal
+def _result(name: str | None, topic_id: uuid.UUID, rejection: Refusal | None = None) -> DeletableTopicResult:
+    code, text = (ErrorCode.NONE, None) if rejection is None else rejection
     return DeletableTopicResult(name=name, topic_id=topic_id, error_code=int(code), error_message=text)

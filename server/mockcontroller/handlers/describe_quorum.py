@@ -38,13 +38,13 @@ def describe_quorum(node: NodeState, context: RequestContext) -> ReadResult:
     """The state of the quorum as its leader sees it."""
     request = context.request.body
     assert isinstance(request, DescribeQuorumRequest)
-    asked = [
+    requested = [
         (topic.topic_name, [partition.partition_index for partition in topic.partitions]) for topic in request.topics
     ]
-    if asked != [(METADATA_TOPIC, [0])]:
-        return _partition_errors(asked, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "no such topic and partition here")
+    if requested != [(METADATA_TOPIC, [0])]:
+        return _partition_errors(requested, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "no such topic and partition here")
     if not node.leads:
-        return _partition_errors(asked, ErrorCode.NOT_LEADER_OR_FOLLOWER, "this node does not lead the quorum")
+        return _partition_errors(requested, ErrorCode.NOT_LEADER_OR_FOLLOWER, "this node does not lead the quorum")
     partition = PartitionData(
         error_message="",
         leader_id=node.leader_id,
@@ -101,7 +101,7 @@ def _replica(node: NodeState, replica_id: int, directory_id: uuid.UUID) -> Repli
     return found
 
 
-def _partition_errors(asked: Iterable[tuple[str, list[int]]], code: ErrorCode, text: str) -> ReadResult:
+def _partition_errors(requested: Iterable[tuple[str, list[int]]], code: ErrorCode, text: str) -> ReadResult:
     topics = [
         TopicData(
             topic_name=name,
@@ -110,6 +110,6 @@ def _partition_errors(asked: Iterable[tuple[str, list[int]]], code: ErrorCode, t
                 for partition in partitions
             ],
         )
-        for name, partitions in asked
+        for name, partitions in requested
     ]
     return ReadResult(DescribeQuorumResponse(error_message="", topics=topics))

@@ -49,18 +49,18 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> ReadR
     request = context.request.body
     assert isinstance(request, DescribeTopicPartitionsRequest)
     response = DescribeTopicPartitionsResponse()
-    asked = {topic.name for topic in request.topics}
+    requested = {topic.name for topic in request.topics}
     first = "", 0
     if request.cursor is not None:
         first = request.cursor.topic_name, request.cursor.partition_index
-        if first[1] < 0 or (asked and first[0] not in asked):
-            return _refuse(request, ErrorCode.INVALID_REQUEST)
-    if "" in asked and not first[0]:
-        return _refuse(request, ErrorCode.UNKNOWN_SERVER_ERROR)
+        if first[1] < 0 or (requested and first[0] not in requested):
+            return _reject(request, ErrorCode.INVALID_REQUEST)
+    if "" in requested and not first[0]:
+        return _reject(request, ErrorCode.UNKNOWN_SERVER_ERROR)
     view, topics = MetadataCache(node, context), node.committed.topics
     visible = (name for name in topics.names_from(first[0]) if may_describe(node, context, name, quietly=True))
     room = max(1, min(request.response_partition_limit, MOST_PARTITIONS))
-    for name in sorted(name for name in asked if name >= first[0]) if asked else visible:
+    for name in sorted(name for name in requested if name >= first[0]) if requested else visible:
         start = first[1] if name == first[0] else 0
         if not room:
             response.next_cursor = Cursor(topic_name=name, partition_index=start)
@@ -80,7 +80,7 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> ReadR
     return ReadResult(response)
 
 
-def _refuse(request: DescribeTopicPartitionsRequest, code: ErrorCode) -> ReadResult:
+def _reject(request: DescribeTopicPartitionsRequest, code: ErrorCode) -> ReadResult:
     topics = [DescribeTopicPartitionsResponseTopic(name=topic.name, error_code=int(code)) for topic in request.topics]
     return ReadResult(DescribeTopicPartitionsResponse(topics=topics))
 

@@ -48,11 +48,11 @@ def describe_users(node: NodeState, context: RequestContext) -> ReadResult:
     for credential in node.committed.credentials.values():
         record = cast("UserScramCredentialRecord", credential)
         known[record.name].append(CredentialInfo(mechanism=record.mechanism, iterations=record.iterations))
-    asked = Counter(user.name for user in request.users or ())
+    requested = Counter(user.name for user in request.users or ())
     response = DescribeUserScramCredentialsResponse()
-    for name in asked or known:
+    for name in requested or known:
         result = DescribeUserScramCredentialsResult(user=name)
-        if asked[name] > 1:
+        if requested[name] > 1:
             result.error_code, result.error_message = int(ErrorCode.DUPLICATE_RESOURCE), "duplicate user in the request"
         elif name not in known:
             result.error_code, result.error_message = int(ErrorCode.RESOURCE_NOT_FOUND), "the user has no credentials"

@@ -47,12 +47,12 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
     election = ELECTIONS[request.election_type]
     topics = node.pending.topics
     if request.topic_partitions is None:
-        asked = [(name, list(topics.partitions(topic_id))) for topic_id, name in topics.items()]
+        requested = [(name, list(topics.partitions(topic_id))) for topic_id, name in topics.items()]
     else:
-        asked = [(partition.topic, partition.partitions) for partition in request.topic_partitions]
-    results = [ReplicaElectionResult(topic=name) for name, _ in asked]
+        requested = [(partition.topic, partition.partitions) for partition in request.topic_partitions]
+    results = [ReplicaElectionResult(topic=name) for name, _ in requested]
     response = ElectLeadersResponse(replica_election_results=results)
-    remaining = ((topic, index) for topic, (_, indexes) in zip(results, asked, strict=True) for index in indexes)
+    remaining = ((topic, index) for topic, (_, indexes) in zip(results, requested, strict=True) for index in indexes)
 
     def build_batch() -> list[Message] | None:
         changes, batch, records = PartitionChanges(node), list(islice(remaining, BATCH_SIZE)), []
@@ -66,7 +66,7 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
                 topic.partition_result.append(result)
         return records if batch else None
 
-    if sum(len(indexes) for _, indexes in asked) > BATCH_SIZE:
+    if sum(len(indexes) for _, indexes in requested) > BATCH_SIZE:
         return DeferredResult(lambda: write_batches(node, build_batch), lambda *_: ControllerResult(response))
     records = build_batch()
     return ControllerResult(response, (data_batch(node, *records),) if records else ())

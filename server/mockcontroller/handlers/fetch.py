@@ -67,10 +67,10 @@ def fetch(node: NodeState, context: RequestContext) -> ControllerResult | Deferr
     """Records of the metadata log."""
     request = context.request.body
     assert isinstance(request, FetchRequest)
-    asked = [(topic.topic_id, [partition.partition for partition in topic.partitions]) for topic in request.topics]
-    refusal = check_metadata_partition(node, request.cluster_id, asked)
-    if refusal is not None:
-        return ControllerResult.refuses(FetchResponse(error_code=int(refusal)))
+    requested = [(topic.topic_id, [partition.partition for partition in topic.partitions]) for topic in request.topics]
+    rejection = check_metadata_partition(node, request.cluster_id, requested)
+    if rejection is not None:
+        return ControllerResult.refuses(FetchResponse(error_code=int(rejection)))
     wanted = request.topics[0].partitions[0]
     found = _find(node, request, wanted)
     if found is not None:
@@ -81,7 +81,7 @@ def fetch(node: NodeState, context: RequestContext) -> ControllerResult | Deferr
 
     def then(node: NodeState, _: None) -> ControllerResult:
         found = _find(node, request, wanted, waited=True)
-        return found if isinstance(found, ControllerResult) else _answers(node)
+        return found if isinstance(found, ControllerResult) else _responses(node)
 
     return DeferredResult(happened, then)
 
@@ -91,22 +91,22 @@ def _find(
 ) -> ControllerResult | DeferredResult | None:
     """The response, a function that reads it, or ``None`` if there is nothing new."""
     offset, raft = wanted.fetch_offset, node.raft
-    refusal = _refusal(node, request, wanted)
-    nobody_leads = refusal is ErrorCode.NOT_LEADER_OR_FOLLOWER and raft.leader_id == NO_LEADER
+    rejection = _rejection(node, request, wanted)
+    nobody_leads = rejection is ErrorCode.NOT_LEADER_OR_FOLLOWER and raft.leader_id == NO_LEADER
     if nobody_leads and request.max_wait_ms and not waited:
         return None
-    if refusal is not None:
-        return _answers(node, error_code=int(refusal), high_watermark=-1)
+    if rejection is not None:
+        return _responses(node, error_code=int(rejection), high_watermark=-1)
     if offset == 0 or raft.log.begins_after(offset, wanted.last_fetched_epoch):
         newest = raft.replication.snapshots.newest()
         if newest is not None:
-            return _answers(node, snapshot_id=SnapshotId(end_offset=newest.end_offset, epoch=newest.epoch))
+            return _responses(node, snapshot_id=SnapshotId(end_offset=newest.end_offset, epoch=newest.epoch))
     if 0 < wanted.last_fetched_epoch < raft.first_epoch and not 0 <= wanted.high_watermark < UNKNOWN_HIGH_WATERMARK:
         # A node that starts with a log that is lost. It drops that for a snapshot, and reads the voters in it; after
         # a diverging epoch it would drop its log too, but never learn where the controllers are.
         last = raft.log.end_of_epoch(node.epoch).epoch
         taken = raft.replication.snapshots.take(node.committed, last, node.now_ms)
-        return _answers(node, snapshot_id=SnapshotId(end_offset=taken.end_offset, epoch=taken.epoch))
+        return _responses(node, snapshot_id=SnapshotId(end_offset=taken.end_offset, epoch=taken.epoch))
     common = raft.log.end_of_epoch(wanted.last_fetched_epoch)
     if common.epoch != wanted.last_fetched_epoch or common.offset < offset:
         if common.offset < wanted.high_watermark < UNKNOWN_HIGH_WATERMARK:
@@ -115,7 +115,7 @@ def _find(
                 "mock stops; restart the node, or keep the log with --data-dir",
                 request.replica_state.replica_id,
             )
-        return _answers(node, diverging_epoch=EpochEndOffset(epoch=common.epoch, end_offset=common.offset))
+        return _responses(node, diverging_epoch=EpochEndOffset(epoch=common.epoch, end_offset=common.offset))
     replica_id = max(request.replica_id, request.replica_state.replica_id)
     if replica_id >= 0:
         raft.fetched(replica_id, wanted.replica_directory_id, offset, node.live_voters(), node.now_ms)
@@ -124,23 +124,23 @@ def _find(
     if not isinstance(records, bytes):
         return DeferredResult(
             partial(trio.to_thread.run_sync, records, limiter=raft.replication.readers),
-            lambda node, records: _answers(node, records=records),
+            lambda node, records: _responses(node, records=records),
         )
     if records or not request.max_wait_ms or wanted.high_watermark < node.committed.end_offset:
-        return _answers(node, records=records)
+        return _responses(node, records=records)
     return None
 
 
-def _refusal(node: NodeState, request: FetchRequest, wanted: FetchPartition) -> ErrorCode | None:
+def _rejection(node: NodeState, request: FetchRequest, wanted: FetchPartition) -> ErrorCode | None:
     if min(request.max_wait_ms, wanted.fetch_offset, wanted.last_fetched_epoch, wanted.current_leader_epoch) < 0:
         return ErrorCode.INVALID_REQUEST
-    refusal = check_leader(node, wanted.current_leader_epoch)
-    if refusal is None and wanted.last_fetched_epoch > node.epoch:
+    rejection = check_leader(node, wanted.current_leader_epoch)
+    if rejection is None and wanted.last_fetched_epoch > node.epoch:
         return ErrorCode.INVALID_REQUEST
-    return refusal
+    return rejection
 
 
-def _answers(
+def _responses(
     node: NodeState,
     *,
     error_code: int = 0,

@@ -40,18 +40,22 @@ def fetch_snapshot(node: NodeState, context: RequestContext) -> ControllerResult
     request = context.request.body
     assert isinstance(request, FetchSnapshotRequest)
     topics = [(topic.name, [partition.partition for partition in topic.partitions]) for topic in request.topics]
-    refusal = check_metadata_partition(node, request.cluster_id, topics)
-    if refusal is not None:
-        other_cluster = refusal is ErrorCode.INCONSISTENT_CLUSTER_ID
-        return _refuses(refusal if other_cluster else ErrorCode.UNKNOWN_SERVER_ERROR)
-    asked = request.topics[0].partitions[0]
-    if check_leader(node, asked.current_leader_epoch) is not None:
+    rejection = check_metadata_partition(node, request.cluster_id, topics)
+    if rejection is not None:
+        other_cluster = rejection is ErrorCode.INCONSISTENT_CLUSTER_ID
+        return _refuses(rejection if other_cluster else ErrorCode.UNKNOWN_SERVER_ERROR)
+    requested = request.topics[0].partitions[0]
+    if check_leader(node, requested.current_leader_epoch) is not None:
         return _refuses(ErrorCode.UNKNOWN_SERVER_ERROR)
-    node.raft.met(request.replica_id, asked.replica_directory_id, node.live_voters())
-    wanted = WantedId(asked.snapshot_id.end_offset, asked.snapshot_id.epoch)
+    node.raft.met(request.replica_id, requested.replica_directory_id, node.live_voters())
+    wanted = WantedId(requested.snapshot_id.end_offset, requested.snapshot_id.epoch)
     replication = node.raft.replication
     read = partial(
-        replication.snapshots.read, wanted, asked.position, max(1, min(request.max_bytes, MOST_BYTES)), node.schema_set
+        replication.snapshots.read,
+        wanted,
+        requested.position,
+        max(1, min(request.max_bytes, MOST_BYTES)),
+        node.schema_set,
     )
 
     def then(node: NodeState, part: SnapshotChunk | None) -> ControllerResult:
@@ -61,7 +65,7 @@ def fetch_snapshot(node: NodeState, context: RequestContext) -> ControllerResult
             snapshot_id=SnapshotId(end_offset=wanted.end_offset, epoch=wanted.epoch),
             current_leader=LeaderIdAndEpoch(leader_id=node.leader_id, leader_epoch=node.epoch),
             size=part.size,
-            position=asked.position,
+            position=requested.position,
             unaligned_records=part.data,
         )
         response = FetchSnapshotResponse(topics=[TopicSnapshot(name=METADATA_TOPIC, partitions=[found])])

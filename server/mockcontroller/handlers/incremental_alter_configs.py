@@ -61,14 +61,16 @@ def check_and_forward(node: NodeState, context: RequestContext) -> ControllerRes
     request = context.request.body
     assert isinstance(request, IncrementalAlterConfigsRequest)
 
-    def check(resource: Resource, asked: AlterConfigsResource) -> Refusal | None:
-        check_names(resource, asked.configs, deletes=lambda change: change.config_operation == ConfigOperation.DELETE)
+    def check(resource: Resource, requested: AlterConfigsResource) -> Refusal | None:
+        check_names(
+            resource, requested.configs, deletes=lambda change: change.config_operation == ConfigOperation.DELETE
+        )
         if resource.type == ConfigResourceType.BROKER_LOGGER:
-            refusal = alter_loggers(node, context, resource, asked.configs, dry_run=request.validate_only)
-            return refusal or (ErrorCode.NONE, None)
+            rejection = alter_loggers(node, context, resource, requested.configs, dry_run=request.validate_only)
+            return rejection or (ErrorCode.NONE, None)
         if resource.type == ConfigResourceType.BROKER:
-            _refuse_as_brokers_do(asked.configs)
-            check_broker(node, resource, lambda: _values_for_a_broker(node, resource, asked.configs))
+            _reject_as_brokers_do(requested.configs)
+            check_broker(node, resource, lambda: _values_for_a_broker(node, resource, requested.configs))
         return None
 
     return config_validation.check_and_forward(node, context, check, _response)
@@ -107,7 +109,7 @@ def _response(results: Iterable[Result]) -> IncrementalAlterConfigsResponse:
 
 def _values(node: NodeState, resource: Resource, configs: Sequence[AlterableConfig]) -> NewValues:
     if node.config.configs.validation:
-        _refuse_as_brokers_do(configs)
+        _reject_as_brokers_do(configs)
     current = node.pending.configs.get(resource, {})
     last = {config.name: config for config in configs}
     return {name: _value(node, resource, change, current.get(name)) for name, change in last.items()}
@@ -157,7 +159,7 @@ def _split(text: str) -> list[str]:
     return text.rstrip(",").split(",") if text.strip(",") or not text else []
 
 
-def _refuse_as_brokers_do(configs: Sequence[AlterableConfig]) -> None:
+def _reject_as_brokers_do(configs: Sequence[AlterableConfig]) -> None:
     twice = [name for name, count in Counter(config.name for config in configs).items() if count > 1]
     if twice:
         raise ApiError(ErrorCode.INVALID_REQUEST, f"duplicate config {twice[0]}")

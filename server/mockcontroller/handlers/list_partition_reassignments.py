@@ -27,12 +27,12 @@ def list_partition_reassignments(node: NodeState, context: RequestContext) -> Re
     request = context.request.body
     assert isinstance(request, ListPartitionReassignmentsRequest)
     topics = node.committed.topics
-    asked: Iterable[tuple[str, Iterable[int]]]
+    requested: Iterable[tuple[str, Iterable[int]]]
     if request.topics is None:
-        asked = ((topic.name, topic.partitions) for topic in topics.reassigning())
+        requested = ((topic.name, topic.partitions) for topic in topics.reassigning())
     else:
-        asked = ((topic.name, topic.partition_indexes) for topic in request.topics)
-    ongoing = [_ongoing(node, name, indexes) for name, indexes in asked]
+        requested = ((topic.name, topic.partition_indexes) for topic in request.topics)
+    ongoing = [_ongoing(node, name, indexes) for name, indexes in requested]
     moving = [topic for topic in ongoing if topic.partitions]
     return ReadResult(ListPartitionReassignmentsResponse(error_message=None, topics=moving))
 

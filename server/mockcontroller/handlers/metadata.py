@@ -64,16 +64,16 @@ def metadata(node: NodeState, context: RequestContext) -> ReadResult | DeferredR
     """Where brokers and partitions are."""
     request, version = context.request.body, context.request.api_version
     assert isinstance(request, MetadataRequest)
-    asked = request.topics
+    requested = request.topics
     if IDS_FIRST_VERSION <= version < IDS_COUNT_FROM_VERSION and any(
-        topic.topic_id != ZERO_UUID for topic in asked or ()
+        topic.topic_id != ZERO_UUID for topic in requested or ()
     ):
         text = f"topic ids require version {IDS_COUNT_FROM_VERSION}"
         return ReadResult(error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, text))
     view = MetadataCache(node, context)
     found = _Topics(node, context, view, request)
-    wants_all = asked is None or (version == 0 and not asked)
-    topics = found.all_of_them() if wants_all else found.named(asked or [])
+    wants_all = requested is None or (version == 0 and not requested)
+    topics = found.all_of_them() if wants_all else found.named(requested or [])
     response = MetadataResponse(
         brokers=[
             MetadataResponseBroker(
@@ -91,7 +91,7 @@ def metadata(node: NodeState, context: RequestContext) -> ReadResult | DeferredR
         response.topics = list(filter(None, described))
         return ReadResult(response, beside=_creation(context, found.missing) if found.missing else None)
 
-    if len(node.committed.topics if wants_all else asked or ()) <= _MAX_TOPICS_AT_ONCE:
+    if len(node.committed.topics if wants_all else requested or ()) <= _MAX_TOPICS_AT_ONCE:
         return finish(node, topics)
     return DeferredResult(lambda: collect_paced(topics), finish)
 

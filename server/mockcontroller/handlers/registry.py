@@ -28,7 +28,7 @@ Each decorator takes the API key, and optionally:
   CLUSTER_AUTHORIZATION_FAILED (31). For other resources, the handler calls ``node.permits``.
 * ``refuses_at_once``: a check of the request body. If it returns a reason, that is logged and the connection is closed
   without a response, as Kafka does for values that it rejects while parsing.
-* ``left_out`` names what a real controller does for this api and the mock doesn't, for ``docs/requests.md``.
+* ``left_out`` names what a real controller does for this API and the mock doesn't, for ``docs/requests.md``.
 * ``listener``: ``"controller"`` (the default) or ``"broker"``. Forwarded APIs need no broker handler.
 
 ``data_plane`` rejects the APIs that need records, group members or transactions. ``unserved`` handles the rest.
@@ -124,7 +124,7 @@ writes = WriteHandler.decorator
 decides_itself = SelfDecidingHandler.decorator
 
 HANDLERS: dict[ListenerKind, dict[int, Handler[Any]]] = {"controller": {}, "broker": {}}
-"""By kind of listener and api key, those whose modules were imported; ``handler_of`` imports the one that is wanted."""
+"""By kind of listener and API key, those whose modules were imported; ``handler_of`` imports the one that is wanted."""
 
 
 def handler_of(key: int, listener: ListenerKind = "controller") -> Handler[Any] | None:
@@ -151,7 +151,7 @@ def _import_module_of(key: int) -> None:
 
 
 def _add(key: ApiKey, listener: ListenerKind, handler: Handler[Any]) -> None:
-    # The newest release first: it has nearly every api, and the facts of the others are then not read.
+    # The newest release first: it has nearly every API, and the facts of the others are then not read.
     listed = (release_facts(release).apis.get(key) for release in reversed(RELEASES))
     if not any(api is not None and listener in api.listeners for api in listed):
         raise ValueError(

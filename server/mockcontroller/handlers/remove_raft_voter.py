@@ -3,7 +3,7 @@
 Errors, in this order: 31 without ALTER on CLUSTER; 104 another cluster's id; 6 where the node does not lead; 42 without
 a valid id and directory id; 7 while another change waits; 35 at kraft.version 0; 7 while another change is uncommitted;
 127 where no voter has this id and directory, or it is the only one; 7 where no majority of those left is alive. Success
-carries no message, and is sent after the commit (U4). The leader may be removed: it resigns a moment later.
+carries no message, and is sent after the commit. The leader may be removed: it resigns a moment later.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ def remove_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
     """Write the voters without that one."""
     request = context.request.body
     assert isinstance(request, RemoveRaftVoterRequest)
-    refusal = changes.find_first_error(
+    rejection = changes.find_first_error(
         changes.check_cluster_id(node, request.cluster_id),
         changes.check_leader(node),
         changes.check_voter_key(request.voter_id, request.voter_directory_id),
@@ -32,8 +32,8 @@ def remove_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
         changes.check_dynamic_quorum(node),
         changes.check_voters_committed(node),
     )
-    if refusal is not None:
-        return ControllerResult.refuses(_response(*refusal))
+    if rejection is not None:
+        return ControllerResult.refuses(_response(*rejection))
     voters, key = node.live_voters(), (request.voter_id, request.voter_directory_id)
     left = [voter for voter in voters if (voter.voter_id, voter.directory_id) != key]
     if not left or len(left) == len(voters):
@@ -45,9 +45,9 @@ def remove_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
         return ControllerResult.refuses(
             _response(ErrorCode.VOTER_NOT_FOUND, f"voter {request.voter_id} can't be removed: {why}")
         )
-    refusal = changes.report_no_majority(node, left)
-    if refusal is not None:
-        return ControllerResult.refuses(_response(*refusal))
+    rejection = changes.report_no_majority(node, left)
+    if rejection is not None:
+        return ControllerResult.refuses(_response(*rejection))
     return ControllerResult(
         RemoveRaftVoterResponse(error_message=None),
         (changes.voters_batch(left),),

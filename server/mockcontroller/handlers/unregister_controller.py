@@ -47,9 +47,9 @@ def unregister_controller(node: NodeState, context: RequestContext) -> Controlle
     """Take one controller out of feature decisions, by marking or deleting its registration."""
     # Patched nodes below 4.4 have a DecommissionControllerRequest, which has the same fields.
     request: Any = context.request.body
-    refusal = _refusal(node, request.controller_id)
-    if refusal is not None:
-        return ControllerResult.refuses(_response(node, *refusal))
+    rejection = _rejection(node, request.controller_id)
+    if rejection is not None:
+        return ControllerResult.refuses(_response(node, *rejection))
     _warn_if_alive(node, request.controller_id)
     success = _response(node, ErrorCode.NONE, "")
     registration = node.pending.registrations[request.controller_id]
@@ -61,7 +61,7 @@ def unregister_controller(node: NodeState, context: RequestContext) -> Controlle
     )
 
 
-def _refusal(node: NodeState, controller_id: int) -> tuple[ErrorCode, str] | None:
+def _rejection(node: NodeState, controller_id: int) -> tuple[ErrorCode, str] | None:
     """The first error that applies, from the third check on."""
     config, level = node.config, _metadata_version(node)
     behaviour = config.behaviour

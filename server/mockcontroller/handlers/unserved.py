@@ -19,10 +19,10 @@ logger = logging.getLogger("mockcontroller.handlers")
 
 def unserved(key: int) -> ReadHandler:
     """The fallback handler for that API."""
-    return ReadHandler(_refuse, USUAL_OPERATIONS.get(key))
+    return ReadHandler(_reject, USUAL_OPERATIONS.get(key))
 
 
-def _refuse(node: NodeState, context: RequestContext) -> ReadResult:
+def _reject(node: NodeState, context: RequestContext) -> ReadResult:
     request = context.request
     name = node.facts.apis[request.api_key].name if request.api_key in node.facts.apis else str(request.api_key)
     logger.warning(

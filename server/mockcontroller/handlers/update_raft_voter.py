@@ -45,7 +45,7 @@ def update_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
     """Write the voters with that one's new endpoints and range."""
     request = context.request.body
     assert isinstance(request, UpdateRaftVoterRequest)
-    refusal = changes.find_first_error(
+    rejection = changes.find_first_error(
         changes.check_cluster_id(node, request.cluster_id),
         _other_epoch(node, request.current_leader_epoch),
         changes.check_leader(node),
@@ -57,8 +57,8 @@ def update_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
         changes.check_voters_committed(node),
         _range_without_finalized(node, request),
     )
-    if refusal is not None:
-        return ControllerResult.refuses(_response(node, refusal[0]))
+    if rejection is not None:
+        return ControllerResult.refuses(_response(node, rejection[0]))
     static = node.pending.quorum.kraft_version == 0
     voters = [_updated(voter, request) if _is_meant(voter, request, static) else voter for voter in node.live_voters()]
     if not any(_is_meant(voter, request, static) for voter in voters):

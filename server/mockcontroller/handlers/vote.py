@@ -33,9 +33,9 @@ def vote(node: NodeState, context: RequestContext) -> ControllerResult:
 
     def decide(candidate: Candidate) -> PartitionData:
         node.raft.met(candidate.replica_id, candidate.replica_directory_id, node.live_voters())
-        refusal = check_new_epoch(node, candidate.replica_epoch)
-        if refusal is not None:
-            return PartitionData(error_code=int(refusal))
+        rejection = check_new_epoch(node, candidate.replica_epoch)
+        if rejection is not None:
+            return PartitionData(error_code=int(rejection))
         if not candidate.pre_vote:
             node.raft.hear_of(LeaderAndEpoch(candidate.replica_epoch))
         return PartitionData(vote_granted=_grants(node, candidate))

@@ -45,7 +45,7 @@ NEED_DATA: Final = None
 _LENGTH = Struct(">i")
 _LENGTH_BYTES = 4
 _HEAD = Struct(">i4s")
-"""What every request begins with: its length, and the four bytes of its api key and version."""
+"""What every request begins with: its length, and the four bytes of its API key and version."""
 _HEAD_BYTES = 8
 _KIND = Struct(">hh")
 
@@ -115,9 +115,9 @@ class Connection:
         check_of: Callable[[int], RequestCheck | None] = lambda _: None,
         max_frame: int = default_of("max_frame_bytes"),
     ) -> None:
-        """``gate`` has the lowest and the highest version of each api key that this listener takes.
+        """``gate`` has the lowest and the highest version of each API key that this listener takes.
 
-        ``check_of`` returns the check for an api key, if there is one. If a check refuses a request, the connection is
+        ``check_of`` returns the check for an API key, if there is one. If a check refuses a request, the connection is
         closed. ``gate`` and ``check_of`` are asked when a key and version come for the first time. ``max_frame`` is the
         size of the largest frame in bytes, without its four length bytes. It may be changed at any time.
         """
@@ -150,7 +150,7 @@ class Connection:
 
     @property
     def next_key(self) -> int | None:
-        """The api key of the next frame, of which the rest may still be missing. ``None`` if that can't be told yet."""
+        """The API key of the next frame, of which the rest may still be missing. ``None`` if that can't be told yet."""
         if self.buffered < _HEAD_BYTES:
             return None
         length, kind = _HEAD.unpack_from(self._buffer, self._position)
@@ -196,13 +196,13 @@ class Connection:
                 return self._closed
             raise LocalProtocolError("the current request needs a response before the next is read")
         buffer, position = self._buffer, self._position
-        came = len(buffer) - position
-        if came < _HEAD_BYTES:
-            return self._start_of_frame(came) if came or self._ended else NEED_DATA
+        arrived = len(buffer) - position
+        if arrived < _HEAD_BYTES:
+            return self._start_of_frame(arrived) if arrived or self._ended else NEED_DATA
         length, kind = _HEAD.unpack_from(buffer, position)
         size = _LENGTH_BYTES + length
-        if not _HEAD_BYTES <= size <= came or length > self.max_frame:
-            return self._start_of_frame(came)
+        if not _HEAD_BYTES <= size <= arrived or length > self.max_frame:
+            return self._start_of_frame(arrived)
         end = position + size
         if isinstance(buffer, bytes):
             frame, self._position = buffer[position:end], end
@@ -221,17 +221,17 @@ class Connection:
 
     def next_token(self) -> bytes | Closed | None:
         """The next frame without its length, if it is no request and nobody has to answer it; otherwise as above."""
-        came, start = self.buffered, self._position + _LENGTH_BYTES
-        length = _LENGTH.unpack_from(self._buffer, self._position)[0] if came >= _LENGTH_BYTES else 0
-        if not 0 < length <= min(self.max_frame, came - _LENGTH_BYTES):
-            return self._start_of_frame(came) if came or self._ended else NEED_DATA
+        arrived, start = self.buffered, self._position + _LENGTH_BYTES
+        length = _LENGTH.unpack_from(self._buffer, self._position)[0] if arrived >= _LENGTH_BYTES else 0
+        if not 0 < length <= min(self.max_frame, arrived - _LENGTH_BYTES):
+            return self._start_of_frame(arrived) if arrived or self._ended else NEED_DATA
         self._position = start + length
         return bytes(self._buffer[start : start + length])
 
     def send_response(self, body: Message, version: int) -> bytes:
         """The frame that answers the current request, as bytes to send.
 
-        ``version`` is the api version of the body. It is the request's own, but 0 for an ApiVersions request of an
+        ``version`` is the API version of the body. It is the request's own, but 0 for an ApiVersions request of an
         unsupported version. If this raises EncodeError or UnsupportedVersionError, the request still has to be
         answered. Raises LocalProtocolError if there is no request to answer.
         """
@@ -242,20 +242,20 @@ class Connection:
         self.unsupported_version = False
         return data
 
-    def _start_of_frame(self, came: int) -> Closed | None:
+    def _start_of_frame(self, arrived: int) -> Closed | None:
         """Handle a frame that is incomplete, or whose length is wrong."""
         buffer, position = self._buffer, self._position
-        if came < _LENGTH_BYTES:
-            return self._missing(came, _LENGTH_BYTES) if self._ended else NEED_DATA
+        if arrived < _LENGTH_BYTES:
+            return self._missing(arrived, _LENGTH_BYTES) if self._ended else NEED_DATA
         (length,) = _LENGTH.unpack_from(buffer, position)
         if not 0 < length <= self.max_frame:
-            return self._close(self._refuse_length(length, bytes(buffer[position : position + _LENGTH_BYTES])))
-        if came < _LENGTH_BYTES + length:
-            return self._missing(came, _LENGTH_BYTES + length) if self._ended else NEED_DATA
+            return self._close(self._reject_length(length, bytes(buffer[position : position + _LENGTH_BYTES])))
+        if arrived < _LENGTH_BYTES + length:
+            return self._missing(arrived, _LENGTH_BYTES + length) if self._ended else NEED_DATA
         return self._close(f"a frame of {length} bytes is too short for a request header")
 
     def _look_up(self, kind: bytes, frame: bytes) -> Callable[[bytes], Request]:
-        """What reads requests of this api key and version. Raises `_RefusedError` if they are not taken."""
+        """What reads requests of this API key and version. Raises `_RefusedError` if they are not taken."""
         key, version = _KIND.unpack(kind)
         versions = self._gate.get(key)
         if versions is None:
@@ -296,13 +296,13 @@ class Connection:
         self._closed = Closed(reason, by_peer)
         return self._closed
 
-    def _missing(self, came: int, wanted: int) -> Closed:
-        if came == 0:
+    def _missing(self, arrived: int, wanted: int) -> Closed:
+        if arrived == 0:
             return self._close("the peer closed the connection", by_peer=True)
-        of = f"{came} of {wanted} bytes" if wanted > _LENGTH_BYTES else f"{came} bytes"
+        of = f"{arrived} of {wanted} bytes" if wanted > _LENGTH_BYTES else f"{arrived} bytes"
         return self._close(f"the peer disconnected in the middle of a frame, after {of}")
 
-    def _refuse_length(self, length: int, start: bytes) -> str:
+    def _reject_length(self, length: int, start: bytes) -> str:
         if length > self.max_frame:
             reason = f"frame length {length} is over the limit of {self.max_frame} bytes"
         else:

@@ -71,18 +71,18 @@ async def authenticate(
         found = await _next(login, stream, connection)
         try:
             if isinstance(found, bytes):
-                answer = with_length(login.answer_token(found))
+                response = with_length(login.answer_token(found))
             else:
                 context = RequestContext(found, client, connection.unsupported_version)
                 reply = await _reply_to(context, login, handler)
-                answer = connection.send_response(reply.body, reply.version)
+                response = connection.send_response(reply.body, reply.version)
         except AuthenticationFailedError as error:
             await trio.sleep(access.delay)
             last = _reply_of(error, found)
             raise HandshakeRejectedError(
                 str(error), b"" if last is None else connection.send_response(last.body, last.version)
             ) from None
-        await stream.send_all(answer)
+        await stream.send_all(response)
     connection.max_frame = most_bytes
     return login.session
 
@@ -142,17 +142,17 @@ class LimitedSession:
                 return otherwise(context)
             else:
                 reason = f"the session of {self._session.principal} expired without re-authentication"
-                return self._refuse(AuthenticationFailedError(reason), request, 0)
+                return self._reject(AuthenticationFailedError(reason), request, 0)
         try:
             reply = Reply(self._login.answer(request), request.api_version)
         except AuthenticationFailedError as error:
-            return self._refuse(error, request, self._access.delay)
+            return self._reject(error, request, self._access.delay)
         if self._login.session is not None:
             self._session, self._login = self._login.session, None
             self._expires = _end_of(self._session)
         return reply
 
-    async def _refuse(self, error: AuthenticationFailedError, request: Request, delay: float) -> Reply:
+    async def _reject(self, error: AuthenticationFailedError, request: Request, delay: float) -> Reply:
         await trio.sleep(delay)
         last = _reply_of(error, request)
         if last is not None:

@@ -68,10 +68,10 @@ class Server:
         """
         self.limits = limits or Limits()
         self._controller = controller
-        self._answer: AnswerFunction = controller.answer
+        self._response: AnswerFunction = controller.answer
         self._access = access
         self._on_request = on_request
-        self._conversations: set[ClientSession] = set()
+        self._sessions: set[ClientSession] = set()
         self._perhaps_new: dict[ClientSession, None] = {}
         """Those that may have to make room, the oldest first."""
         self._waiting_for_ends = trio.lowlevel.ParkingLot()
@@ -83,32 +83,32 @@ class Server:
 
         At first it is the controller's.
         """
-        self._answer = answer
-        for conversation in self._conversations:
-            conversation.answer = answer
+        self._response = answer
+        for session in self._sessions:
+            session.answer = answer
 
     def hang_up(self, kind: ListenerKind) -> None:
         """Close the connections to listeners of that kind, once the requests that came are answered. Clients may come
         again.
         """
-        for conversation in self._conversations:
-            if conversation.kind == kind:
-                conversation.stop()
+        for session in self._sessions:
+            if session.kind == kind:
+                session.stop()
 
     @property
     def connections(self) -> int:
         """How many connections are open."""
-        return len(self._conversations)
+        return len(self._sessions)
 
     async def until_deserted(self) -> None:
         """Return once no connection is open."""
-        while self._conversations:
+        while self._sessions:
             await self._waiting_for_ends.park()
 
     @property
     def peers(self) -> set[str]:
         """The clients that are connected now, as they are named in logs."""
-        return {conversation.peer for conversation in self._conversations}
+        return {session.peer for session in self._sessions}
 
     async def serve(
         self,
@@ -137,8 +137,8 @@ class Server:
                         for listener in listeners:
                             await listener.aclose()
                 connections.cancel_scope.deadline = trio.current_time() + self.limits.stop_grace
-                for conversation in self._conversations:
-                    conversation.stop()
+                for session in self._sessions:
+                    session.stop()
             beside.cancel_scope.cancel()
 
     def stop(self) -> None:
@@ -152,13 +152,13 @@ class Server:
         If there are ``limits.max_connections`` already, the stream is closed at once. Raises nothing but
         trio.Cancelled.
         """
-        conversation = await self._admit(stream, peer, listener)
-        if conversation is None:
+        session = await self._admit(stream, peer, listener)
+        if session is None:
             await trio.aclose_forcefully(stream)
             return
         async with trio.open_nursery() as beside:
             beside.start_soon(self._end_the_idle)
-            await self._converse(conversation)
+            await self._converse(session)
             beside.cancel_scope.cancel()
 
     async def _admit(
@@ -177,7 +177,7 @@ class Server:
         # This is imported with the first client, since it imports all that reads and answers requests.
         from mockcontroller.listener.session import ClientSession
 
-        conversation = ClientSession(
+        session = ClientSession(
             self._controller,
             stream,
             peer,
@@ -187,14 +187,14 @@ class Server:
             on_request=self._on_request,
             watch=None if beside is None else self._started_watch(beside),
         )
-        conversation.answer = self._answer
-        self._conversations.add(conversation)
-        self._perhaps_new[conversation] = None
-        return conversation
+        session.answer = self._response
+        self._sessions.add(session)
+        self._perhaps_new[session] = None
+        return session
 
     def _full(self, stream: trio.abc.Stream) -> str:
         """Why there can't be one more connection. It is empty if there can."""
-        if len(self._conversations) >= self.limits.max_connections:
+        if len(self._sessions) >= self.limits.max_connections:
             return f"{self.connections} connections are open, and no more are allowed"
         if isinstance(stream, trio.SocketStream) and is_reserved(stream.socket.fileno()):
             return f"{self.connections} connections are open, and the process may not open more files (ulimit -n)"
@@ -210,13 +210,13 @@ class Server:
                 return True
         return False
 
-    async def _converse(self, conversation: ClientSession) -> None:
+    async def _converse(self, session: ClientSession) -> None:
         try:
-            await conversation.run()
+            await session.run()
         finally:
-            self._conversations.discard(conversation)
+            self._sessions.discard(session)
             self._waiting_for_ends.unpark_all()
-            self._perhaps_new.pop(conversation, None)
+            self._perhaps_new.pop(session, None)
 
     async def _end_the_idle(self) -> None:
         """Close idle connections. One task does this for all, and sleeps until the first may be idle for too long."""
@@ -224,9 +224,7 @@ class Server:
             now = trio.current_time()
             # A connection that comes meanwhile can't reach its timeout before that.
             latest = now + self.limits.idle_timeout
-            await trio.sleep_until(
-                min((conversation.close_if_idle(now) for conversation in self._conversations), default=latest)
-            )
+            await trio.sleep_until(min((session.close_if_idle(now) for session in self._sessions), default=latest))
 
     def _started_watch(self, beside: trio.Nursery) -> SocketWatch | None:
         """The watch for all sockets, which is started with the first client."""
@@ -270,15 +268,15 @@ class Server:
     async def _take_in(
         self, stream: trio.abc.Stream, listener: ListenerConfig, connections: trio.Nursery, beside: trio.Nursery
     ) -> None:
-        conversation = None
+        session = None
         try:
             # The connection is counted here and not in its task, since many may be accepted before the first task runs.
-            conversation = await self._admit(stream, peer_name(stream), listener, beside)
+            session = await self._admit(stream, peer_name(stream), listener, beside)
         finally:
-            if conversation is None:
+            if session is None:
                 await trio.aclose_forcefully(stream)
             else:
-                connections.start_soon(self._converse, conversation)
+                connections.start_soon(self._converse, session)
 
 
 def _accept_at_once(listener: trio.abc.Listener[trio.abc.Stream]) -> trio.SocketStream | None:

@@ -136,7 +136,7 @@ class ClientSession:
             check_of=lambda key: controller.check_of(key, listener.kind),
             max_frame=limits.max_frame_bytes,
         )
-        self._answers = ResponseQueue(stream)
+        self._responses = ResponseQueue(stream)
         self._scope = trio.CancelScope()
         self._idle_since = trio.current_time()
         self._session: LimitedSession | None = None
@@ -176,7 +176,7 @@ class ClientSession:
     @property
     def is_new(self) -> bool:
         """Whether the client has neither said who it is nor asked anything."""
-        return self._client.principal == ANONYMOUS and self._awaited is None and self._answers.made_none
+        return self._client.principal == ANONYMOUS and self._awaited is None and self._responses.made_none
 
     async def make_room(self, why: str) -> None:
         """Close the connection, so that another one can come in. Returns once that is done."""
@@ -196,11 +196,11 @@ class ClientSession:
 
         Returns when this has to be called again. Both times are trio's.
         """
-        sending = self._answers.sending
+        sending = self._responses.sending
         if self._awaited is not None and not sending:
             # The peer waits for an answer, so it is not idle. It still has to take the answers before that one.
             self._idle_since = now
-        idle_since = max(self._idle_since, self._answers.last_send)
+        idle_since = max(self._idle_since, self._responses.last_send)
         if now >= idle_since + self._idle_timeout:
             doing = "the peer did not read its responses" if sending else "idle"
             logger.info("%s: closed: %s for %g s", self.peer, doing, self._idle_timeout)
@@ -221,7 +221,7 @@ class ClientSession:
                     pause = await self._let_others_go_first()
                 else:
                     pause = await self._await_reply(pause, nursery)
-            await self._answers.send()
+            await self._responses.send()
             if self._stopping:
                 return
             pause = await self._listen()
@@ -235,13 +235,13 @@ class ClientSession:
             negotiate_tls,
         )
 
-        refused = Closed(f"the TLS handshake or authentication took more than {self._admission_timeout:g} s")
+        rejected = Closed(f"the TLS handshake or authentication took more than {self._admission_timeout:g} s")
         self._listening = True
         try:
             with trio.move_on_after(self._admission_timeout):
                 if access.tls is not None:
                     self._stream, principal = await negotiate_tls(access, self._stream)
-                    self._answers, self._watch = ResponseQueue(self._stream), None
+                    self._responses, self._watch = ResponseQueue(self._stream), None
                     self._client = self._client._replace(principal=principal)
                 if access.wants_login:
                     session = await authenticate(access, self._stream, self._connection, self._client, self._controller)
@@ -251,13 +251,13 @@ class ClientSession:
                 # Requests may have come with the end of the login.
                 return _TURN_OVER
         except HandshakeRejectedError as error:
-            refused = error.closed
-            self._answers.gathered.append(error.last_answer)
+            rejected = error.closed
+            self._responses.gathered.append(error.last_answer)
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
             raise _gone(error) from error
         finally:
             self._listening = False
-        return refused
+        return rejected
 
     async def _listen(self) -> _Pause:
         """Wait until the client sends something, and handle it; or have the watch do both."""
@@ -276,15 +276,15 @@ class ClientSession:
             raise _gone(error) from error
 
     async def _let_others_go_first(self) -> _Pause:
-        if self._answers.room <= 0:
-            await self._answers.send()
+        if self._responses.room <= 0:
+            await self._responses.send()
         else:
             await trio.lowlevel.checkpoint()
         self._turn_ends = trio.current_time() + TURN_S
         return self._handle_requests()
 
     async def _await_reply(self, pending: Awaitable[Reply], nursery: trio.Nursery) -> _Pause:
-        self._answers.send_if_next_is_late(nursery)
+        self._responses.send_if_next_is_late(nursery)
         try:
             reply = await pending
         except Exception as error:
@@ -302,21 +302,21 @@ class ClientSession:
         if log is not None:
             log(context, reply)
         sent = reply.spoil(self._connection.send_response(reply.body, reply.version))
-        self._answers.gathered.append(sent)
-        self._answers.room -= len(sent)
+        self._responses.gathered.append(sent)
+        self._responses.room -= len(sent)
         if reply.reason:
             return Closed(reply.reason)
         if reply.mute_s:
-            await self._answers.send()
+            await self._responses.send()
             await trio.sleep(reply.mute_s)
         return self._handle_requests()
 
     async def _end(self, closed: Closed) -> None:
-        await self._answers.send()
+        await self._responses.send()
         level = logging.DEBUG if closed.by_peer else logging.WARNING
         logger.log(level, "%s: closed: %s", self.peer, closed.reason)
         if not closed.by_peer:
-            await self._answers.linger()
+            await self._responses.linger()
 
     # -- Handling requests, which never waits
 
@@ -334,8 +334,8 @@ class ClientSession:
         """
         # Every request passes through this loop. Local variables make it faster.
         connection, observe, log = self._connection, self._on_request, request_log()
-        answer_to = self.answer if self._session is None else partial(self._session.answer, self.answer)
-        client, answers, room = self._client, self._answers.gathered, self._answers.room
+        response_to = self.answer if self._session is None else partial(self._session.answer, self.answer)
+        client, responses, room = self._client, self._responses.gathered, self._responses.room
         try:
             for _ in _LOOKS_IN_A_TURN:
                 room_at_look = room - _BYTES_BETWEEN_LOOKS
@@ -347,18 +347,18 @@ class ClientSession:
                         context = RequestContext(request, client, connection.unsupported_version)
                         if observe is not None:
                             observe(context)
-                        found = answer_to(context)
+                        found = response_to(context)
                         if not isinstance(found, Reply):
                             self._awaited = context
                             return found
                         reply = found
-                    answer = connection.send_response(reply.body, reply.version)
+                    response = connection.send_response(reply.body, reply.version)
                     if log is not None:
                         assert context is not None
                         log(context, reply)
                     reply = None
-                    answers.append(answer)
-                    room -= len(answer)
+                    responses.append(response)
+                    room -= len(response)
                     if room <= room_at_look:
                         break
                 if room <= 0 or trio.current_time() >= self._turn_ends:
@@ -366,7 +366,7 @@ class ClientSession:
         except Exception as error:
             return self._log_failure(error)
         finally:
-            self._answers.room = room
+            self._responses.room = room
         return _TURN_OVER if connection.buffered else NEED_DATA
 
     def _log_failure(self, error: Exception) -> Closed:
@@ -413,7 +413,7 @@ class ClientSession:
     def write(self) -> None:
         """See `Watched`."""
         # If `read` has woken the conversation's own task, the answers are sent by that.
-        if self._listening and not self._answers.write(self._descriptor):
+        if self._listening and not self._responses.write(self._descriptor):
             self._wake(NEED_DATA)
 
 

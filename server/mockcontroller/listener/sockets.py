@@ -72,21 +72,21 @@ class SocketWatch:
                 # Every socket with bytes has one turn. If that takes long, the first answers are sent before the last
                 # sockets are read.
                 read: list[WatchedSocket] = []
-                answers_leave = math.inf
+                responses_leave = math.inf
                 for descriptor, _ in epoll.poll(0):
                     now = current_time()
-                    if now >= answers_leave:
-                        _answer(read)
+                    if now >= responses_leave:
+                        _respond(read)
                         read.clear()
                     if not read:
-                        answers_leave = now + TURN_S
+                        responses_leave = now + TURN_S
                     watched = self._watched[descriptor]
                     watched.read(now)
                     read.append(watched)
-                _answer(read)
+                _respond(read)
 
 
-def _answer(read: list[WatchedSocket]) -> None:
+def _respond(read: list[WatchedSocket]) -> None:
     # The log is written first, so that whoever has an answer finds its request there.
     flush_requests()
     for watched in read:

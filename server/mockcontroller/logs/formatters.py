@@ -4,7 +4,7 @@ The log uses the standard library's ``logging``, with loggers named ``mockcontro
 A program that embeds the mock configures these loggers as it likes.
 
 A client can't break a line of text, since control characters are escaped. Only a traceback has lines of its own, after
-that of its error. Values of configs and credentials are never logged (C8). If nobody reads the log, the server goes on
+that of its error. Values of configs and credentials are never logged. If nobody reads the log, the server goes on
 all the same.
 """
 
@@ -91,17 +91,17 @@ class _Line:
 
 
 def _request_text(context: RequestContext, reply: Reply, outcome: str) -> str:
-    """Who asks, the client id (``-`` for null), the api, its version, the outcome, and the records written."""
+    """Who asks, the client id (``-`` for null), the API, its version, the outcome, and the records written."""
     header, client = context.request.header, context.client
     name, version = context.request.body.NAME, header.request_api_version
-    asked = _asked(client.peer, client.principal, header.client_id, name, version)
+    requested = _requested(client.peer, client.principal, header.client_id, name, version)
     if not reply.records:
-        return f"{asked} {outcome}"
-    return " ".join([asked, outcome, *map(format_record, reply.records)])
+        return f"{requested} {outcome}"
+    return " ".join([requested, outcome, *map(format_record, reply.records)])
 
 
 @lru_cache(maxsize=256)
-def _asked(peer: str, principal: str, client_id: str | None, name: str, version: int) -> str:
+def _requested(peer: str, principal: str, client_id: str | None, name: str, version: int) -> str:
     # This is most of the work of a line, and the same for all requests of one kind on a connection.
     from mockcontroller.exchange.requests import ANONYMOUS
 
@@ -201,7 +201,7 @@ class _Formatter(logging.Formatter):
 
 
 class TextFormatter(_Formatter):
-    """A request is ``2026-01-31T12:00:00.000Z peer client-id api version outcome records``, and the peer is
+    """A request is ``2026-01-31T12:00:00.000Z peer client-id API version outcome records``, and the peer is
     ``User:alice@127.0.0.1:40123`` if it is known who that is. Other lines have the time, a level and a message.
     """
 

@@ -127,8 +127,8 @@ class BrokerRegistration(NamedTuple):
         if metadata_version >= CORDONED_LOG_DIRS_LEVEL and self.cordoned_log_dirs is not None:
             record.cordoned_log_dirs = list(self.cordoned_log_dirs)
         if with_configs:
-            told = [structs.BrokerStaticConfig(name=name, value=value) for name, value in self.static_configs]
-            record.static_configs = told  # type: ignore[attr-defined]
+            reported = [structs.BrokerStaticConfig(name=name, value=value) for name, value in self.static_configs]
+            record.static_configs = reported  # type: ignore[attr-defined]
         return record
 
 

@@ -26,7 +26,7 @@ R = TypeVar("R", bound=Struct)
 
 
 def drop_unknown_tags(record: R) -> R:
-    """The record without fields that its definition doesn't declare. The image has none of these, as in Kafka (K1)."""
+    """The record without fields that its definition doesn't declare. The image has none of these, as in Kafka."""
     if not record.unknown_tagged_fields and isinstance(record, Message) and not record.STRUCTS:
         # Most records of a snapshot are such plain ones.
         return record

@@ -89,7 +89,7 @@ class ControllerRegistration(NamedTuple):
 
     @property
     def decommissioned(self) -> bool:
-        """Whether it carries the marker, whatever the marker's range (D6)."""
+        """Whether it carries the marker, whatever the marker's range."""
         return any(feature.name == DECOMMISSION_MARKER for feature in self.features)
 
     def endpoint(self, listener: str) -> Endpoint | None:
@@ -118,7 +118,7 @@ class Registrations(ImageSection, Mapping[int, ControllerRegistration]):
     def counts_for_upgrades(self, controller_id: int) -> bool:
         """Whether feature decisions must ask this controller: it is registered and not decommissioned.
 
-        Every decision asks here, so a marked controller is the same to all of them as an absent one (D2). Nothing else
+        Every decision asks here, so a marked controller is the same to all of them as an absent one. Nothing else
         may look at the marker, except the call that sets it.
         """
         registration = self._by_id.get(controller_id)

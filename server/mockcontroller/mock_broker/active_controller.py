@@ -33,7 +33,7 @@ _NO_DESCRIPTION = {int(ErrorCode.UNSUPPORTED_VERSION), int(ErrorCode.CLUSTER_AUT
 
 
 class BrokerConnection(Connection):
-    """A connection that uses no higher version of an api than ``max_versions`` allows, which has them by api key."""
+    """A connection that uses no higher version of an API than ``max_versions`` allows, which has them by API key."""
 
     def __init__(
         self,

@@ -157,17 +157,17 @@ class MockBroker:
             pause = _RETRY_BACKOFF_S
             while True:
                 try:
-                    connection, answer = await self._ask(request, BrokerRegistrationResponse)
+                    connection, response = await self._ask(request, BrokerRegistrationResponse)
                 except ClientError as error:
                     hint = ""
                     if isinstance(error, AdminError) and self._controller.cluster_id is None:
                         hint = "; the controller does not report its cluster id: pass --cluster-id"
                     raise RegistrationError(f"{error}{hint}") from error
-                if not answer.error_code:
-                    return self._note(connection, answer.broker_epoch)
-                last = f"{error_name(answer.error_code)} ({answer.error_code}) from {connection.address}"
+                if not response.error_code:
+                    return self._note(connection, response.broker_epoch)
+                last = f"{error_name(response.error_code)} ({response.error_code}) from {connection.address}"
                 # If an earlier process had this id, its session ends within seconds.
-                if answer.error_code != ErrorCode.DUPLICATE_BROKER_REGISTRATION:
+                if response.error_code != ErrorCode.DUPLICATE_BROKER_REGISTRATION:
                     raise RegistrationError(last)
                 if pause == _RETRY_BACKOFF_S:
                     logger.warning("not registered: %s; trying again for up to %g s", last, seconds)
@@ -203,17 +203,17 @@ class MockBroker:
             stopping = self._stopping.is_set()
             if stopping and self._stale:
                 return ShutdownResult.UNREGISTERED
-            answer = await self._heartbeat(registered, want_fence=stay_fenced or not caught_up, leave=stopping)
+            response = await self._heartbeat(registered, want_fence=stay_fenced or not caught_up, leave=stopping)
             at_once = self._stopping.is_set() and (self._stale or not stopping)
-            if answer is not None:
-                if stopping and answer.should_shut_down:
+            if response is not None:
+                if stopping and response.should_shut_down:
                     return ShutdownResult.LET_GO
                 # Like a real broker, it asks to be unfenced as soon as it has caught up.
-                at_once = at_once or (answer.is_caught_up and not caught_up and not stay_fenced)
-                caught_up = caught_up or answer.is_caught_up
-                if unfenced is answer.is_fenced and not stopping:
+                at_once = at_once or (response.is_caught_up and not caught_up and not stay_fenced)
+                caught_up = caught_up or response.is_caught_up
+                if unfenced is response.is_fenced and not stopping:
                     logger.info("broker %d is %s", registered.broker_id, "fenced" if unfenced else "unfenced")
-                unfenced = not answer.is_fenced
+                unfenced = not response.is_fenced
                 self._tell(registered, unfenced)
             if not at_once:
                 with trio.move_on_after(interval):
@@ -240,11 +240,11 @@ class MockBroker:
             )
 
         try:
-            connection, answer = await self._ask(request, BrokerHeartbeatResponse)
+            connection, response = await self._ask(request, BrokerHeartbeatResponse)
         except ClientError as error:
             logger.warning("no heartbeat: %s", error)
             return None
-        code = answer.error_code
+        code = response.error_code
         if code == _STALE and not self._stale:
             self._stale = True
             logger.warning(
@@ -256,7 +256,7 @@ class MockBroker:
             )
         elif code and code != _STALE:
             logger.warning("heartbeat rejected: %s (%d) from %s", error_name(code), code, connection.address)
-        return None if code else answer
+        return None if code else response
 
     async def _cordoned(self, connection: BrokerConnection) -> list[uuid.UUID] | None:
         """The cordoned log directories. Like a real broker, it also tells if there are none.
@@ -282,10 +282,10 @@ class MockBroker:
         while True:
             try:
                 connection = await self._controller.connection()
-                answer = await connection.request(await make(connection), expected)
-                if answer.error_code != ErrorCode.NOT_CONTROLLER:
+                response = await connection.request(await make(connection), expected)
+                if response.error_code != ErrorCode.NOT_CONTROLLER:
                     self._controller.trouble = ""
-                    return connection, answer
+                    return connection, response
                 why = f"{connection.address} is not the active controller"
             except (NodeUnreachableError, NotReadyError, DeadlineError) as error:
                 why = str(error)

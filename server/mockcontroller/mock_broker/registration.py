@@ -1,4 +1,4 @@
-"""The registration of a broker, as versions 0 to 6 of BrokerRegistration have it (C1, C7)."""
+"""The registration of a broker, as versions 0 to 6 of BrokerRegistration have it."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """What a mock broker is, from the options of the command, and from a ``server.properties`` if there is one.
 
-The value of a property may be a secret, so no error here has one, except for those of listeners (C8).
+The value of a property may be a secret, so no error here has one, except for those of listeners.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 CORDONED_LOG_DIRS_VERSION = 5
 STATIC_CONFIGS_VERSION = NEWEST_REGISTRATION = 6
-"""Versions of BrokerRegistration (C1)."""
+"""Versions of BrokerRegistration."""
 CORDONED_LOG_DIRS = "cordoned.log.dirs"
 
 DEFAULT_LISTENER = "PLAINTEXT://127.0.0.1:9092"
@@ -60,7 +60,7 @@ class BrokerSettings:
     * ``max_version`` is the highest version of BrokerRegistration to be used, and ``max_heartbeat_version`` that of
       BrokerHeartbeat, which depends on the release.
     * ``cordoned_log_dirs`` are some of ``log_dirs``.
-    * ``static_configs`` are names and values. The value of a secret is ``None`` (C7). There are none if ``max_version``
+    * ``static_configs`` are names and values. The value of a secret is ``None``. There are none if ``max_version``
       has none.
     * ``stay_fenced`` means that the broker never asks to be unfenced.
     * ``client`` says how it gets in at secured controllers.
@@ -112,9 +112,9 @@ class BrokerSettings:
         properties = ResolvedProperties(raw)
         if broker_id is not None:
             raw["node.id"] = str(broker_id)
-        told = list(listener)
-        if told:
-            raw[ADVERTISED] = ",".join(map(_with_name, told))
+        reported = list(listener)
+        if reported:
+            raw[ADVERTISED] = ",".join(map(_with_name, reported))
             # Read here only so that an error names the option.
             addresses({"--listener": raw[ADVERTISED]}, "--listener")
         if release_of(release) not in RELEASES:
@@ -158,7 +158,7 @@ class BrokerSettings:
 def _static_configs(
     properties: Mapping[str, str], constraints: str | Path | None
 ) -> tuple[tuple[str, str | None], ...]:
-    """The configs that the broker tells (C7).
+    """The configs that the broker tells.
 
     Raises ValueError for a value of a wrong type, with which no broker starts, and for a file of definitions that can't
     be used.
@@ -225,8 +225,8 @@ def _listeners(properties: Mapping[str, str]) -> Iterator[Endpoint]:
     controllers = controller_listeners(properties)
     by_name = protocols(properties, controllers)
     setting = next((key for key in (ADVERTISED, LISTENERS) if properties.get(key)), None)
-    told = {LISTENERS: DEFAULT_LISTENER} if setting is None else properties
-    for name, (host, port) in addresses(told, setting or LISTENERS).items():
+    reported = {LISTENERS: DEFAULT_LISTENER} if setting is None else properties
+    for name, (host, port) in addresses(reported, setting or LISTENERS).items():
         if name not in controllers:
             protocol = SecurityProtocol.__members__.get(by_name.get(name, name), SecurityProtocol.PLAINTEXT)
             # As in Kafka, a listener on every address is told with a name of this machine.
@@ -249,10 +249,10 @@ def _directories(properties: Mapping[str, str], broker_id: int) -> Iterator[_Dir
     from kafkaproto.records.state_files import read_meta_properties
 
     cluster_id = None
-    for folder in ServerProperties(properties).log_dirs or [""]:
-        path = Path(folder) / _META_PROPERTIES
-        if not folder or not path.exists():
-            yield _Directory(folder, None, uuid.uuid4())
+    for directory in ServerProperties(properties).log_dirs or [""]:
+        path = Path(directory) / _META_PROPERTIES
+        if not directory or not path.exists():
+            yield _Directory(directory, None, uuid.uuid4())
             continue
         try:
             found = read_meta_properties(path)
@@ -265,7 +265,7 @@ def _directories(properties: Mapping[str, str], broker_id: int) -> Iterator[_Dir
         cluster_id = cluster_id or found.cluster_id
         if found.cluster_id != cluster_id:
             raise OptionError(f"{path}: cluster.id is {found.cluster_id}, and {cluster_id} in another of log.dirs")
-        yield _Directory(folder, found.cluster_id, found.directory_id or uuid.uuid4())
+        yield _Directory(directory, found.cluster_id, found.directory_id or uuid.uuid4())
 
 
 def _cordoned(properties: Mapping[str, str], directories: Iterable[_Directory]) -> Iterator[uuid.UUID]:

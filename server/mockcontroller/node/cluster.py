@@ -1,4 +1,4 @@
-"""One or several nodes of one quorum, in one process. Each has listeners of its own, and all share one log (D16, D19).
+"""One or several nodes of one quorum, in one process. Each has listeners of its own, and all share one log.
 
 Promises: once started, clients can connect to every node, and where one leads, all are registered; one that ends takes
 no other along.  A node that is killed is gone at once, its connections with it: it neither leads nor acknowledges until
@@ -276,7 +276,7 @@ class Cluster:
         return self.active_id
 
     async def start(self, node_id: int) -> None:
-        """Start a killed node again, at its address. It is a new incarnation, so it registers anew (D3).
+        """Start a killed node again, at its address. It is a new incarnation, so it registers anew.
 
         Where nobody leads and there is a majority with it, it leads.  ``ValueError`` for one that runs, or isn't in the
         plan.

@@ -67,7 +67,7 @@ def _users(given: str | Iterable[str]) -> Iterable[tuple[str, str]]:
 
 
 def _with_keys(
-    listeners: Sequence[ListenerConfig], users: Mapping[str, str], folder: str | PathLike[str] | None
+    listeners: Sequence[ListenerConfig], users: Mapping[str, str], directory: str | PathLike[str] | None
 ) -> tuple[Sequence[ListenerConfig], ClientFiles]:
     """The listeners with a key that is made now, where they have TLS and no key of their own."""
     from mockcontroller.security.auto_tls import CertificateAuthority, ClientFiles
@@ -77,7 +77,7 @@ def _with_keys(
     ]
     if not without_key:
         raise OptionError("--tls: no listener needs a key; each is in plain text, or has an ssl.keystore of its own")
-    path = None if folder is None else Path(folder)
+    path = None if directory is None else Path(directory)
     authority = CertificateAuthority(path)
     key = authority.key_store("mock-controller", [listener.advertised.host for listener in listeners])
 

@@ -84,7 +84,7 @@ class Node:
         return self.controller.cluster_id
 
     def is_connected(self, node_id: int) -> bool:
-        """Whether that controller is known to run (D3).
+        """Whether that controller is known to run.
 
         That is so if it belongs to the same quorum in this process, or if the connection by which it registered is
         still open.
@@ -129,10 +129,10 @@ class Node:
 
         return await probe_api_versions(self._to_others, host, port, seconds)
 
-    async def _ask(self, host: str, port: int, seconds: float, request: Message, answer: type[M]) -> M | None:
+    async def _ask(self, host: str, port: int, seconds: float, request: Message, response: type[M]) -> M | None:
         from mockcontroller.node.peer_client import send_request
 
-        return await send_request(self._to_others, host, port, seconds, request, answer)
+        return await send_request(self._to_others, host, port, seconds, request, response)
 
 
 def endpoint_of(listener: ListenerConfig) -> Endpoint:
@@ -141,7 +141,7 @@ def endpoint_of(listener: ListenerConfig) -> Endpoint:
 
 
 def _seed(seed: int | str | None, raft: Raft | None) -> int | str | None:
-    """A restarted node is a new incarnation (D3), so its random values must be new ones, seeded or not."""
+    """A restarted node is a new incarnation, so its random values must be new ones, seeded or not."""
     if seed is None or raft is None or raft.epoch == 0:
         return seed
     return f"{seed}/{raft.epoch}"

@@ -2,7 +2,7 @@
 
 The handlers go on as they are. They get each request as they know it, and their answers are sent as the new definitions
 have them: fields that only one side knows are left out, or have their defaults. What tests see of a request is what
-arrived. An api that has no handler is answered with the defaults of its response.
+arrived. An API that has no handler is answered with the defaults of its response.
 """
 
 from __future__ import annotations

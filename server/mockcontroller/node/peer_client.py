@@ -51,7 +51,7 @@ async def send_request(
 async def probe_api_versions(
     settings: Mapping[str, str], host: str, port: int, seconds: float
 ) -> ApiVersionsResponse | None:
-    """Ask the node at that address for its api versions."""
+    """Ask the node at that address for its API versions."""
     # Every connection begins with ApiVersions. The leader asks once more, and uses that answer.
     question = ApiVersionsRequest(client_software_name=SOFTWARE_NAME, client_software_version=software_version())
     return await send_request(settings, host, port, seconds, question, ApiVersionsResponse)

@@ -93,24 +93,24 @@ class Plan(NamedTuple):
         a directory, this blocks until it is read. For ``--from-controller`` it runs trio, so it must not be called in a
         trio run, and raises ``ClientError`` if that cluster can't be read.
         """
-        said = {name: value for name, value in with_scenario(options).items() if value is not None}
-        check(said)
-        listeners = listeners_of(said)
-        seed = said.get("seed")
+        given = {name: value for name, value in with_scenario(options).items() if value is not None}
+        check(given)
+        listeners = listeners_of(given)
+        seed = given.get("seed")
         limits = Limits(
-            max_frame_bytes=said.get("max_frame_bytes", default_of("max_frame_bytes")),
-            max_connections=said.get("max_connections", default_of("max_connections")),
-            idle_timeout=said.get("idle_timeout_ms", default_of("idle_timeout_ms")) / 1000,
+            max_frame_bytes=given.get("max_frame_bytes", default_of("max_frame_bytes")),
+            max_connections=given.get("max_connections", default_of("max_connections")),
+            idle_timeout=given.get("idle_timeout_ms", default_of("idle_timeout_ms")) / 1000,
         )
-        faults = _faults(said["fault"]) if "fault" in said else ()
+        faults = _faults(given["fault"]) if "fault" in given else ()
         security = OPEN_TO_ALL
-        if not said.keys().isdisjoint(OF_SECURITY):
+        if not given.keys().isdisjoint(OF_SECURITY):
             from mockcontroller.node.listener_security import build_security
 
-            security = build_security(listeners, said)
+            security = build_security(listeners, given)
         first, *others = listeners
-        nodes, store = _stored(said, first.name) if STORED & said.keys() else (_nodes(said, first.name), None)
-        killed = ids_of(said.get("killed", ()), "--killed")
+        nodes, store = _stored(given, first.name) if STORED & given.keys() else (_nodes(given, first.name), None)
+        killed = ids_of(given.get("killed", ()), "--killed")
         try:
             _check_nodes(faults, killed, [node.node_id for node in nodes])
         except OptionError:
@@ -123,10 +123,10 @@ class Plan(NamedTuple):
             listeners = (named, *others)
             renamed = {named.name if name == first.name else name: access for name, access in security.access.items()}
             security = security._replace(access=renamed)
-        first_epoch = int(time.time()) if "cluster_id" in said and seed is None else 1
+        first_epoch = int(time.time()) if "cluster_id" in given and seed is None else 1
         return cls(
             nodes,
-            "nodes" in said,
+            "nodes" in given,
             limits,
             listeners,
             seed,
@@ -156,66 +156,68 @@ def _check_nodes(faults: Iterable[Mapping[str, Any]], killed: Iterable[int], nod
             check_nodes(words, node_ids)
 
 
-def _nodes(said: Mapping[str, Any], listener_name: str) -> tuple[NodeConfig, ...]:
-    of_nodes: dict[str, Any] = {name: value for name, value in said.items() if name in OF_ONE_NODE}
-    if "nodes" not in said:
+def _nodes(given: Mapping[str, Any], listener_name: str) -> tuple[NodeConfig, ...]:
+    of_nodes: dict[str, Any] = {name: value for name, value in given.items() if name in OF_ONE_NODE}
+    if "nodes" not in given:
         return (NodeConfig.of(listener_name=listener_name, **of_nodes),)
     from mockcontroller.options.cluster import node_configs
 
-    made = node_configs(nodes=said["nodes"], seed=said.get("seed"), **of_nodes)
+    made = node_configs(nodes=given["nodes"], seed=given.get("seed"), **of_nodes)
     return tuple(config._replace(listener_name=listener_name) for config in made)
 
 
-def _stored(said: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConfig, ...], Store]:
+def _stored(given: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConfig, ...], Store]:
     """The nodes that go on with the log of a directory."""
-    if "nodes" not in said:
-        of_the_node = {name: value for name, value in said.items() if name in OF_ONE_NODE}
-        store = _open_store(said, {**of_the_node, "listener_name": listener_name})
+    if "nodes" not in given:
+        of_the_node = {name: value for name, value in given.items() if name in OF_ONE_NODE}
+        store = _open_store(given, {**of_the_node, "listener_name": listener_name})
         return (store.config,), store
-    if "data_dir" in said:
+    if "data_dir" in given:
         raise OptionError("--data-dir cannot be used with --nodes; use --from to start from existing metadata")
     from mockcontroller.storage.effective_options import FIRST_START_OPTIONS
 
-    store = _open_store(said, {name: said.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)})
+    store = _open_store(
+        given, {name: given.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)}
+    )
     facts = store.settled
     assert facts is not None, "a copy has begun"
-    nodes = _nodes({**said, **facts.shared(said), "cluster_id": store.config.cluster_id}, listener_name)
+    nodes = _nodes({**given, **facts.shared(given), "cluster_id": store.config.cluster_id}, listener_name)
     return tuple(map(facts.adapt, nodes)), store
 
 
-def _open_store(said: Mapping[str, Any], of_the_node: Mapping[str, Any]) -> Store:
+def _open_store(given: Mapping[str, Any], of_the_node: Mapping[str, Any]) -> Store:
     """Open the directory. On a terminal a line shows how far a long load is."""
     from mockcontroller.storage.progress import ProgressLine
     from mockcontroller.storage.startup import open_store
 
-    line = ProgressLine(f"loading {said.get('from_controller') or said.get('from_') or said['data_dir']}")
+    line = ProgressLine(f"loading {given.get('from_controller') or given.get('from_') or given['data_dir']}")
     try:
-        return open_store(of_the_node, _storage_options(said), seed=said.get("seed"), report=line)
+        return open_store(of_the_node, _storage_options(given), seed=given.get("seed"), report=line)
     finally:
         line.end()
 
 
-def _storage_options(said: Mapping[str, Any]) -> StorageOptions:
+def _storage_options(given: Mapping[str, Any]) -> StorageOptions:
     from pathlib import Path
 
     from mockcontroller.storage.snapshot_generator import SnapshotLimits
     from mockcontroller.storage.startup import StorageOptions
 
     def value(name: str) -> Any:
-        return said.get(name, default_of(name))
+        return given.get(name, default_of(name))
 
-    if {"from_", "from_controller"} <= said.keys():
+    if {"from_", "from_controller"} <= given.keys():
         raise OptionError("--from-controller cannot be used with --from")
-    if "from_controller" in said:
+    if "from_controller" in given:
         try:
-            parse_addresses(said["from_controller"])
+            parse_addresses(given["from_controller"])
         except ValueError as error:
             raise OptionError(f"--from-controller: {error}") from None
-    data_dir, source = said.get("data_dir"), said.get("from_")
+    data_dir, source = given.get("data_dir"), given.get("from_")
     return StorageOptions(
         None if data_dir is None else Path(data_dir),
         None if source is None else Path(source),
-        said.get("from_controller"),
+        given.get("from_controller"),
         value("metadata_log_segment_bytes"),
         SnapshotLimits(
             value("metadata_log_max_record_bytes_between_snapshots"),

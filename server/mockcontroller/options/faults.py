@@ -3,7 +3,7 @@
 A fault says which requests it meets, and what happens to them. It is a text, or the same words as a mapping::
 
     UnregisterController error=NOT_CONTROLLER times=2
-    {"api": "UnregisterController", "error": "NOT_CONTROLLER", "times": 2}
+    {"API": "UnregisterController", "error": "NOT_CONTROLLER", "times": 2}
 
 The words that Python programs may use and the types of their values come from the table here too. To add a word, write
 its entry, run ``make generate``, and act on it in the room ``faults``.
@@ -322,7 +322,7 @@ def split_parameters(text: str) -> dict[str, object]:
         at = found.end()
         value: object = plain
         if not equals:
-            # A word alone says yes, but the first one may be the api.
+            # A word alone says yes, but the first one may be the API.
             name, value = (name, True) if words or name in PARAMETERS else ("api", name)
         elif plain[:1] in ("{", '"'):
             try:
@@ -338,7 +338,7 @@ def split_parameters(text: str) -> dict[str, object]:
 
 @cache
 def api_keys() -> Mapping[str, int]:
-    """The keys of all apis by Kafka's names for them."""
+    """The keys of all APIs by Kafka's names for them."""
     from kafkaproto.protocol.releases import RELEASES, release_facts
     from kafkaproto.schema.definitions import overlay_entries
     from kafkaproto.schema.model import MessageKind

@@ -36,8 +36,8 @@ class ListenerConfig(NamedTuple):
     @property
     def advertised(self) -> Address:
         """The address that clients are told."""
-        told = self.listen if self.advertise is None else self.advertise
-        return told._replace(port=told.port or self.listen.port)
+        reported = self.listen if self.advertise is None else self.advertise
+        return reported._replace(port=reported.port or self.listen.port)
 
     def anywhere(self) -> ListenerConfig:
         """The same listener at any free port."""
@@ -114,14 +114,14 @@ def listeners_of(said: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
     return listeners
 
 
-def _prefix(said: Mapping[str, Any], option: str) -> str:
+def _prefix(given: Mapping[str, Any], option: str) -> str:
     """The NAME of ``NAME://HOST:PORT``, which selects among the configured listeners."""
-    return str(said.get(option, "")).rpartition("://")[0].upper()
+    return str(given.get(option, "")).rpartition("://")[0].upper()
 
 
-def _address(said: Mapping[str, Any], option: str) -> Address:
+def _address(given: Mapping[str, Any], option: str) -> Address:
     try:
-        return Address.parse(said.get(option, default_of(option)).rpartition("://")[2])
+        return Address.parse(given.get(option, default_of(option)).rpartition("://")[2])
     except ValueError as error:
         raise OptionError(f"{flag(option)}: {error}") from None
 

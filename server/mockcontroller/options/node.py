@@ -203,18 +203,20 @@ def _authorizer(options: Mapping[str, Any]) -> AuthorizerConfig | None:
     return None
 
 
-def _metadata_version(facts: ReleaseFacts, asked: int | str | None) -> int:
+def _metadata_version(facts: ReleaseFacts, requested: int | str | None) -> int:
     latest = facts.latest_production_metadata_version
-    if asked is None:
+    if requested is None:
         return latest.level
     try:
         # A patch release, such as 3.9.1, has the metadata.version of its minor release.
-        found: MetadataVersionFacts = facts.metadata_version(re.sub(r"^(\d+\.\d+)\.\d+$", r"\1", str(asked).strip()))
+        found: MetadataVersionFacts = facts.metadata_version(
+            re.sub(r"^(\d+\.\d+)\.\d+$", r"\1", str(requested).strip())
+        )
     except ValueError as error:
-        raise OptionError(f"--metadata-version {asked}: {error}") from None
+        raise OptionError(f"--metadata-version {requested}: {error}") from None
     if not found.production:
         raise OptionError(
-            f"--metadata-version {asked}: level {found.level} is not for production in release {facts.release}, "
+            f"--metadata-version {requested}: level {found.level} is not for production in release {facts.release}, "
             f"whose latest is {latest.level} ({latest.version})"
         )
     return found.level

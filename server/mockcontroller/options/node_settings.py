@@ -1,7 +1,7 @@
 """Kafka's own settings of a node, from ``--config FILE`` and ``--override NAME=VALUE``, as far as they are about
 listeners.
 
-A value may be a secret, so no error here has one (C8).
+A value may be a secret, so no error here has one.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ class NodeSettings:
 
     def __init__(self, said: Mapping[str, Any]) -> None:
         """``said`` are the options of the mock. Raises ValueError with one line of text."""
-        self._said = said
+        self._given = said
         self._settings = ResolvedProperties(read(said.get("config"), said.get("override", ())))
         self._has_users = "sasl_user" in said
         self._by_options = ("SASL_" if self._has_users else "") + ("SSL" if "tls" in said else "PLAINTEXT")
@@ -127,7 +127,7 @@ class NodeSettings:
         """The listener whose security applies. One that is added to a secured file must not be an open way in."""
         configured = addresses(self._settings, LISTENERS)
         declared = listener.name in (*configured, *controller_listeners(self._settings))
-        if declared or "config" not in self._said or self._protocols.get(listener.name, _PLAINTEXT) != _PLAINTEXT:
+        if declared or "config" not in self._given or self._protocols.get(listener.name, _PLAINTEXT) != _PLAINTEXT:
             return listener.name
         secured = (other.name for other in listeners if self._protocols.get(other.name, _PLAINTEXT) != _PLAINTEXT)
         model = next(secured, listener.name)
@@ -137,7 +137,7 @@ class NodeSettings:
 
     def _secured(self, listener: ListenerConfig, model: str) -> ListenerConfig:
         added = listener.kind == "broker" and model not in addresses(self._settings, LISTENERS)
-        protocol = self._protocols.get(model, self._by_options if added and "config" in self._said else "")
+        protocol = self._protocols.get(model, self._by_options if added and "config" in self._given else "")
         if protocol not in SecurityProtocol.__members__:
             known = ", ".join(SecurityProtocol.__members__)
             raise WrongSetting(PROTOCOLS, f"must have one of {known} for the listener {model}")
@@ -174,7 +174,7 @@ class NodeSettings:
         return [name for name in _CLIENT_ONLY if name in self._settings] + [_JAAS] * superseded
 
     def _warn_of_ignored_settings(self) -> None:
-        if "config" in self._said and LISTENERS not in self._settings and PROTOCOLS not in self._settings:
+        if "config" in self._given and LISTENERS not in self._settings and PROTOCOLS not in self._settings:
             if self._stray():
                 raise OptionError(f"--config: has {self._stray()[0]} and no listeners; expected a server.properties")
             _log.warning("--config sets neither %s nor %s; using %s", LISTENERS, PROTOCOLS, self._by_options)
@@ -189,12 +189,12 @@ class NodeSettings:
         raw = {name: value.strip() for name, value in self._settings.raw.items()}
         if not raw.get("authorizer.class.name"):
             return
-        enabled = self._said.get("authorizer") == "standard"
+        enabled = self._given.get("authorizer") == "standard"
         options = [] if enabled else ["--authorizer", "standard"]
-        if raw.get("super.users") and "super_users" not in self._said:
+        if raw.get("super.users") and "super_users" not in self._given:
             options += ["--super-users", raw["super.users"]]
         allow = raw.get("allow.everyone.if.no.acl.found", "").lower() == "true"
-        if allow and "allow_everyone_if_no_acl_found" not in self._said:
+        if allow and "allow_everyone_if_no_acl_found" not in self._given:
             options += ["--allow-everyone-if-no-acl-found"]
         if options:
             what = "the authorizer's settings are" if enabled else "ACLs are not enforced: authorizer.class.name is"

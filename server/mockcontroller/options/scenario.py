@@ -1,4 +1,4 @@
-"""Scenarios: situations that operators meet, by name or from a file (P4).
+"""Scenarios: situations that operators meet, by name or from a file.
 
 A scenario is a TOML file. ``about`` says in one line what has happened, and ``[options]`` has the options that make the
 mock so, by their names in a program. Options that are given beside it count more. The shipped ones are in the folder

@@ -102,8 +102,8 @@ class Snapshots:
 
         from mockcontroller.metadata.snapshot import write_snapshot
 
-        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
             path = write_snapshot(
-                Path(folder), source.image, epoch=source.epoch, timestamp=source.timestamp, codec=codec
+                Path(directory), source.image, epoch=source.epoch, timestamp=source.timestamp, codec=codec
             )
             return path.open("rb")

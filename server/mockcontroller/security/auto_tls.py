@@ -68,10 +68,10 @@ class CertificateAuthority:
         return {"ssl.keystore.type": "PEM", "ssl.keystore.key": text, "ssl.keystore.certificate.chain": chain}
 
 
-def _kept(folder: Path) -> trustme.CA:
-    path = folder / _AUTHORITY
+def _kept(directory: Path) -> trustme.CA:
+    path = directory / _AUTHORITY
     try:
-        folder.mkdir(parents=True, exist_ok=True)
+        directory.mkdir(parents=True, exist_ok=True)
         if not path.exists():
             made = trustme.CA()
             _write_once(path, made.private_key_pem.bytes() + made.cert_pem.bytes())
@@ -114,15 +114,15 @@ class ClientFiles:
         if self.folder is not None:
             yield self._write(self.folder)
             return
-        with tempfile.TemporaryDirectory(prefix="mock-controller-", ignore_cleanup_errors=True) as folder:
-            yield self._write(Path(folder))
+        with tempfile.TemporaryDirectory(prefix="mock-controller-", ignore_cleanup_errors=True) as directory:
+            yield self._write(Path(directory))
 
-    def _write(self, folder: Path) -> Mapping[str, str]:
+    def _write(self, directory: Path) -> Mapping[str, str]:
         properties = "".join(f"{join_key_value(*entry)}\n" for entry in self.settings.items())
-        found = {"ca_file": folder / "ca.pem", "client_properties": folder / "client.properties"}
+        found = {"ca_file": directory / "ca.pem", "client_properties": directory / "client.properties"}
         for path, text in zip(found.values(), (self.certificate, properties), strict=True):
             # Another mock may read or write the same file now. Only the owner can read what is made in this way.
-            descriptor, name = tempfile.mkstemp(dir=folder)
+            descriptor, name = tempfile.mkstemp(dir=directory)
             with os.fdopen(descriptor, "w", encoding="ascii") as file:
                 file.write(text)
             Path(name).replace(path)

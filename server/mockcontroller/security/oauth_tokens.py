@@ -85,7 +85,7 @@ class TokenRules:
         except (jwt.ExpiredSignatureError, jwt.ImmatureSignatureError, jwt.MissingRequiredClaimError) as error:
             raise InvalidCredentialsError(f"its token is rejected: {error}") from None
         except jwt.PyJWTError as error:
-            # The text may have parts of the token (C8).
+            # The text may have parts of the token.
             raise InvalidCredentialsError(f"its token is rejected: {type(error).__name__}") from None
         user = claims.get(self.user_claim)
         if not isinstance(user, str) or not user:

@@ -101,7 +101,7 @@ class ScramExchange:
             self._server.set_client_final(text)
             final: str = self._server.get_server_final()
         except ScramException as error:
-            raise self._refusal(error) from None
+            raise self._rejection(error) from None
         except UnicodeDecodeError:
             raise _malformed() from None
         self.proved = Authenticated(self._user)
@@ -111,7 +111,7 @@ class ScramExchange:
         self._user = user
         return self._keys_of(user)
 
-    def _refusal(self, error: Exception) -> InvalidCredentialsError:
+    def _rejection(self, error: Exception) -> InvalidCredentialsError:
         from scramp.core import ServerError
 
         code = getattr(error, "server_error", None)
@@ -129,11 +129,11 @@ class BearerExchange:
         """``verify`` says who has this token, or raises `InvalidCredentialsError`."""
         self.proved: Authenticated | None = None
         self._verify = verify
-        self._refusal: InvalidCredentialsError | None = None
+        self._rejection: InvalidCredentialsError | None = None
 
     def take(self, data: bytes) -> bytes:
-        if self._refusal is not None:
-            raise self._refusal
+        if self._rejection is not None:
+            raise self._rejection
         found = _BEARER.fullmatch(data.decode("utf-8", "replace"))
         if found is None:
             raise _malformed()
@@ -141,7 +141,7 @@ class BearerExchange:
             proved = self._verify(found["token"])
         except InvalidCredentialsError as refusal:
             refusal.told = _BAD_TOKEN
-            self._refusal = refusal
+            self._rejection = refusal
             return _BAD_TOKEN.encode()
         _check_wanted(found["wanted"] or "", proved.user)
         self.proved = proved

@@ -93,7 +93,7 @@ class SaslServer:
         return self._exchange is not None and not self._in_requests
 
     def check(self, api_key: int) -> None:
-        """Raise `NotAuthenticatedError` if any request of that api ends the connection. Then it needn't be read."""
+        """Raise `NotAuthenticatedError` if any request of that API ends the connection. Then it needn't be read."""
         if self._exchange is not None or api_key == ApiKey.SASL_HANDSHAKE:
             return
         if api_key != ApiKey.API_VERSIONS:
@@ -115,14 +115,14 @@ class SaslServer:
             raise AuthenticationFailedError("it tried to re-authenticate with another mechanism")
         if not isinstance(body, SaslAuthenticateRequest):
             text = f"{format_api(request.api_key)} arrived during authentication"
-            refusal = error_response(self._schema_set, request, ErrorCode.ILLEGAL_SASL_STATE, text)
-            raise AuthenticationFailedError(text, refusal)
+            rejection = error_response(self._schema_set, request, ErrorCode.ILLEGAL_SASL_STATE, text)
+            raise AuthenticationFailedError(text, rejection)
         try:
             data = self._take(self._exchange, body.auth_bytes)
         except InvalidCredentialsError as error:
             code = int(ErrorCode.SASL_AUTHENTICATION_FAILED)
-            answer = SaslAuthenticateResponse(error_code=code, error_message=error.told)
-            raise AuthenticationFailedError(self._failure(error), answer) from None
+            response = SaslAuthenticateResponse(error_code=code, error_message=error.told)
+            raise AuthenticationFailedError(self._failure(error), response) from None
         seconds = None if self.session is None else self.session.seconds
         return SaslAuthenticateResponse(auth_bytes=data, session_lifetime_ms=int((seconds or 0) * 1000))
 
@@ -135,21 +135,21 @@ class SaslServer:
             raise AuthenticationFailedError(self._failure(error)) from None
 
     def _begin(self, name: str, version: int) -> Message:
-        answer = SaslHandshakeResponse(mechanisms=list(self._mechanisms))
+        response = SaslHandshakeResponse(mechanisms=list(self._mechanisms))
         mechanism = self._mechanisms.get(name)
         if mechanism is None:
-            answer.error_code = int(ErrorCode.UNSUPPORTED_SASL_MECHANISM)
+            response.error_code = int(ErrorCode.UNSUPPORTED_SASL_MECHANISM)
             reason = f"it requested the SASL mechanism {name!r}; enabled: {', '.join(self._mechanisms)}"
-            raise AuthenticationFailedError(reason, None if self._before else answer)
+            raise AuthenticationFailedError(reason, None if self._before else response)
         self._name, self._exchange = name, mechanism.start()
         # A client can't change its mechanism. It hears of that only afterwards.
         self._in_requests = version > 0 and (self._before is None or self._before.mechanism == name)
-        return answer
+        return response
 
     def _take(self, exchange: Exchange, data: bytes) -> bytes:
-        answer = exchange.take(data)
+        response = exchange.take(data)
         if exchange.proved is None:
-            return answer
+            return response
         principal = f"User:{exchange.proved.user}"
         if self._before is not None and self._before.principal != principal:
             text = "re-authentication cannot change the principal"
@@ -161,7 +161,7 @@ class SaslServer:
         if expires is not None:
             limits.append(max(0.0, expires - self._clock()))
         self.session = Session(principal, self._name, min(limits, default=None))
-        return answer
+        return response
 
     def _failure(self, error: InvalidCredentialsError) -> str:
         return f"its {self._name} authentication failed: {error}"

@@ -41,7 +41,7 @@ class HeldCommitter:
             failed, self._fails_next = self._fails_next, False
             await trio.lowlevel.checkpoint()
             if failed:
-                raise _refused(end_offset)
+                raise _rejected(end_offset)
             return
         held = self._waiting = _Held(end_offset)
         self._arrived.set()
@@ -51,7 +51,7 @@ class HeldCommitter:
             self._waiting = None
             self._arrived = trio.Event()
         if held.failed:
-            raise _refused(end_offset)
+            raise _rejected(end_offset)
 
     async def held(self) -> int:
         """Wait until a commit is held, and return the end offset that it asks for."""
@@ -85,7 +85,7 @@ class HeldCommitter:
             self._waiting.decided.set()
 
 
-def _refused(end_offset: int) -> CommitFailedError:
+def _rejected(end_offset: int) -> CommitFailedError:
     return CommitFailedError(f"the commit up to offset {end_offset} failed")
 
 

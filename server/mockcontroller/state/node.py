@@ -142,7 +142,7 @@ class NodeState:
 
     @property
     def leads(self) -> bool:
-        """Whether this node leads. After a resignation, ``leader_id`` still names it until the next epoch, as in Kafka."""
+        """Whether this node leads. As in Kafka, ``leader_id`` still names a resigned leader until the next epoch."""
         return self.raft.leader_id == self.node_id
 
     @property
@@ -230,7 +230,7 @@ class NodeState:
 
         At kraft.version 0 they are the configured ones. At 1 they are those of the latest VotersRecord in the log,
         committed or not. So a voter counts as soon as its addition is written, and no longer once its removal is
-        written (D10).
+        written.
         """
         quorum = self.pending.quorum
         return quorum.recorded_voters if quorum.kraft_version > 0 else self.configured_voters

@@ -23,7 +23,7 @@ from mockcontroller.storage.errors import LoadError
 from mockcontroller.storage.unknown_records import UnknownRecords
 
 _PREFIX = 3
-"""Bytes before a metadata record: frame version, api key and version. Each nearly always takes one byte."""
+"""Bytes before a metadata record: frame version, API key and version. Each nearly always takes one byte."""
 
 _NO_OP = bytes((1, 20, 0, 0))
 _NO_OP_RECORD = Record(NoOpRecord())

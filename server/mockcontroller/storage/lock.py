@@ -27,8 +27,8 @@ class DirectoryLock:
     """
 
     def __init__(self, folder: Path) -> None:
-        self._folder = folder.resolve()
-        if self._folder in _held:
+        self._directory = folder.resolve()
+        if self._directory in _held:
             raise self._taken()
         self._file = open_private(folder / LOCK_FILE, os.O_RDWR | os.O_CREAT)
         try:
@@ -36,12 +36,12 @@ class DirectoryLock:
         except OSError:
             os.close(self._file)
             raise self._taken() from None
-        _held.add(self._folder)
+        _held.add(self._directory)
 
     def release(self) -> None:
         """Unlock the folder. This may be called more than once."""
         if self._file >= 0:
-            _held.discard(self._folder)
+            _held.discard(self._directory)
             os.close(self._file)
             self._file = -1
 
@@ -56,4 +56,4 @@ class DirectoryLock:
             msvcrt.locking(self._file, msvcrt.LK_NBLCK, 1)
 
     def _taken(self) -> DirectoryError:
-        return DirectoryError(self._folder, f"another process uses it, and holds the lock on {LOCK_FILE}")
+        return DirectoryError(self._directory, f"another process uses it, and holds the lock on {LOCK_FILE}")

@@ -90,8 +90,8 @@ def open_store(
         return opening.go_on(options.data_dir)
     except OSError as error:
         opening.give_up()
-        folder = options.data_dir or options.source
-        raise DirectoryError(folder or Path(), f"can't be used: {os_reason(error)}") from None
+        directory = options.data_dir or options.source
+        raise DirectoryError(directory or Path(), f"can't be used: {os_reason(error)}") from None
     except BaseException:
         opening.give_up()
         raise
@@ -123,7 +123,7 @@ class _Opening:
         for option in FIRST_START_OPTIONS:
             # Voters may be given, since the log doesn't have those of a static quorum.
             if option in self._given and option != "voters":
-                raise self._said_by_copy(option)
+                raise self._given_by_copy(option)
         source, loaded = self._copied_cluster() if self._options.source is None else self._copied_directory()
         if loaded.end_offset == 0:
             raise DirectoryError(source.root, "was formatted, but no node has run on it: its log is empty")
@@ -133,7 +133,7 @@ class _Opening:
         loaded.image.leave_addresses_out()
         facts = EffectiveOptions.of(source, loaded)
         for option in facts.unheard(self._given):
-            raise self._said_by_copy(option)
+            raise self._given_by_copy(option)
         config = facts.config(self._given)
         if facts.lacks(config.node_id) and config.voters == facts.voters:
             logger.info("node %d takes the place of the voters %s", config.node_id, ", ".join(map(str, facts.voters)))
@@ -146,12 +146,12 @@ class _Opening:
                 self._options.source or source.root, config.cluster_id,
             )  # fmt: skip
         facts.check_voter(config)
-        _told(f"copied {source.partition}, which is left as it is", loaded, source)
+        _reported(f"copied {source.partition}, which is left as it is", loaded, source)
         if target is None:
             return self._store(config, facts, loaded, InMemoryLog(loaded.end_offset, loaded.epoch), {})
         return self._copy_into(target, config, facts, loaded)
 
-    def _said_by_copy(self, option: str) -> OptionError:
+    def _given_by_copy(self, option: str) -> OptionError:
         copying = flag("from_controller" if self._options.source is None else "from_")
         return OptionError(f"{flag(option)}: with {copying}, the copied log determines this")
 
@@ -246,7 +246,7 @@ class _Opening:
         meta = self._complete(found, config)
         start = align(found, loaded)
         remove_leftovers(found)
-        _told(f"continuing {found.partition}", loaded, found)
+        _reported(f"continuing {found.partition}", loaded, found)
         unheard = [f"--{name.replace('_', '-')}" for name in facts.unheard(self._given)]
         if unheard and facts.level is not None:
             logger.info("%s: ignored, since it applies only to a new log", ", ".join(unheard))
@@ -277,9 +277,9 @@ class _Opening:
             ("node_id", "node.id", str(found.meta.node_id)),
             ("cluster_id", "cluster.id", found.meta.cluster_id),
         ):
-            asked = self._given.get(option)
-            if asked is not None and str(asked).strip() != value:
-                raise OptionError(f"--{option.replace('_', '-')} {asked}: {found.meta_file} says {name}={value}")
+            requested = self._given.get(option)
+            if requested is not None and str(requested).strip() != value:
+                raise OptionError(f"--{option.replace('_', '-')} {requested}: {found.meta_file} says {name}={value}")
         self._given["node_id"] = found.meta.node_id
 
     # -- Steps that both have
@@ -386,15 +386,15 @@ def _check_directory_id(found: MetadataDirectory, loaded: LoadResult) -> None:
     own = found.meta.directory_id
     for voter in loaded.image.quorum.recorded_voters:
         if voter.voter_id == found.meta.node_id and voter.directory_id != own:
-            said = "no directory.id" if own is None else f"directory.id={uuid_to_text(own)}"
+            given = "no directory.id" if own is None else f"directory.id={uuid_to_text(own)}"
             raise DirectoryError(
                 found.meta_file,
-                f"has {said}, but the voter {voter.voter_id} in the log has {uuid_to_text(voter.directory_id)}: this "
+                f"has {given}, but the voter {voter.voter_id} in the log has {uuid_to_text(voter.directory_id)}: this "
                 "is a different directory of that node",
             )
 
 
-def _told(what: str, loaded: LoadResult, directory: MetadataDirectory) -> None:
+def _reported(what: str, loaded: LoadResult, directory: MetadataDirectory) -> None:
     progress = loaded.progress
     snapshot = f"snapshot to {loaded.snapshot.end_offset}, " if loaded.snapshot else ""
     logger.info(

@@ -111,15 +111,15 @@ def _requests_in_the_report() -> Iterator[None]:
     """Add the mocks' requests and results to the log that pytest captures."""
     from mockcontroller.logs.formatters import request_logger
 
-    told = [
+    reported = [
         logger
         for logger in (request_logger, logging.getLogger("mockcontroller.faults"))
         if logger.level == logging.NOTSET
     ]
-    for logger in told:
+    for logger in reported:
         logger.setLevel(logging.INFO)
     yield
-    for logger in told:
+    for logger in reported:
         logger.setLevel(logging.NOTSET)
 
 

@@ -76,7 +76,7 @@ def build_change_record(
     old: PartitionRecord, topic_id: uuid.UUID, wish: PartitionChange, around: PartitionContext
 ) -> PartitionChangeRecord | None:
     """The record that applies the change as far as the rules allow, or ``None`` if nothing changes."""
-    isr, replicas, removing, adding = _finished(_wished(old, wish))
+    isr, replicas, removing, adding = _finished(_requested(old, wish))
     eligible = _eligible(old, isr, wish.crashed, around)
     leader, clean = _elected(old, wish.election, replicas, isr, eligible, around)
     elected = leader != old.leader
@@ -134,15 +134,15 @@ def is_reassigning(partition: PartitionRecord) -> bool:
     return bool(partition.removing_replicas or partition.adding_replicas)
 
 
-def _wished(old: PartitionRecord, wish: PartitionChange) -> _Placement:
-    def either(wished: Sequence[int] | None, before: Sequence[int]) -> list[int]:
-        return list(before if wished is None else wished)
+def _requested(old: PartitionRecord, change: PartitionChange) -> _Placement:
+    def either(requested: Sequence[int] | None, before: Sequence[int]) -> list[int]:
+        return list(before if requested is None else requested)
 
     return _Placement(
-        either(wish.isr, old.isr),
-        either(wish.replicas, old.replicas),
-        either(wish.removing, old.removing_replicas),
-        either(wish.adding, old.adding_replicas),
+        either(change.isr, old.isr),
+        either(change.replicas, old.replicas),
+        either(change.removing, old.removing_replicas),
+        either(change.adding, old.adding_replicas),
     )
 
 

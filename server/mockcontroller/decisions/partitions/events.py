@@ -100,12 +100,12 @@ class PartitionChanges:
             if not isr and not self._elr and old.leader in old.isr:
                 # Of several brokers that leave together, the leader is the last one in sync.
                 isr = [old.leader]
-            wish = PartitionChange(
+            change = PartitionChange(
                 isr=isr,
                 crashed=min(self._gone) if crashed else None,
                 election=election or self.election_of(found.topic_id),
             )
-            record = self.change(found, wish)
+            record = self.change(found, change)
             if record is not None:
                 records.append(record)
         return records
