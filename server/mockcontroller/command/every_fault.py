@@ -50,7 +50,7 @@ exit codes: 0 all cases passed, 1 a case failed, 2 invalid options, or the comma
 
 
 def main(argv: Sequence[str]) -> int:
-    """Run the command. Returns its exit code, or raises SystemExit for ``--help`` and wrong options."""
+    """Run the command. Returns its exit code, or raises SystemExit for ``--help`` and invalid options."""
     own, command = _divided(argv)
     parser = build_parser()
     given = vars(parser.parse_args(own if command or {"-h", "--help"} & {*own} else []))
@@ -58,7 +58,7 @@ def main(argv: Sequence[str]) -> int:
         parser.error("expected a command after two dashes: every-fault -- COMMAND {bootstrap_controller}")
     forms = {name: given.pop(name) for name in ("form", "junit_xml", "html")}
 
-    # What comes next is not needed for the help.
+    # Imported late, since --help does not need them.
     from mockcontroller.failure_points.client_under_test import Command
     from mockcontroller.failure_points.every_fault import SETTINGS, mock_options
     from mockcontroller.failure_points.redaction import Redactor
@@ -93,11 +93,11 @@ _DEFAULTS = {
     "nodes": "3000, 3001 and 3002, with --release and --behaviour",
     "broker_listen": "any free port if the command has {bootstrap_server}",
 }
-"""What is another default here than for a mock."""
+"""Defaults that differ from those of a plain mock."""
 
 
 def build_parser() -> argparse.ArgumentParser:
-    """The parser for the words of the command."""
+    """Build the argument parser."""
     from mockcontroller.failure_points.every_fault import USABLE
     from mockcontroller.failure_points.runner import Settings
 
@@ -224,7 +224,7 @@ def _tell(
 
 
 def _often(result: Result) -> Sequence[str]:
-    """What goes wrong only now and then takes several tries."""
+    """An intermittent failure needs several runs."""
     return () if result.wrong == result.tries else ("--repeat", "10")
 
 

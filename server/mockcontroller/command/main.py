@@ -1,7 +1,7 @@
 """The command ``mock-controller``, which runs one mock controller, or several of one quorum.
 
 It writes exactly one line to stdout, when it is ready. Everything else goes to stderr. The exit code is 0 after SIGTERM
-or SIGINT, 1 if it can't serve, and 2 for wrong options. For 1 and 2, one line says why.
+or SIGINT, 1 if it can't serve, and 2 for invalid options. For 1 and 2, one line gives the reason.
 
 Every test that starts a mock waits for the ready line. So nothing is imported before it is needed.
 """
@@ -61,12 +61,12 @@ COMMANDS = {
     "every-fault": "mockcontroller.command.every_fault",
     "serve": "mockcontroller.command.serve",
 }
-"""Those that are no option, and the module of each."""
+"""The subcommands and their modules."""
 
 
 class _Parser(OneLineParser):
     def format_help(self) -> str:
-        # Only who reads the help needs to have the words of faults read.
+        # Only --help needs the fault parameters.
         from mockcontroller.options.faults import format_parameter_help
 
         self.epilog = f"{format_parameter_help()}\n{_EPILOG}"
@@ -86,7 +86,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the command. Returns its exit code, or raises SystemExit for --help, --version and wrong options."""
+    """Run the command. Returns its exit code, or raises SystemExit for --help, --version and invalid options."""
     stdio.open_missing()
     arguments = sys.argv[1:] if argv is None else argv
     if arguments and arguments[0] in COMMANDS:
@@ -123,7 +123,7 @@ def _serve(arguments: Sequence[str]) -> int:
 def _plan(parser: argparse.ArgumentParser, given: Mapping[str, Any]) -> Plan:
     """Make the plan from the given options.
 
-    Raises SystemExit, after one line on stderr, if the options are wrong or a directory can't be used.
+    Raises SystemExit, after one line on stderr, if the options are invalid or a directory can't be used.
     """
     from mockcontroller.node.plan import STORED, Plan
 

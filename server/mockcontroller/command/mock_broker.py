@@ -3,10 +3,10 @@
 It prints exactly one line on stdout, when it is ready. Everything else goes to stderr. These are its exit codes:
 
 * 0 after SIGTERM or SIGINT, if the controller let it go, or if it was not registered any more.
-* 1 if it could not register, or if nobody let it go in time.
-* 2 for wrong options.
+* 1 if registration failed or the controlled shutdown timed out.
+* 2 for invalid options.
 
-With 1 and 2 comes one line that says why. No output ever has the value of a property.
+Exit codes 1 and 2 come with a one-line reason. Property values are never printed.
 """
 
 from __future__ import annotations
@@ -128,14 +128,14 @@ def _seconds(text: str) -> float:
         value = float(text)
     except ValueError:
         value = -1.0
-    # Written this way round so that NaN is refused too.
+    # Written this way round so that NaN is rejected too.
     if not 0 <= value < float("inf"):
         raise argparse.ArgumentTypeError(f"expected a number of seconds, got {text!r}")
     return value
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the command, and return its exit code. Raises SystemExit for --help and wrong options."""
+    """Run the command, and return its exit code. Raises SystemExit for --help and invalid options."""
     import logging
 
     stdio.open_missing()

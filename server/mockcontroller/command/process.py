@@ -1,4 +1,4 @@
-"""What every process of ``mock-controller`` does that serves: it logs, says when it is ready, and ends by a signal.
+"""The lifecycle of a ``mock-controller`` server process: logging, the ready line and signals.
 
 Nothing is imported before it is needed, since tests wait for the ready line.
 """
@@ -26,13 +26,13 @@ EXIT_FAILED = 1
 
 
 def exit_on_signal() -> None:
-    """Have the exit code be 0 even if a signal comes before the event loop handles signals."""
+    """Exit with 0 on a signal that arrives before the event loop handles signals."""
     for number in (signal.SIGTERM, signal.SIGINT):
         signal.signal(number, _leave)
 
 
 class Service(Protocol):
-    """What the process runs."""
+    """A cluster or a control port, as the process runs it."""
 
     async def start_in(self, nursery: trio.Nursery) -> None: ...
     def stop(self) -> None: ...
@@ -42,7 +42,7 @@ class Service(Protocol):
 
 
 class Process:
-    """Takes its own options out of those that were said. For one that is wrong it ends with exit code 2."""
+    """Removes the process options from the given ones. An invalid one exits with code 2."""
 
     def __init__(self, parser: argparse.ArgumentParser, said: dict[str, Any]) -> None:
         import logging
@@ -74,7 +74,7 @@ class Process:
             raise OptionError(f"--control {address}: a non-loopback address requires --control-token")
 
     def run(self, plan: Plan | None) -> int:
-        """Run what the plan says until a signal comes. Returns the exit code."""
+        """Run the plan until a signal arrives, and return the exit code."""
         import trio
 
         return trio.run(self._run, plan)
@@ -142,7 +142,7 @@ async def _stop_with_stdin(stop: Callable[[], None]) -> None:
 def _print_ready(served: Service) -> None:
     import json
 
-    # What was loaded lives as long as the process. So the garbage collector needn't look through it.
+    # Everything loaded so far lasts as long as the process, so the garbage collector can skip it.
     gc.freeze()
     gc.enable()
     gc.callbacks.append(_freeze_if_large)
@@ -164,7 +164,7 @@ def _leave(*_: object) -> NoReturn:
 
 
 def fail(message: str) -> int:
-    """Say in one line why it can't serve. Returns the exit code."""
+    """Print a one-line error, and return the exit code."""
     from kafkaproto.tools.runner import print_error
 
     print_error(PROGRAM, message)

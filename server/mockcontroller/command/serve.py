@@ -1,4 +1,4 @@
-"""``mock-controller serve``: one process that makes clusters whenever a program asks for them."""
+"""``mock-controller serve``: one process that creates clusters on demand."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from mockcontroller.options.table import OPTIONS, Scope
 COMMAND = "serve"
 
 _MOST_OPEN = 100_000
-"""So many files and connections may be open, if the system allows it. An idle cluster of one node has one."""
+"""The file descriptor limit to request. An idle single-node cluster uses one."""
 
 _DESCRIPTION = """\
 Creates and controls clusters on HTTP requests. A cluster starts in milliseconds, so each test, in any
@@ -32,7 +32,7 @@ example:
 
 
 def build_parser() -> OneLineParser:
-    """The parser for the words of the command."""
+    """Build the argument parser."""
     parser = OneLineParser(prog=f"{PROGRAM} {COMMAND}", description=_DESCRIPTION, epilog=_EPILOG, allow_abbrev=False)
     add_options(parser, [option for option in OPTIONS.values() if option.scope is Scope.PROCESS])
     parser.set_defaults(control="127.0.0.1:0")
@@ -40,7 +40,7 @@ def build_parser() -> OneLineParser:
 
 
 def main(argv: Sequence[str]) -> int:
-    """Run the command. Returns its exit code, or raises SystemExit for --help and wrong options."""
+    """Run the command. Returns its exit code, or raises SystemExit for --help and invalid options."""
     exit_on_signal()
     parser = build_parser()
     process = Process(parser, vars(parser.parse_args(argv)))

@@ -1,1 +1,1 @@
-"""Tries what a client makes of faults: a command or a function meets each of them at each of its requests."""
+"""``every-fault``: injects each fault at each request of a command or function, and reports the results."""

@@ -1,4 +1,4 @@
-"""What is tried: a command, or a function of a program. Either gets a cluster, and ends well or not."""
+"""The client under test: a command or a function that runs against a cluster."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ ADDRESSES = ("bootstrap_controller", "bootstrap_server")
 _IN_BRACES = re.compile(r"\{(bootstrap_controller|bootstrap_server|client_properties|directory:(\d+))\}")
 
 _OUTPUT_BYTES = 20_000
-"""So much of the end of a command's output is kept."""
+"""How much of the end of a command's output is kept."""
 _CONNECTIONS_END_WITHIN_S = 1.0
 
 
@@ -40,9 +40,7 @@ class ClientResult(NamedTuple):
 
 
 class ClientUnderTest(Protocol):
-    """What is tried. ``usual_jobs`` may be at work at once; besides them ``most_waiting`` may wait for their timeouts,
-    and need memory meanwhile.
-    """
+    """``usual_jobs`` instances may be busy at once, and ``most_waiting`` more may wait for their timeouts."""
 
     @property
     def usual_jobs(self) -> int: ...
@@ -54,12 +52,12 @@ class ClientUnderTest(Protocol):
         ...
 
     async def run(self, cluster: Any, seconds: float) -> ClientResult:
-        """Run it once against that cluster, for at most so many seconds."""
+        """Run it once against that cluster, with a timeout in seconds."""
         ...
 
 
 class Command:
-    """A command. Before each run, the words in braces are replaced by the addresses of the cluster."""
+    """A command, whose placeholders are replaced by the cluster's addresses before each run."""
 
     usual_jobs = os.cpu_count() or 1
     most_waiting = 6 * usual_jobs
@@ -122,7 +120,7 @@ class Function:
         return MockCluster(plan, trio.lowlevel.current_trio_token(), nursery)
 
     async def run(self, cluster: AnyCluster, seconds: float) -> ClientResult:
-        """Call it. One that takes too long goes on in its thread, without anybody who waits for it."""
+        """Call it. After a timeout its thread is abandoned."""
         with trio.move_on_after(seconds):
             if not self._is_async:
                 return await trio.to_thread.run_sync(
@@ -139,7 +137,7 @@ class Function:
         try:
             found = self._function(cluster)
         except BaseException as error:
-            # Those of pytest are no Exceptions.
+            # pytest's outcomes do not derive from Exception.
             return _failed(error)
         if inspect.iscoroutine(found):
             found.close()

@@ -1,4 +1,4 @@
-"""What a cluster has come to, in a form that is equal for clusters where a client did the same."""
+"""The state of a cluster, normalized so that equal client actions give equal states."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ SETTLED_WITHIN_S = 10.0
 """A leader that was killed is missed after two seconds. What takes longer than this never comes."""
 
 _DRAWN = re.compile("(epoch|offset|timestamp)$|^(incarnationid|id)$", re.IGNORECASE)
-"""Fields that tell when something happened, or have an id that the mock has drawn."""
+"""Fields with a time, an offset, an epoch or a random id."""
 _ADDRESSES = frozenset({"endPoints", "endpoints"})
 _NODE_IDS = frozenset({"controllerId", "voterId", "brokerId"})
 _LEADERSHIP = frozenset(
     {"leader", "isr", "leaderRecoveryState", "eligibleLeaderReplicas", "lastKnownElr", "fenced", "inControlledShutdown"}
 )
-"""What changes by itself when a broker is gone."""
+"""Fields that change by themselves when a broker dies."""
 
 
 class Record(NamedTuple):
@@ -39,7 +39,7 @@ class Record(NamedTuple):
     fields: tuple[tuple[str, str], ...]
 
     def __str__(self) -> str:
-        """Its type, its first field, which says what it is about and is never secret, and its topic."""
+        """Its type, its identifying first field, which is never secret, and its topic."""
         about = [*self.fields[:1], *(field for field in self.fields[1:] if field[0] == "topicId")]
         return " ".join([self.name, *(f"{name.removesuffix('Id')}={value}" for name, value in about)])
 
@@ -49,7 +49,7 @@ State = Counter[Record]
 
 
 async def wait_until_idle(cluster: Cluster) -> None:
-    """Return once nothing is in work any more: somebody leads, and all nodes that run are registered."""
+    """Return once there is a leader, the log is committed and all running nodes are registered."""
     with trio.move_on_after(SETTLED_WITHIN_S):
         while not _is_settled(cluster):
             changed = trio.Event()
@@ -133,11 +133,11 @@ class Comparison:
                     self._left_out.add((first.name, tuple(same), field))
 
     def same(self, one: State, other: State, *, killed: bool = False) -> bool:
-        """Whether both say the same. Who leads partitions doesn't count if a node was ``killed``."""
+        """Whether the states are equal. Partition leadership is ignored if a node was ``killed``."""
         return self._view(one, killed) == self._view(other, killed)
 
     def difference(self, found: State, wanted: State, *, killed: bool = False) -> list[str]:
-        """What is there too much, and what is missing, for people."""
+        """The unexpected and the missing records, as lines of text."""
         actual, other = self._view(found, killed), self._view(wanted, killed)
         surplus, missing = sorted((actual - other).elements()), sorted((other - actual).elements())
         return [f"unexpected: {record}" for record in surplus] + [f"missing: {record}" for record in missing]

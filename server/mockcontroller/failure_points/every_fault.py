@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 TYPICAL_IDS = (3000, 3001, 3002)
 
 SETTINGS = Settings._fields
-"""The options that say how it is tried. All others are the mock's."""
+"""The runner's options. All others are the mock's."""
 
 _OF_EACH_CASE = frozenset({"fault", "data_dir", "listen", "advertise", "broker_advertise", "node_id", "tls_dir"})
 USABLE = {
@@ -54,7 +54,7 @@ USABLE = {
 
 
 def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultOptions]) -> Report:
-    """Call the function once for each fault at each of its requests, and tell where it went wrong.
+    """Call the function once for each fault at each of its requests, and report the failures.
 
     It gets a `MockCluster`, and fails by raising an error. An async function gets an `AsyncMockCluster` and runs in
     trio. ``faults``, ``timeout``, ``jobs``, ``repeat`` and ``pairs`` are as on the command line; ``jobs=1`` is for a

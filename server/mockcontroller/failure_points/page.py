@@ -1,4 +1,4 @@
-"""A report as one page: the requests of the client from top to bottom, and beside each what came of every fault there.
+"""The HTML report: a row per request, and a column per fault.
 
 The page needs no program and no other file. Each point is a link to what happened, which is only shown then.
 """
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.report import Report, Result
 
 _LOOK = Path(__file__).parents[1] / "control" / "page" / "page.css"
-"""That of the page of live clusters."""
+"""The style sheet of the live page."""
 
 _OWN_LOOK = """
 main:not([hidden]) { display: block; }

@@ -1,4 +1,4 @@
-"""Where faults strike: at a request of a client, named by its API and its number, as UnregisterController#1."""
+"""Injection points: a client's request, named by its API and ordinal, such as UnregisterController#1."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Point(NamedTuple):
 
 
 class Injection(NamedTuple):
-    """A fault at a point. ``fault`` is as a user said it, and ``words`` are what the mock is told."""
+    """A fault at a point. ``fault`` is the user's text, and ``words`` are the parameters for the mock."""
 
     fault: str
     point: Point
@@ -38,7 +38,7 @@ class Injection(NamedTuple):
 
     @property
     def lasts(self) -> bool:
-        """Whether a client can't get over it, so that it is right to fail and change nothing."""
+        """Whether the fault is permanent, so that failing without a change is correct."""
         error = self.words.get("error")
         return (
             self.words.get("times", 1) is None
@@ -54,16 +54,16 @@ class Injection(NamedTuple):
 
 
 Case = tuple[Injection, ...]
-"""The faults that strike in one run of the client: one, or two at different points."""
+"""The injections of one run: one, or two at different points."""
 
 
 def format_case(case: Case) -> str:
-    """How ``--faults`` has it: ``elect@UnregisterController#1``, two of them with a plus between."""
+    """The case in ``--faults`` syntax: ``elect@UnregisterController#1``, with a plus between two."""
     return "+".join(map(str, case))
 
 
 class BaselineRequest(NamedTuple):
-    """A request that the client made without faults. ``refusal`` is the error by which a follower refuses it."""
+    """A request of the baseline run. ``refusal`` is the error that a follower returns for it."""
 
     point: Point
     refusal: str | None
@@ -121,7 +121,7 @@ def _parsed(text: str) -> list[list[_Wanted]]:
 
 
 def build_cases(text: str, seen: Sequence[BaselineRequest]) -> list[Case]:
-    """What is tried for ``--faults``, in the order of the requests. Raises `OptionError` if nothing is."""
+    """The cases of ``--faults``, in request order. Raises `OptionError` if there is none."""
     found: list[Case] = []
     for several in _parsed(text):
         if len(several) == 1:
@@ -138,9 +138,7 @@ def build_cases(text: str, seen: Sequence[BaselineRequest]) -> list[Case]:
 
 
 def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[Case]:
-    """So many pairs of these faults, at random. The second one may strike when the client tries the first one's request
-    again.
-    """
+    """Random pairs of these faults. The second may hit the retry of the first one's request."""
     injections = [injection for case in singles if len(case) == 1 for injection in case]
     possible = {
         format_case(case): case

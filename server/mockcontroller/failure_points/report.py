@@ -1,4 +1,4 @@
-"""What came of the tries, case by case, and how it is told: as JSON, and as text for people."""
+"""The results of all cases, as JSON and as text."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Outcome(enum.Enum):
-    """What came of one case. ``docs/every-fault.md`` has the table."""
+    """The classification of one run."""
 
     SAME = "same"
     CLEAN_FAILURE = "clean-failure"
@@ -34,11 +34,11 @@ class Outcome(enum.Enum):
 
 
 class Result(NamedTuple):
-    """What came of a case.
+    """The result of a case.
 
-    It was tried ``tries`` times, and ``wrong`` of them ended wrong. The rest is about the first that did, or else about
-    the first: how the client ended, what it had asked, and what differed from the state that was wanted. After a wrong
-    end the client ran once more: ``rerun`` says whether that state was there then, and ``rerun_exit`` how it ended.
+    ``wrong`` of its ``tries`` runs failed. The other fields describe the first failing run, or else the first: the exit
+    code, the requests and the difference from the expected state. After a failure the client runs again: ``rerun`` is
+    whether that reached the expected state, and ``rerun_exit`` its exit code.
     """
 
     case: Case
@@ -54,7 +54,7 @@ class Result(NamedTuple):
 
     @property
     def right(self) -> bool:
-        """Whether no try ended wrong."""
+        """Whether every run passed."""
         return self.wrong == 0
 
     @property
@@ -89,7 +89,7 @@ class Report(NamedTuple):
 
     @property
     def wrong(self) -> list[Result]:
-        """The cases in which the client did wrong."""
+        """The failed cases."""
         return [result for result in self.results if not result.right]
 
     def as_json(self) -> dict[str, Any]:
@@ -109,7 +109,7 @@ class Report(NamedTuple):
         return text.getvalue()
 
     def print_to(self, console: Console, commands: Mapping[str, str] | None = None) -> None:
-        """The table of all cases, and more of the wrong ones; ``commands`` has what repeats each, by its name."""
+        """The table of all cases, and details of the failed ones. ``commands`` has the command that repeats each."""
         from rich.table import Table
         from rich.text import Text
 
@@ -140,7 +140,7 @@ class Report(NamedTuple):
 
 
 WIDE = 1000
-"""Columns for what is no terminal, so that nothing is cut off."""
+"""The width outside a terminal, so that nothing is truncated."""
 _SHOWN = 3
 
 _MEANINGS = {
@@ -155,7 +155,7 @@ _MEANINGS = {
 
 
 def describe_result(one: Result) -> str:
-    """What happened, for people."""
+    """The result as a sentence."""
     exit_code = f", exit code {one.exit}" if one.exit else ""
     often = f" (in {one.wrong} of {one.tries} tries)" if one.wrong else ""
     return f"{_MEANINGS[one.outcome]}{exit_code}{often}{_again(one)}"
@@ -181,7 +181,7 @@ def _cell(result: Result | None) -> tuple[str, str]:
 
 
 def last_lines(output: str) -> list[str]:
-    """The last lines that say something. Those that are set in say where a program was."""
+    """The last meaningful lines. Indented ones belong to stack traces."""
     lines = [line for line in output.splitlines() if line.strip() and not line.startswith("Traceback ")]
     return [line for line in lines if not line[0].isspace()][-_SHOWN:] or lines[-_SHOWN:]
 

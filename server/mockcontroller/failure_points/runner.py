@@ -39,18 +39,18 @@ if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
 
 _TRIES = 3
-"""A wrong case is tried so often: some clients ask their first question at random, and are wrong now and then."""
+"""Runs of a failing case. Some clients pick a node at random, and fail only sometimes."""
 _QUIET_S = 0.1
-"""A client that has asked before, and now asks nothing for so long, waits for something."""
+"""A client that stops sending requests for this long counts as waiting."""
 _REJECTIONS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
 
 
 class BaselineFailedError(Exception):
-    """The client fails without any fault, or does something else each time. So nothing can be said about faults."""
+    """The client fails or is not deterministic without faults, so the effect of a fault cannot be judged."""
 
 
 class Settings(NamedTuple):
-    """How it is tried. ``docs/every-fault.md`` says more."""
+    """The options of the runner."""
 
     faults: str = DEFAULT_FAULTS
     timeout: float = 90.0
@@ -87,12 +87,12 @@ async def run_every_fault(
     settings: Settings,
     report: Callable[[Progress], None] = lambda _: None,
 ) -> Report:
-    """Try what the settings say, on clusters with these options of the mock.
+    """Run the cases of the settings, on clusters with these mock options.
 
-    Raises `OptionError` if an option is wrong, and `BaselineFailedError` if the client fails without faults.
+    Raises `OptionError` if an option is invalid, and `BaselineFailedError` if the client fails without faults.
     """
     settings.check()
-    # A program that asks for no log isn't told what happens to the clusters, since that is meant to happen.
+    # Warnings about injected faults are expected, so they are dropped unless the program configures logging.
     logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
     with unwrap_exception_group():
         plan = await _plan(options)
@@ -239,7 +239,7 @@ class _Trial:
 
 
 class _Place:
-    """The right to keep a processor busy."""
+    """A slot to use a CPU."""
 
     def __init__(self, free: trio.Semaphore, *, shared: bool) -> None:
         self._free = free
@@ -262,7 +262,7 @@ class _Place:
 
 
 class _Places:
-    """So many clients may be at work at once. With one place, no two clients run at once."""
+    """Limits the number of busy clients. With one slot, clients never overlap."""
 
     def __init__(self, jobs: int, most_waiting: int) -> None:
         self._shared = jobs > 1
@@ -290,7 +290,7 @@ def _points(requests: Sequence[ReceivedRequest]) -> list[Point]:
 
 
 async def _rejection(cluster: Cluster, received: ReceivedRequest) -> str | None:
-    """The error by which a follower refuses this request. ``None`` if it doesn't, as brokers never do."""
+    """The error that a follower returns for this request, if any. Brokers forward instead."""
     follower = next((node for node_id, node in cluster.nodes.items() if node_id != cluster.active_id), None)
     if follower is None or received.listener == "broker":
         return None

@@ -1,1 +1,1 @@
-"""Accepts clients, reads their requests, and sends them the answers that the controller gives."""
+"""Accepts clients, reads their requests and sends the controller's responses."""

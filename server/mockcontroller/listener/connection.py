@@ -1,20 +1,16 @@
-"""The protocol of one connection, without any I/O: it turns received bytes into requests, and answers into bytes.
+"""The sans-I/O protocol of one connection: bytes to requests, and responses to bytes.
 
 The caller passes what it receives to `Connection.receive`, gets the requests from `Connection.next_request`, and gets
-the bytes of each answer from `Connection.send_response`. A connection is in one of three states:
+the bytes of each response from `Connection.send_response`. A connection is in one of three states:
 
-* ``READING``: no request waits for its answer. ``next_request()`` returns the next one, and the state becomes
-  ``MUTED``.
-* ``MUTED``: one request waits for its answer. Bytes that come meanwhile are kept. After ``send_response()`` the state
-  is ``READING`` again.
+* ``READING``: no request awaits a response. ``next_request()`` returns the next one and mutes the connection.
+* ``MUTED``: a request awaits its response, and incoming bytes are buffered. ``send_response()`` unmutes.
 * ``CLOSED``: this is final. ``next_request()`` returns the reason, and bytes that still come are dropped.
 
-So the requests of a connection are handled one after the other. Kafka also mutes a connection while it handles one of
-its requests. If some bytes are wrong, the requests before them are still answered.
+So, as in Kafka, a connection's requests are handled in order. Those before invalid bytes still get responses.
 
-It makes no difference in which pieces the bytes come. A connection takes memory only for bytes that have come, and at
-most about twice their size. Each byte is copied only a few times, even if a large frame comes in many small pieces, or
-thousands of frames come in one.
+Fragmentation makes no difference. A connection uses at most about twice the memory of the bytes received, and copies
+each byte only a few times, whether a frame arrives in many pieces or many frames in one.
 
 This is how Kafka 4.0 to 4.4 behaves on its controller listener (``SocketServer``, ``NetworkReceive``).
 """
@@ -45,14 +41,12 @@ NEED_DATA: Final = None
 _LENGTH = Struct(">i")
 _LENGTH_BYTES = 4
 _HEAD = Struct(">i4s")
-"""What every request begins with: its length, and the four bytes of its API key and version."""
+"""The start of every request: its length, API key and version."""
 _HEAD_BYTES = 8
 _KIND = Struct(">hh")
 
 _LOCATED_FRAME_BYTES = 4096
-"""If a frame can't be decoded and has at most this size, the reason names the field at fault. To find that field, the
-frame is decoded once more, which is slow.
-"""
+"""Up to this frame size, a decode error names the invalid field, which takes a slow second pass."""
 
 _FIRST_FLEXIBLE_API_VERSIONS = 3
 
@@ -85,12 +79,12 @@ class LocalProtocolError(Exception):
     """The caller called a method in the wrong state. This is an error of the program, not of the peer."""
 
 
-class _RefusedError(Exception):
+class _RejectedError(Exception):
     """The connection has to be closed because of a request. The text is the reason."""
 
 
 class Closed(NamedTuple):
-    """Says that the socket has to be closed.
+    """The socket must be closed.
 
     ``reason`` is one line for the log. ``by_peer`` means that the peer closed the connection, and not within a frame.
     """
@@ -117,9 +111,9 @@ class Connection:
     ) -> None:
         """``gate`` has the lowest and the highest version of each API key that this listener takes.
 
-        ``check_of`` returns the check for an API key, if there is one. If a check refuses a request, the connection is
-        closed. ``gate`` and ``check_of`` are asked when a key and version come for the first time. ``max_frame`` is the
-        size of the largest frame in bytes, without its four length bytes. It may be changed at any time.
+        ``check_of`` returns an API key's check, if any; a request that fails it closes the connection. Both are
+        consulted once per key and version. ``max_frame`` is the largest frame in bytes, without its length, and may
+        change at any time.
         """
         self._schema_set = schema_set
         self._gate = gate
@@ -150,7 +144,7 @@ class Connection:
 
     @property
     def next_key(self) -> int | None:
-        """The API key of the next frame, of which the rest may still be missing. ``None`` if that can't be told yet."""
+        """The API key of the next, possibly incomplete, frame, or ``None`` if it has not arrived yet."""
         if self.buffered < _HEAD_BYTES:
             return None
         length, kind = _HEAD.unpack_from(self._buffer, self._position)
@@ -158,10 +152,10 @@ class Connection:
         return key if 0 < length <= self.max_frame else None
 
     def receive(self, data: bytes) -> None:
-        """Take bytes that came. This may be called in any state.
+        """Buffer received bytes. May be called in any state.
 
         ``b""`` means that the peer will send no more. The requests before that are still returned, because the peer may
-        have closed only its sending side, and wait for the answers.
+        have closed only its sending side, and wait for the responses.
         """
         if self._state is _CLOSED:
             return
@@ -189,7 +183,7 @@ class Connection:
     def next_request(self) -> Request | Closed | None:
         """The next request, or `Closed` if the connection has to be closed, or `NEED_DATA`.
 
-        A request has to be answered by `send_response` before the next call. Otherwise this raises LocalProtocolError.
+        Raises LocalProtocolError unless `send_response` was called for the previous request.
         """
         if self._state is not _READING:
             if self._closed is not None:
@@ -211,7 +205,7 @@ class Connection:
         try:
             read = self._readers.get(kind) or self._look_up(kind, frame)
             request = read(frame)
-        except _RefusedError as refusal:
+        except _RejectedError as refusal:
             return self._close(str(refusal))
         except KafkaProtoError as error:
             return self._close(f"{_request(kind)}: {_explain(error, frame)}")
@@ -220,7 +214,7 @@ class Connection:
         return request
 
     def next_token(self) -> bytes | Closed | None:
-        """The next frame without its length, if it is no request and nobody has to answer it; otherwise as above."""
+        """Like `next_request`, for a raw frame that needs no response. It is returned without its length."""
         arrived, start = self.buffered, self._position + _LENGTH_BYTES
         length = _LENGTH.unpack_from(self._buffer, self._position)[0] if arrived >= _LENGTH_BYTES else 0
         if not 0 < length <= min(self.max_frame, arrived - _LENGTH_BYTES):
@@ -229,11 +223,10 @@ class Connection:
         return bytes(self._buffer[start : start + length])
 
     def send_response(self, body: Message, version: int) -> bytes:
-        """The frame that answers the current request, as bytes to send.
+        """Encode the response to the current request.
 
-        ``version`` is the API version of the body. It is the request's own, but 0 for an ApiVersions request of an
-        unsupported version. If this raises EncodeError or UnsupportedVersionError, the request still has to be
-        answered. Raises LocalProtocolError if there is no request to answer.
+        ``version`` is the request's, or 0 for an unsupported ApiVersions version. After EncodeError or
+        UnsupportedVersionError the request still needs a response. Raises LocalProtocolError if there is no request.
         """
         if self._state is not _MUTED:
             raise LocalProtocolError("no request awaits a response")
@@ -243,7 +236,7 @@ class Connection:
         return data
 
     def _start_of_frame(self, arrived: int) -> Closed | None:
-        """Handle a frame that is incomplete, or whose length is wrong."""
+        """Handle a frame that is incomplete, or whose length is invalid."""
         buffer, position = self._buffer, self._position
         if arrived < _LENGTH_BYTES:
             return self._missing(arrived, _LENGTH_BYTES) if self._ended else NEED_DATA
@@ -255,15 +248,17 @@ class Connection:
         return self._close(f"a frame of {length} bytes is too short for a request header")
 
     def _look_up(self, kind: bytes, frame: bytes) -> Callable[[bytes], Request]:
-        """What reads requests of this API key and version. Raises `_RefusedError` if they are not taken."""
+        """The decoder for this API key and version. Raises `_RejectedError` if they are unsupported."""
         key, version = _KIND.unpack(kind)
         versions = self._gate.get(key)
         if versions is None:
-            raise _RefusedError(f"{format_api(key)} is not served on this listener")
+            raise _RejectedError(f"{format_api(key)} is not served on this listener")
         lowest, highest = versions
         if not lowest <= version <= highest:
             if key != ApiKey.API_VERSIONS:
-                raise _RefusedError(f"{format_api(key)} version {version} is not supported ({lowest} to {highest} are)")
+                raise _RejectedError(
+                    f"{format_api(key)} version {version} is not supported ({lowest} to {highest} are)"
+                )
             # This isn't kept in `_readers`, since a client could fill the memory with versions that don't exist.
             return partial(self._unknown_api_versions, version)
         read, check = self._schema_set.request_decoder(frame), self._check_of(key)
@@ -325,7 +320,7 @@ def _read_and_check(read: Callable[[bytes], Request], check: RequestCheck, frame
     request = read(frame)
     reason = check(request.body)
     if reason is not None:
-        raise _RefusedError(f"{_request(frame[_LENGTH_BYTES:_HEAD_BYTES])}: {reason}")
+        raise _RejectedError(f"{_request(frame[_LENGTH_BYTES:_HEAD_BYTES])}: {reason}")
     return request
 
 

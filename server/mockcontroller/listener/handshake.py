@@ -1,8 +1,8 @@
-"""What a client has to do before its requests count: the TLS handshake, and then the login.
+"""The TLS handshake and SASL authentication, which precede a client's requests.
 
-Until then nothing of what it sends gets to the controller but ApiVersions, which everybody may ask.
+Until they are complete, only ApiVersions reaches the controller.
 
-Some clients have to log in again after a time, on the same connection. `LimitedSession` sees to that.
+`LimitedSession` enforces re-authentication on the same connection.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ if TYPE_CHECKING:
 
 _RECEIVE_BYTES = 65_536
 _LOGINS_APART_S = 1.0
-"""So long after a client began to log in again, it may do so once more."""
+"""The minimum time between two re-authentications."""
 
 
 class HandshakeRejectedError(Exception):
-    """The client may not come in. ``last_answer`` has to be sent before the connection is closed."""
+    """The client is rejected. ``last_answer`` must be sent before the connection is closed."""
 
     def __init__(self, reason: str, last_answer: bytes = b"", *, by_peer: bool = False) -> None:
         super().__init__(reason)
@@ -46,7 +46,7 @@ class HandshakeRejectedError(Exception):
 async def negotiate_tls(access: ListenerSecurity, stream: trio.abc.Stream) -> tuple[trio.abc.Stream, str]:
     """The stream with TLS, and the principal that the client's certificate names. Raises `HandshakeRejectedError`.
 
-    Who has to log in is nobody until then, whatever the certificate says.
+    On a SASL listener the principal comes from SASL, not from the certificate.
     """
     assert access.tls is not None
     try:
@@ -61,7 +61,7 @@ async def negotiate_tls(access: ListenerSecurity, stream: trio.abc.Stream) -> tu
 async def authenticate(
     access: ListenerSecurity, stream: trio.abc.Stream, connection: Connection, client: Client, handler: RequestHandler
 ) -> Session:
-    """Who the client has logged in as. ``connection`` keeps the requests that it sends too early.
+    """Authenticate the client. ``connection`` buffers any request that it sends early.
 
     Raises `HandshakeRejectedError`, and what the stream raises if it breaks.
     """
@@ -88,7 +88,7 @@ async def authenticate(
 
 
 async def _next(login: SaslServer, stream: trio.abc.Stream, connection: Connection) -> Request | bytes:
-    """What the client sends next: a request, or a frame that has only bytes for the mechanism."""
+    """The next request, or raw SASL token."""
     while True:
         if connection.next_key is not None and not login.takes_token:
             try:
@@ -121,7 +121,7 @@ def _reply_of(error: AuthenticationFailedError, request: Request | bytes) -> Rep
 
 
 class LimitedSession:
-    """Answers the requests of a client that has to log in again in time (KIP-368)."""
+    """Handles the requests of a client that must re-authenticate (KIP-368)."""
 
     def __init__(self, access: ListenerSecurity, handler: RequestHandler, session: Session) -> None:
         self._access = access
@@ -132,7 +132,7 @@ class LimitedSession:
         self._latest_login = -math.inf
 
     def answer(self, otherwise: AnswerFunction, context: RequestContext) -> Reply | Awaitable[Reply]:
-        """Answer a request of a login, and have all others answered ``otherwise``, as long as the session holds."""
+        """Handle a SASL request, and pass any other to ``otherwise`` until the session expires."""
         request, now = context.request, trio.current_time()
         if self._login is None:
             if request.api_key == ApiKey.SASL_HANDSHAKE and now >= self._latest_login + _LOGINS_APART_S:

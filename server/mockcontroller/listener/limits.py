@@ -14,9 +14,7 @@ _OTHER_DESCRIPTORS = 64
 """File descriptors that are not for connections: those of listeners, standard streams and the event loop."""
 
 _RESERVED_DESCRIPTORS = 8
-"""So many of the process's file descriptors are never used for connections. The first request of a kind loads modules
-and definitions, a snapshot opens files, and a connection has to be accepted before it can be refused.
-"""
+"""File descriptors reserved for lazy imports, snapshots, and accepting a connection in order to reject it."""
 
 
 class Limits:
@@ -26,9 +24,9 @@ class Limits:
       larger one, its connection is closed.
     * ``max_connections`` may be open at the same time, over all listeners. One more is closed as soon as it is
       accepted.
-    * ``idle_timeout`` is in seconds. A connection is closed if the peer sends nothing for so long while it waits for no
-      answer, or if it takes so long to read the answers that were sent together.
-    * ``admission_timeout`` is in seconds. A connection is closed if the TLS handshake and the login take longer.
+    * ``idle_timeout`` is in seconds. It closes a connection whose peer neither sends nor awaits a response, or does not
+      read its responses.
+    * ``admission_timeout`` limits the TLS handshake and authentication, in seconds.
     * ``stop_grace`` is how many seconds a graceful stop waits for requests that are being handled.
     """
 
@@ -63,7 +61,7 @@ class Limits:
 
 
 def raise_descriptor_limit(wanted: int) -> None:
-    """Let the process have so many files and connections open, or as many as the system allows."""
+    """Raise the process's file descriptor limit to this, or as far as the system allows."""
     if sys.platform == "win32":
         return
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -77,7 +75,7 @@ def raise_descriptor_limit(wanted: int) -> None:
 def is_reserved(descriptor: int) -> bool:
     """Whether a connection with this descriptor has to be closed, because the rest of the process needs it.
 
-    The system always gives the lowest free number, so the number tells how many descriptors are open.
+    The system always gives the lowest free number, so the number shows how many descriptors are open.
     """
     if sys.platform == "win32":
         return False

@@ -1,14 +1,12 @@
-"""The answers that one client is still to get, and how they are sent.
+"""The queue of responses to one client.
 
-A send takes more time than most answers take to be made. So the answers to a burst of requests are gathered here, and
-leave in one send when the whole burst is answered. They leave earlier in two cases:
+A send costs more than most responses, so the responses to a burst of requests are sent together, unless:
 
-* The controller can't give the next answer yet. The answers before it should not wait for it, so a second task sends
-  them. That task first lets a few turns of the event loop pass, because the next answer often comes within them, and
-  then one send is enough for all.
-* The gathered answers have become so large that they would take up too much memory.
+* The next response must wait. A second task then sends the earlier ones, after a few turns of the event loop, within
+  which the next one often arrives.
+* The queue has reached its size limit.
 
-Answers leave in the order in which they were gathered, and a send begins only when the one before it has ended.
+Responses are sent in order, one send at a time.
 """
 
 from __future__ import annotations
@@ -22,12 +20,10 @@ import trio
 from mockcontroller.logs.formatters import flush_requests
 
 _MOST_BYTES = 262_144
-"""Gathered answers have to be sent when they reach this size. A small request may have a large answer."""
+"""The queue is flushed at this size. A small request may have a large response."""
 
 _TURNS_FOR_THE_NEXT = 10
-"""Turns of the event loop for which gathered answers wait for the next one. The answer to a change that is committed at
-once takes fewer.
-"""
+"""Event loop turns that queued responses wait for the next one. An immediate commit takes fewer."""
 
 _LINGER_S = 0.5
 _LINGER_BYTES = 1_048_576
@@ -35,20 +31,19 @@ _GOODBYE_S = 0.1
 
 
 class PeerGoneError(Exception):
-    """The connection broke. The text says when that was noticed."""
+    """The connection broke."""
 
 
 class ResponseQueue:
-    """Gathers the answers of one connection, and sends them over its stream.
+    """Queues the responses of one connection, and sends them over its stream.
 
-    Whoever makes the answers appends them to ``gathered`` and takes their sizes off ``room``. There is no method for
-    it, because a call for each answer would take too much time.
+    The producer appends to ``gathered`` and subtracts from ``room`` directly, to save a call per response.
     """
 
     def __init__(self, stream: trio.abc.Stream) -> None:
         self.gathered: list[bytes] = []
         self.room = _MOST_BYTES
-        """How many more bytes may be gathered before the answers have to be sent."""
+        """The bytes left until the queue must be flushed."""
         self.sending = False
         self.last_send = -math.inf
         """When the latest `send` began, in trio's time."""
@@ -59,7 +54,7 @@ class ResponseQueue:
 
     @property
     def made_none(self) -> bool:
-        """Whether there has been no answer yet."""
+        """Whether there has been no response yet."""
         return not self._sent_any and not self.gathered
 
     async def send(self) -> None:
@@ -71,7 +66,7 @@ class ResponseQueue:
         data = self._take()
         self.sending = True
         self.last_send = trio.current_time()
-        # The log is written first, so that whoever has an answer finds its request there.
+        # Flush the log first, so that a client with a response finds its request there.
         flush_requests()
         try:
             await self._stream.send_all(data)
@@ -82,7 +77,7 @@ class ResponseQueue:
             self._send_ended.unpark_all()
 
     def send_if_next_is_late(self, nursery: trio.Nursery) -> None:
-        """Have a task in ``nursery`` send what is gathered, unless the next answer comes soon.
+        """Start a task that flushes the queue unless the next response arrives soon.
 
         If the peer can't get it, the task ends the nursery with a PeerGoneError.
         """
@@ -125,10 +120,10 @@ class ResponseQueue:
         return data
 
     async def linger(self) -> None:
-        """Give the last answers time to arrive, before the stream is closed.
+        """Give the last responses time to arrive, before the stream is closed.
 
-        A socket that is closed while it has unread bytes resets the connection, and then the peer may lose answers that
-        it has not read yet. So this says that no more will come, and reads until the peer closes its side too.
+        Closing a socket with unread bytes resets the connection, and the peer may lose unread responses. So this sends
+        EOF and reads until the peer closes too.
         """
         if not self._sent_any or not isinstance(self._stream, trio.abc.HalfCloseableStream):
             return
@@ -140,7 +135,7 @@ class ResponseQueue:
 
 
 async def close_stream(stream: trio.abc.Stream) -> None:
-    """Close the stream at once. In TLS the peer is told so, as far as that needs no waiting for it."""
+    """Close the stream at once, with a TLS close_notify if that needs no waiting."""
     if isinstance(stream, trio.SSLStream):
         with trio.CancelScope(shield=True, deadline=trio.current_time() + _GOODBYE_S):
             await stream.aclose()

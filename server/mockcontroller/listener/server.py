@@ -63,9 +63,7 @@ class Server:
         access: Mapping[str, ListenerSecurity] = MappingProxyType({}),
         on_request: RequestObserver | None = None,
     ) -> None:
-        """``access`` says how clients get in at a listener, by its name. Those of others need to do nothing for it.
-        ``on_request`` is called with each request before the controller gets it.
-        """
+        """``access`` has the security of each secured listener, by name. ``on_request`` sees each request first."""
         self.limits = limits or Limits()
         self._controller = controller
         self._response: AnswerFunction = controller.answer
@@ -73,13 +71,13 @@ class Server:
         self._on_request = on_request
         self._sessions: set[ClientSession] = set()
         self._perhaps_new: dict[ClientSession, None] = {}
-        """Those that may have to make room, the oldest first."""
+        """Candidates for eviction, oldest first."""
         self._waiting_for_ends = trio.lowlevel.ParkingLot()
         self._accepting = trio.CancelScope()
         self._watch: SocketWatch | None = None
 
     def answer_by(self, answer: AnswerFunction) -> None:
-        """Have all requests that come from now on answered by that function, also those of clients that are connected.
+        """Route all further requests to that function, including those of open connections.
 
         At first it is the controller's.
         """
@@ -88,9 +86,7 @@ class Server:
             session.answer = answer
 
     def hang_up(self, kind: ListenerKind) -> None:
-        """Close the connections to listeners of that kind, once the requests that came are answered. Clients may come
-        again.
-        """
+        """Close the connections to listeners of that kind after their pending responses. Clients may reconnect."""
         for session in self._sessions:
             if session.kind == kind:
                 session.stop()
@@ -116,11 +112,10 @@ class Server:
         *,
         task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
     ) -> None:
-        """Accept and serve connections until `stop` is called. Then close the listeners, answer the requests that came,
-        and return.
+        """Serve connections until `stop`, then close the listeners and finish the received requests.
 
-        ``task_status`` reports the start once every listener accepts. Requests that are not answered
-        ``limits.stop_grace`` seconds after the stop are given up. Cancellation closes everything at once.
+        ``task_status`` reports the start once every listener accepts. Requests still pending ``limits.stop_grace``
+        seconds after the stop are abandoned. Cancellation closes everything at once.
         """
         async with trio.open_nursery() as beside:
             beside.start_soon(self._end_the_idle)
@@ -164,7 +159,7 @@ class Server:
     async def _admit(
         self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, beside: trio.Nursery | None = None
     ) -> ClientSession | None:
-        """Begin a conversation, or return ``None`` if the limits don't allow one more.
+        """Start a session, or return ``None`` at the connection limit.
 
         With ``beside``, a nursery, one watch may serve this and other streams.
         """
@@ -174,7 +169,7 @@ class Server:
             return None
         if full and isinstance(stream, trio.SocketStream):
             stream = _with_lowest_number(stream)
-        # This is imported with the first client, since it imports all that reads and answers requests.
+        # Imported at the first connection, since it pulls in the codec.
         from mockcontroller.listener.session import ClientSession
 
         session = ClientSession(
@@ -247,8 +242,7 @@ class Server:
         while True:
             try:
                 await self._take_in(await opened.accept(), listener, connections, beside)
-                # While `accept` waits, every busy client has a turn. So all that came meanwhile are accepted after one
-                # such wait.
+                # Each `accept` gives every busy client a turn, so all pending connections are accepted together.
                 for _ in range(_ACCEPTED_AT_A_STRETCH):
                     stream = _accept_at_once(opened)
                     if stream is None:

@@ -1,30 +1,25 @@
-"""One client of the server: its requests are read, handled by the controller and answered.
+"""One client connection: reads requests, passes them to the controller and sends the responses.
 
-A client may send a burst of requests without waiting for the answers. As with Kafka, the requests of one connection are
-handled one after the other, so that each sees the effects of those before it. A burst is answered in three steps:
+A client may pipeline requests. As in Kafka they are handled in order, so each sees the effects of the earlier ones. A
+burst takes three steps:
 
 1. What the client sent is read in one piece.
-2. The requests in it go to the controller, one at a time. Most answers are there at once, and are gathered.
-3. When all requests are answered, the answers leave in one send, and the client is read from again.
+2. Its requests go to the controller one at a time. Most responses are ready at once, and are queued.
+3. The responses are sent together, and reading resumes.
 
-Step 2 is done by an ordinary function, `_handle_requests`, which never waits. Where it can't go on, it returns the
-reason, and the conversation's own task does the waiting:
+Step 2 is the synchronous `_handle_requests`. It returns why it paused, and the session's task does the waiting:
 
-* All requests that came are answered. The task sends the answers and waits until the client sends more.
-* The controller can't give an answer yet. The task waits for that answer, and nothing more is read from this client
-  until then. The answers before it are sent meanwhile; the module ``answers`` says how.
-* Requests were handled for too long without a break. The task lets other connections have their turn before it goes on.
-* The connection has to be closed. The task sends the answers, and then closes it.
+* No request is left: the task sends the responses and waits for data.
+* A response is not ready: the task awaits it without reading, while ``response_queue`` sends the earlier ones.
+* The turn is over: the task yields to other connections.
+* The connection must close: the task sends the responses first.
 
-To wake a task for each client that sends something would take more time than to answer it. So one `SocketWatch` serves
-all sockets while it can: it calls `read` and `write` here, which handle the requests and send the answers. The
-conversation's own task sleeps meanwhile. It is woken for the last three of these reasons, and when the socket does not
-take all answers at once. Where the system has no such watch, or the stream is not a plain socket, the task reads by
-itself.
+Waking a task per client would cost more than the response. So one `SocketWatch` calls `read` and `write` for all
+sockets, and wakes the session's task only for the last three reasons or a partial write. Without a watch, or on TLS,
+the task reads by itself.
 
-No error of the controller, the codec or the client gets out of here. Each ends only its own conversation, with one line
-in the log. A client that closed only its sending side still gets its answers. If a client vanishes while its request is
-handled, that is noticed when the answer is sent.
+Any error ends only its own session, with one log line. A half-closed client still gets its responses. A client that
+vanishes during a request is noticed when the response is sent.
 """
 
 from __future__ import annotations
@@ -63,14 +58,13 @@ _RECEIVE_BYTES = 65_536
 _LOOKS_IN_A_TURN = range(8)
 _REQUESTS_BETWEEN_LOOKS = range(8)
 _BYTES_BETWEEN_LOOKS = 4096
-"""So many requests are handled, or so many bytes of answers gathered, before the clock says whether the turn is over.
-To ask it after each request would take too much time, and what takes long mostly has a large answer. Cheap requests
-have a turn of 64.
+"""The clock is checked only after this many requests or response bytes, since a check per request costs too much and
+slow requests mostly have large responses. Cheap requests have a turn of 64.
 """
 
 
 class RequestHandler(Protocol):
-    """What the server needs of a controller."""
+    """A controller, as the server sees it."""
 
     @property
     def schema_set(self) -> SchemaSet: ...
@@ -88,7 +82,7 @@ RequestObserver = Callable[[RequestContext], None]
 
 
 class _Turn(enum.Enum):
-    """The time in which one conversation handles requests, and all others wait."""
+    """The time in which one session handles requests, and all others wait."""
 
     OVER = enum.auto()
 
@@ -97,9 +91,7 @@ class _Turn(enum.Enum):
 _TURN_OVER: Final = _Turn.OVER
 
 _Pause = Closed | Awaitable[Reply] | _Turn | None
-"""Why no more requests can be handled now: the connection has to be closed, an answer has to be awaited, the turn is
-over, or the client has to send more (`NEED_DATA`).
-"""
+"""Why request handling paused: to close, to await a response, at the end of a turn, or for `NEED_DATA`."""
 
 
 class ClientSession:
@@ -117,12 +109,10 @@ class ClientSession:
         on_request: RequestObserver | None = None,
         watch: SocketWatch | None = None,
     ) -> None:
-        """``access`` says what the client has to do first, if anything. ``watch`` reads from the stream if that is a
-        socket. Without one the conversation reads by itself.
-        """
+        """``access`` is the listener's security, if any. ``watch`` reads a plain socket on the session's behalf."""
         self.peer = peer
         self.answer: AnswerFunction = controller.answer
-        """Answers the requests that come from now on. It may be replaced at any time."""
+        """The function that handles requests. It may be replaced at any time."""
         self._controller = controller
         self._access = access
         self._admission_timeout = limits.admission_timeout
@@ -140,12 +130,12 @@ class ClientSession:
         self._scope = trio.CancelScope()
         self._idle_since = trio.current_time()
         self._session: LimitedSession | None = None
-        """Stands before `answer` if the client has to log in again in time."""
+        """Wraps `answer` if the client must re-authenticate."""
         self._ended: trio.Event | None = None
         self._stopping = False
         self._listening = False
         self._awaited: RequestContext | None = None
-        """The request whose answer the controller still owes."""
+        """The request whose response is awaited."""
         self._turn_ends = 0.0
         """In trio's time."""
         self._watch = watch if isinstance(stream, trio.SocketStream) else None
@@ -161,7 +151,7 @@ class ClientSession:
                     await self._serve(nursery)
                 nursery.cancel_scope.cancel()
         except* PeerGoneError as gone:
-            # In a group, since it may come from the task that sends answers while the next one is awaited.
+            # In a group, since the background sender may raise it.
             logger.info("%s: closed: %s", self.peer, gone.exceptions[0])
         finally:
             await close_stream(self._stream)
@@ -170,12 +160,12 @@ class ClientSession:
 
     @property
     def kind(self) -> ListenerKind:
-        """What the client takes this node for."""
+        """The kind of listener that the client connected to."""
         return self._client.kind
 
     @property
     def is_new(self) -> bool:
-        """Whether the client has neither said who it is nor asked anything."""
+        """Whether the client has neither authenticated nor sent a request."""
         return self._client.principal == ANONYMOUS and self._awaited is None and self._responses.made_none
 
     async def make_room(self, why: str) -> None:
@@ -186,19 +176,19 @@ class ClientSession:
         await self._ended.wait()
 
     def stop(self) -> None:
-        """End as soon as the requests that came are answered."""
+        """Stop after responding to the received requests."""
         self._stopping = True
         if self._listening:
             self._scope.cancel()
 
     def close_if_idle(self, now: float) -> float:
-        """Close the connection if for too long the peer has sent nothing, or has not taken its answers.
+        """Close the connection if the peer has neither sent nor read anything for too long.
 
         Returns when this has to be called again. Both times are trio's.
         """
         sending = self._responses.sending
         if self._awaited is not None and not sending:
-            # The peer waits for an answer, so it is not idle. It still has to take the answers before that one.
+            # A peer that awaits a response is not idle, but must still read the earlier ones.
             self._idle_since = now
         idle_since = max(self._idle_since, self._responses.last_send)
         if now >= idle_since + self._idle_timeout:
@@ -208,7 +198,7 @@ class ClientSession:
             self._scope.cancel()
         return idle_since + self._idle_timeout
 
-    # -- The conversation's own task, which does the waiting
+    # -- The session's task, which does the waiting
 
     async def _serve(self, nursery: trio.Nursery) -> None:
         pause = NEED_DATA if self._access is None else await self._let_in(self._access)
@@ -248,7 +238,7 @@ class ClientSession:
                     self._client = self._client._replace(principal=session.principal)
                     if session.seconds is not None:
                         self._session = LimitedSession(access, self._controller, session)
-                # Requests may have come with the end of the login.
+                # Requests may have arrived with the last SASL message.
                 return _TURN_OVER
         except HandshakeRejectedError as error:
             rejected = error.closed
@@ -297,7 +287,7 @@ class ClientSession:
         return self._handle_requests(context, reply)
 
     async def _spoil(self, context: RequestContext, reply: FaultyResponse) -> _Pause:
-        """Answer as a fault wants it, and go on unless it ends the connection."""
+        """Send a faulty response, and continue unless the fault closes the connection."""
         log = request_log()
         if log is not None:
             log(context, reply)
@@ -328,9 +318,9 @@ class ClientSession:
         return self._handle_requests()
 
     def _handle_requests(self, context: RequestContext | None = None, reply: Reply | None = None) -> _Pause:
-        """Answer the requests that came, until there is a reason to pause; returns the reason.
+        """Handle the buffered requests, and return the reason to pause.
 
-        If the answer to a request had to be awaited, ``context`` is that request and ``reply`` its answer.
+        ``context`` and ``reply`` are a request and its awaited response, if there is one.
         """
         # Every request passes through this loop. Local variables make it faster.
         connection, observe, log = self._connection, self._on_request, request_log()
@@ -373,10 +363,10 @@ class ClientSession:
         logger.error("%s: a request could not be handled", self.peer, exc_info=error)
         return Closed(f"a request could not be handled ({type(error).__name__})")
 
-    # -- The watch, which reads and answers while the conversation's own task sleeps
+    # -- The watch, which serves the socket while the session's task sleeps
 
     async def _sleep(self, watch: SocketWatch) -> _Pause:
-        """Let the watch read and answer until there is a reason to pause; returns the reason."""
+        """Let the watch serve the socket, and return the reason to pause."""
         try:
             watch.watch(self._descriptor, self)
         except OSError:
@@ -398,7 +388,7 @@ class ClientSession:
         self._asleep.unpark()
 
     def read(self, now: float) -> None:
-        """See `Watched`."""
+        """See `WatchedSocket`."""
         try:
             data = os.read(self._descriptor, _RECEIVE_BYTES)
         except BlockingIOError:
@@ -411,8 +401,8 @@ class ClientSession:
             self._wake(pause)
 
     def write(self) -> None:
-        """See `Watched`."""
-        # If `read` has woken the conversation's own task, the answers are sent by that.
+        """See `WatchedSocket`."""
+        # If `read` woke the session's task, that sends the responses.
         if self._listening and not self._responses.write(self._descriptor):
             self._wake(NEED_DATA)
 

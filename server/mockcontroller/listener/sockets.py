@@ -1,9 +1,7 @@
 """Lets one task wait for the bytes of many sockets.
 
-If each connection's own task waited for its socket, the event loop would take several times as long to wake that task
-as it takes to answer the request. So the sockets of all clients that may send something are in one epoll, and the event
-loop waits for that epoll alone. When bytes have come, the sockets are read one after the other, and then their answers
-are sent.
+Waking a task per connection would take several times as long as handling the request. So all sockets share one epoll,
+which the event loop waits for. Ready sockets are read in turn, and then their responses are sent.
 
 This works on Linux only. On other systems there is no `SocketWatch`, and every connection's task reads by itself.
 """
@@ -21,7 +19,7 @@ import trio
 from mockcontroller.logs.formatters import flush_requests
 
 TURN_S = 0.002
-"""For so long one client's requests are handled before others have their turn. No request is interrupted."""
+"""The length of one client's turn. A request is never interrupted."""
 
 
 class WatchedSocket(Protocol):
@@ -31,11 +29,11 @@ class WatchedSocket(Protocol):
     """
 
     def read(self, now: float) -> None:
-        """Read what came, and handle it. ``now`` is trio's time."""
+        """Read and handle the available data. ``now`` is trio's time."""
         ...
 
     def write(self) -> None:
-        """Send the answers."""
+        """Send the responses."""
         ...
 
 
@@ -69,8 +67,8 @@ class SocketWatch:
         with self._epoll as epoll:
             while True:
                 await trio.lowlevel.wait_readable(epoll)
-                # Every socket with bytes has one turn. If that takes long, the first answers are sent before the last
-                # sockets are read.
+                # Each ready socket gets one turn. In a long round, early responses are sent before the last sockets are
+                # read.
                 read: list[WatchedSocket] = []
                 responses_leave = math.inf
                 for descriptor, _ in epoll.poll(0):
@@ -87,7 +85,7 @@ class SocketWatch:
 
 
 def _respond(read: list[WatchedSocket]) -> None:
-    # The log is written first, so that whoever has an answer finds its request there.
+    # Flush the log first, so that a client with a response finds its request there.
     flush_requests()
     for watched in read:
         watched.write()

@@ -10,7 +10,7 @@ from typing import Any, cast
 import trio
 
 _ALERT = bytes.fromhex("15 03 03 00 02 02 50")
-"""What a real node sends to a client that speaks no TLS: fatal, an internal error. OpenSSL would say nothing."""
+"""The alert that a real node sends to a plaintext client: fatal, internal error. OpenSSL would send nothing."""
 _NO_TLS = frozenset({"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "HTTPS_PROXY_REQUEST"})
 
 _REASONS: Mapping[str, str] = {
@@ -20,11 +20,11 @@ _REASONS: Mapping[str, str] = {
     "SSLV3_ALERT_CERTIFICATE_UNKNOWN": "it doesn't accept this listener's certificate",
     "SSLV3_ALERT_BAD_CERTIFICATE": "it doesn't accept this listener's certificate",
 }
-"""In place of OpenSSL's own words, by its names."""
+"""Clearer messages, by OpenSSL's reason name."""
 
 
 class HandshakeError(Exception):
-    """There is no secure connection with this client. ``by_peer`` says that it left without a reason."""
+    """The TLS handshake failed. ``by_peer`` is set if the client disconnected without a reason."""
 
     def __init__(self, reason: str, *, by_peer: bool = False) -> None:
         super().__init__(reason)
@@ -34,7 +34,7 @@ class HandshakeError(Exception):
 async def with_tls(stream: trio.abc.Stream, context: ssl.SSLContext) -> trio.SSLStream[trio.abc.Stream]:
     """The stream after the handshake. Raises `HandshakeError`."""
     seen, paced = _Witness(context), _Paced(stream)
-    # Kafka's messages tell their length, so it doesn't matter if a peer ends without the goodbye of TLS.
+    # Kafka frames carry their length, so a missing close_notify is harmless.
     secured = trio.SSLStream[trio.abc.Stream](
         paced, cast("ssl.SSLContext", seen), server_side=True, https_compatible=True
     )
@@ -44,11 +44,11 @@ async def with_tls(stream: trio.abc.Stream, context: ssl.SSLContext) -> trio.SSL
     except trio.BrokenResourceError as error:
         cause = error.__cause__
         if not isinstance(cause, ssl.SSLError) or isinstance(cause, ssl.SSLEOFError):
-            # Some clients say nothing when they refuse a certificate. Others only try whether the port is open.
+            # Some clients reject a certificate silently. Others only probe the port.
             has_begun = seen.made is not None and bool(seen.made.shared_ciphers())
             reason = "it disconnected during the TLS handshake; it may not trust this listener's certificate"
             raise HandshakeError(reason, by_peer=not has_begun) from None
-        # Trio doesn't send the alert that OpenSSL has written. Without it a client can't tell why it is refused.
+        # Trio does not send OpenSSL's alert, which the client needs to see why it was rejected.
         alert = seen.outgoing.read()
         speaks_tls = bool(alert) or cause.reason not in _NO_TLS
         with contextlib.suppress(trio.BrokenResourceError, trio.ClosedResourceError):
@@ -95,7 +95,7 @@ class _Paced(trio.abc.Stream):
 
 
 class _Witness:
-    """Stands in for a context, and keeps what it has made: a TLS connection, and the bytes that this wants to send."""
+    """Wraps an SSL context to keep the TLS object and its outgoing buffer."""
 
     def __init__(self, context: ssl.SSLContext) -> None:
         self._context = context

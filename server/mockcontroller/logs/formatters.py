@@ -4,8 +4,7 @@ The log uses the standard library's ``logging``, with loggers named ``mockcontro
 A program that embeds the mock configures these loggers as it likes.
 
 A client can't break a line of text, since control characters are escaped. Only a traceback has lines of its own, after
-that of its error. Values of configs and credentials are never logged. If nobody reads the log, the server goes on
-all the same.
+that of its error. Values of configs and credentials are never logged. An unread log never blocks the server.
 """
 
 from __future__ import annotations
@@ -33,15 +32,15 @@ Its level is INFO, and DEBUG for the polling of nodes.
 """
 
 _SHOWN_CHARACTERS = 120
-"""So much is shown of a text that a client chose, such as its client id, which may have 32,767 characters."""
+"""The length at which client-supplied text is truncated. A client id may have 32,767 characters."""
 
 _RESET, _DIM, _RED, _GREEN, _YELLOW = "\x1b[0m", "\x1b[2m", "\x1b[31m", "\x1b[32m", "\x1b[33m"
 
 
 def request_log() -> Callable[[RequestContext, Reply], None] | None:
-    """A function that logs a request and its answer, or ``None`` if requests are not logged.
+    """A function that logs a request and its response, or ``None`` if requests are not logged.
 
-    The caller gets it anew for each burst of requests, and calls ``flush_requests`` after the burst. Until then the
+    The caller gets it again for each burst of requests, and calls ``flush_requests`` after the burst. Until then the
     lines may be kept in memory, but they are always written before any other line of the log.
     """
     if not request_logger.isEnabledFor(logging.INFO):
@@ -80,7 +79,7 @@ _package = logging.getLogger("mockcontroller")
 
 
 class _Line:
-    """The text of a request line, which is made only if a handler asks for it."""
+    """A request line, formatted lazily."""
 
     def __init__(self, context: RequestContext, reply: Reply) -> None:
         self._context = context
@@ -91,7 +90,7 @@ class _Line:
 
 
 def _request_text(context: RequestContext, reply: Reply, outcome: str) -> str:
-    """Who asks, the client id (``-`` for null), the API, its version, the outcome, and the records written."""
+    """The peer, the client id (``-`` for null), the API, its version, the outcome, and the records written."""
     header, client = context.request.header, context.client
     name, version = context.request.body.NAME, header.request_api_version
     requested = _requested(client.peer, client.principal, header.client_id, name, version)
@@ -118,9 +117,7 @@ def escape(text: str) -> str:
 
 
 def quote(text: str) -> str:
-    """The text as one word of a line. It is quoted if it is empty, has blanks or quotes, or looks like the sign for
-    null.
-    """
+    """The text as one field of a line, quoted if it is empty, has spaces or quotes, or looks like null."""
     shown = text if len(text) <= _SHOWN_CHARACTERS else text[:_SHOWN_CHARACTERS] + "…"
     if not shown or shown == "-" or any(sign in ' "\\' for sign in shown) or not shown.isprintable():
         return '"' + escape(shown.replace("\\", "\\\\").replace('"', '\\"')) + '"'
@@ -202,7 +199,7 @@ class _Formatter(logging.Formatter):
 
 class TextFormatter(_Formatter):
     """A request is ``2026-01-31T12:00:00.000Z peer client-id API version outcome records``, and the peer is
-    ``User:alice@127.0.0.1:40123`` if it is known who that is. Other lines have the time, a level and a message.
+    ``User:alice@127.0.0.1:40123`` if it is authenticated. Other lines have the time, a level and a message.
     """
 
     def __init__(self, *, colour: bool = False) -> None:
@@ -264,7 +261,7 @@ class JsonFormatter(_Formatter):
 
 
 _MOST_HELD = 512
-"""At most so many request lines are kept, to be written together."""
+"""The most request lines that are buffered."""
 
 
 class _Lines(logging.StreamHandler["TextIO | Output"]):
@@ -299,7 +296,7 @@ class _Lines(logging.StreamHandler["TextIO | Output"]):
             try:
                 self.stream.write("\n".join(held) + "\n")
             except (OSError, ValueError):
-                # Nobody reads the log any more. The logging library ignores that as well, as `configure` tells it to.
+                # The log's reader is gone. `configure` makes the logging library ignore that too.
                 return
         with contextlib.suppress(OSError, ValueError):
             super().flush()
@@ -331,7 +328,7 @@ def configure(
     _root.handlers[:] = [_Lines(open_nonblocking(stream, left_out), formatter)]
     _root.setLevel(logging.WARNING)
     _package.setLevel(level)
-    # Otherwise the logging library prints a traceback when nobody reads the log any more.
+    # Otherwise the logging library prints a traceback when the log's reader is gone.
     logging.raiseExceptions = False
 
 

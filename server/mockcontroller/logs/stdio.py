@@ -1,9 +1,8 @@
 """The standard streams of a process whose reader may be slow, may never read, or may be missing.
 
-A pipe that nobody reads is full after 64 KB, and a terminal takes nothing while its user has paused it. Who writes then
-waits until somebody reads. For the event loop that would be the end: no client is answered, and no signal heard.
-So `Output` writes only what there is room for. The rest waits in memory, where a thread of its own writes it as soon as
-there is room again. When too much waits, lines are left out, and a line in their place says how many.
+Writing to a full pipe or a paused terminal would block the event loop, with all clients and signals. So `Output` writes
+only what fits, and a thread writes the rest later. If too much is buffered, lines are dropped and a line reports how
+many.
 """
 
 from __future__ import annotations
@@ -21,10 +20,10 @@ from threading import Lock, Thread
 from typing import TextIO
 
 _MOST_WAITING = 4_194_304
-"""At most so many bytes wait for a reader. They have the lines of some 50,000 requests."""
+"""The buffer limit: the lines of about 50,000 requests."""
 
 _PATIENCE_S = 0.5
-"""How long the process waits at its end for a reader who takes nothing."""
+"""How long an exiting process waits for a stalled reader."""
 
 
 def open_missing() -> None:
@@ -40,7 +39,7 @@ def open_missing() -> None:
 
 
 def print_line(line: str) -> None:
-    """Print a line on stdout. Nobody has to listen there."""
+    """Print a line on stdout, which may have no reader."""
     try:
         stream = open_nonblocking(sys.stdout)
         stream.write(line + "\n")
@@ -53,7 +52,7 @@ def print_line(line: str) -> None:
 def open_nonblocking(stream: TextIO, left_out: Callable[[int], str] = lambda _: "") -> TextIO | Output:
     """An `Output` that writes to the stream and never waits for a reader. A file has no reader, and is returned itself.
 
-    ``left_out`` makes the line that says how many lines are missing.
+    ``left_out`` builds the line that reports dropped lines.
     """
     try:
         mode = os.fstat(stream.fileno()).st_mode
@@ -65,7 +64,7 @@ def open_nonblocking(stream: TextIO, left_out: Callable[[int], str] = lambda _: 
 
 
 class Output:
-    """Lines for whoever reads a pipe, a terminal or a socket."""
+    """Non-blocking output to a pipe, a terminal or a socket."""
 
     def __init__(self, stream: TextIO, left_out: Callable[[int], str], *, most_waiting: int = _MOST_WAITING) -> None:
         """`open_nonblocking` explains ``left_out``. At most ``most_waiting`` bytes wait for the reader."""
@@ -81,7 +80,7 @@ class Output:
         atexit.register(self.finish)
 
     def write(self, text: str) -> None:
-        """Write whole lines. Raises OSError if nobody can read them any more."""
+        """Write whole lines. Raises OSError if the reader is gone."""
         data = text.encode(self._encoding, "backslashreplace")
         with self._lock:
             if not self._waiting and not self._left_out:
@@ -104,7 +103,7 @@ class Output:
         """Nothing to do: what can be written is written already."""
 
     def finish(self) -> None:
-        """Wait until everything is written, or until nobody reads any more."""
+        """Wait until everything is written or the reader stalls."""
         while (writer := self._writer) is not None:
             before = len(self._waiting)
             writer.join(_PATIENCE_S)
@@ -118,10 +117,10 @@ class Output:
                 select.select((), (self._descriptor,), ())
                 written = os.write(self._descriptor, piece)
             except BlockingIOError:
-                # Another process took the room.
+                # Another process filled the pipe.
                 written = 0
             except OSError:
-                # Nobody can read it any more.
+                # The reader is gone.
                 written = len(self._waiting)
             with self._lock:
                 del self._waiting[:written]
@@ -137,10 +136,10 @@ class Output:
 
 
 def _without_waiting_by(descriptor: int) -> Callable[[bytes], int]:
-    """A function that writes as much as there is room for, and returns how many bytes that was.
+    """A function that writes as much as fits, and returns the byte count.
 
-    It may raise BlockingIOError if there is no room. The descriptor itself isn't made non-blocking, because that would
-    also change it for other processes that share it.
+    It may raise BlockingIOError if nothing fits. The descriptor itself isn't made non-blocking, because that would also
+    change it for other processes that share it.
     """
     if stat.S_ISSOCK(os.fstat(descriptor).st_mode):
         return partial(_send, socket.socket(fileno=os.dup(descriptor)))

@@ -1,1 +1,1 @@
-"""What the log says: its records, and the image that they make."""
+"""The metadata log, and the image that its records build."""

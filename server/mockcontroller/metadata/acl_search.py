@@ -12,7 +12,7 @@ from mockcontroller.metadata.acls import WILDCARD, Acl, AclPattern, Acls
 
 
 class AclFilter(NamedTuple):
-    """What DescribeAcls and DeleteAcls look for. ``None`` and ANY match everything, and UNKNOWN matches nothing.
+    """The filter of DescribeAcls and DeleteAcls. ``None`` and ANY match everything, and UNKNOWN matches nothing.
 
     MATCH finds the patterns that are about the resource of that name: its own, prefixes of it, and ``*``.
     """
@@ -70,4 +70,4 @@ class AclSearch:
 
 
 _ANYTHING = (None, AclResourceType.ANY)
-"""What a filter says where it names nothing; ANY has the same number everywhere."""
+"""The wildcard values of a filter. ANY has the same code in every field."""

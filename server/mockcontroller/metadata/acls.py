@@ -1,8 +1,7 @@
 """The ACLs that the log has.
 
-AccessControlEntryRecord (key 18) adds one, and RemoveAccessControlEntryRecord (key 19) takes it away. Codes are kept as
-they are in the record, even if no release knows them. So a snapshot says the same as the log. An ACL that is not
-understood matches nothing.
+AccessControlEntryRecord (18) adds one, and RemoveAccessControlEntryRecord (19) removes it. Unknown codes are kept, so
+that a snapshot equals the log, but match nothing.
 """
 
 from __future__ import annotations
@@ -48,12 +47,12 @@ Caller = tuple[str, str]
 
 
 def is_range(host: str) -> bool:
-    """Whether an ACL's host is meant as a range, a right one or not."""
+    """Whether an ACL's host has the form of a range, valid or not."""
     return "/" in host
 
 
 class Acl(NamedTuple):
-    """``principal`` is a text like ``User:alice``.
+    """``principal`` is a string such as ``User:alice``.
 
     ``host`` is an address, ``*``, or (from 4.4 on) a range like ``10.0.0.0/8``.
     """
@@ -71,7 +70,7 @@ class Acl(NamedTuple):
 
     @classmethod
     def of(cls, record: AccessControlEntryRecord) -> Acl:
-        """What the record says."""
+        """Convert from the record."""
         return cls(
             AclPattern(record.resource_type, record.resource_name, record.pattern_type),
             record.principal,
@@ -81,7 +80,7 @@ class Acl(NamedTuple):
         )
 
     def record(self, acl_id: uuid.UUID) -> AccessControlEntryRecord:
-        """The record that says this."""
+        """Convert to a record."""
         return messages.AccessControlEntryRecord(
             id=acl_id,
             resource_type=self.pattern.resource_type,

@@ -1,8 +1,7 @@
 """Leaves out the addresses of nodes when the metadata of another cluster is copied for a rehearsal.
 
-A client goes on using the addresses that it was told, even when the rehearsal is over. If one of them came from the
-copied metadata, the client would change the real cluster. So no image of a rehearsal has such an address, and no log or
-snapshot that is written from it.
+A client keeps advertised addresses even after the rehearsal, and with a copied one it would change the real cluster. So
+no image, log or snapshot of a rehearsal has such an address.
 """
 
 from __future__ import annotations
@@ -10,15 +9,13 @@ from __future__ import annotations
 from typing import Protocol, runtime_checkable
 
 LEFT_OUT_HOST = "copied-cluster.invalid"
-"""Stands for the host of such a node, until it registers here. Names that end in ``.invalid`` are never resolved (RFC
-6761).
-"""
+"""The host of a copied node until it registers. Names under ``.invalid`` never resolve (RFC 6761)."""
 LEFT_OUT_PORT = 1
 
 
 @runtime_checkable
 class HoldsAddresses(Protocol):
-    """A part of the image that says where nodes are."""
+    """An image section that holds node addresses."""
 
     def leave_addresses_out(self) -> None:
         """Forget where the nodes are."""

@@ -1,4 +1,4 @@
-"""What a log begins with: the records of a leader's first batch, of the first boot, and of a registration.
+"""Bootstrap records: a leader's first batch, the initial features, and a controller registration.
 
 Their form and order are those of real Kafka 4.2.1 and 4.4.0 (kafka-behaviour, §7). Levels below 13 were measured too.
 """
@@ -34,7 +34,7 @@ DEFAULT_MIN_INSYNC_REPLICAS = "1"
 
 
 def leader_change(leader_id: int, voters: Iterable[Voter]) -> LeaderChangeMessage:
-    """The first record of an epoch. It says that every voter granted its vote."""
+    """The first record of an epoch, with the votes of all voters."""
     ids = [voter.voter_id for voter in voters]
     return LeaderChangeMessage(
         leader_id=leader_id,
@@ -81,7 +81,7 @@ def registration_record(
     features: Mapping[str, tuple[int, int]],
     endpoints: Iterable[Endpoint],
 ) -> RegisterControllerRecord:
-    """What a controller with these feature ranges registers when these are its controller listeners."""
+    """The registration of a controller with these feature ranges and endpoints."""
     return ControllerRegistration(
         controller_id,
         incarnation_id,

@@ -1,4 +1,4 @@
-"""Registrations of brokers: what RegisterBrokerRecord (key 0) says, and what later records changed of it.
+"""Broker registrations: RegisterBrokerRecord (0) and later changes.
 
 Changes come as BrokerRegistrationChangeRecord (17) and, in logs of old releases, as FenceBrokerRecord (7) and
 UnfenceBrokerRecord (8). UnregisterBrokerRecord (1) takes a registration away. As in Kafka, only those fields are kept
@@ -32,9 +32,7 @@ _NAMESPACE_OF_MOCKS = uuid.UUID("9b4ea1b7-6d59-4f0c-8f0a-1c7f3f1d3c52")
 
 @cache
 def own_incarnation(broker_id: int) -> uuid.UUID:
-    """The incarnation id by which a node of a mock registers as a broker. It is always the same, so that a mock knows
-    what an earlier one left behind.
-    """
+    """The incarnation id of a mock node's broker. It is fixed, so that a mock recognizes an earlier one's."""
     return uuid.uuid5(_NAMESPACE_OF_MOCKS, str(broker_id))
 
 
@@ -42,9 +40,8 @@ class BrokerRegistration(NamedTuple):
     """One registration.
 
     * ``epoch`` is the offset of the record that began it. If the same incarnation changes it, the epoch stays.
-    * ``cordoned_log_dirs`` is ``None`` if the broker did not say.
-    * ``static_configs`` are names and values as the broker told them (draft KIP). The value of a sensitive one is
-      ``None``. They are empty if it told none.
+    * ``cordoned_log_dirs`` is ``None`` if the broker did not report them.
+    * ``static_configs`` are the reported names and values (draft KIP), with ``None`` for sensitive values.
     """
 
     broker_id: int
@@ -71,7 +68,7 @@ class BrokerRegistration(NamedTuple):
 
     @classmethod
     def of(cls, record: RegisterBrokerRecord) -> BrokerRegistration:
-        """What the record says."""
+        """Convert from the record."""
         cordoned = record.cordoned_log_dirs
         return cls(
             record.broker_id,
@@ -92,7 +89,7 @@ class BrokerRegistration(NamedTuple):
         )
 
     def record(self, metadata_version: int) -> RegisterBrokerRecord:
-        """The record that says this.
+        """Convert to a record.
 
         As in Kafka's snapshots, it has no fields that its version at this metadata.version lacks. With static configs
         it is the overlay's class, which has the same fields and more.
@@ -164,8 +161,7 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
     def record_offset(self, broker_id: int) -> int:
         """The offset of the broker's latest RegisterBrokerRecord. A broker that has read that far has caught up.
 
-        Snapshots do not tell it. After one was read, it is the record's offset in the snapshot. Raises ``KeyError`` if
-        the broker isn't registered.
+        After loading a snapshot it is the record's offset in the snapshot. Raises ``KeyError`` for an unknown broker.
         """
         return self._offsets[broker_id]
 
@@ -205,7 +201,7 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
         self._set_fenced(record.id, record.epoch, fenced=False)
 
     def leave_addresses_out(self) -> None:
-        """See ``addresses_left_out``."""
+        """See ``address_redaction``."""
         for broker in self._by_id.values():
             endpoints = tuple(endpoint.without_address() for endpoint in broker.endpoints)
             self._by_id[broker.broker_id] = broker._replace(endpoints=endpoints)

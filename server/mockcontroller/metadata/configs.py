@@ -12,7 +12,7 @@ from mockcontroller.metadata.shared_dict import SharedDict
 
 
 class Resource(NamedTuple):
-    """What a config belongs to; the empty name is the default of all brokers."""
+    """A config resource. The broker with the empty name is the cluster default."""
 
     type: int
     name: str

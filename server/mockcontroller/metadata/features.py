@@ -73,7 +73,7 @@ class FinalizedFeatures(ImageSection, Mapping[str, int]):
         return clone
 
     def records(self, metadata_version: int) -> Iterator[FeatureLevelRecord | ZkMigrationStateRecord]:
-        """metadata.version first, since it says how to read the rest."""
+        """metadata.version first, since it determines how to read the rest."""
         names = sorted(self._levels, key=lambda name: (name != METADATA_VERSION, name))
         yield from (FeatureLevelRecord(name=name, feature_level=self._levels[name]) for name in names)
         if self.is_migrating:

@@ -1,7 +1,7 @@
-"""The image: everything that the log says up to an offset.
+"""The metadata image: the state of the log up to an offset.
 
-To replay a record is to change the image as the record says. Equal logs make equal images. A record that no part can
-replay is an error, because an image that skipped it would be wrong, and nobody would notice.
+Equal logs build equal images. A record that no section can replay is an error, since skipping it would silently corrupt
+the image.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ class Image:
     __hash__ = None  # type: ignore[assignment]
 
     def same_content(self, other: Image) -> bool:
-        """Whether both images say the same, wherever their logs say it."""
+        """Whether both images have the same content, regardless of offsets."""
         return all(getattr(self, name) == getattr(other, name) for name in _PARTS)
 
     def clone(self) -> Image:
@@ -105,7 +105,7 @@ class Image:
     def records(self) -> Iterator[Message]:
         """The data records of a snapshot of this image.
 
-        ``record_versions`` says in which version each is written. No record has more than its version can hold.
+        ``record_versions`` has the version of each. No record has more than its version can hold.
         """
         level = self.features.metadata_version or 0
         for name in _OF_DATA_RECORDS:
@@ -126,7 +126,7 @@ class Image:
 
     @property
     def in_transaction(self) -> bool:
-        """Whether a metadata transaction has begun and not ended: what came since may be taken back."""
+        """Whether a metadata transaction is open, so that its records may still be aborted."""
         return self._before_transaction is not None
 
     def begin_transaction(self) -> None:
@@ -134,7 +134,7 @@ class Image:
         self._before_transaction = self.clone()
 
     def end_transaction(self) -> None:
-        """Replay the record. What came in the transaction stays."""
+        """Replay the record, which commits the transaction."""
         self._before_transaction = None
 
     def abort_transaction(self) -> None:
@@ -146,7 +146,7 @@ class Image:
         self._before_transaction = None
 
     def leave_addresses_out(self) -> None:
-        """Forget the addresses of the nodes that the log names: see ``addresses_left_out``."""
+        """Forget the addresses of the nodes that the log names: see ``address_redaction``."""
         for name in _PARTS:
             part = getattr(self, name)
             if isinstance(part, HoldsAddresses):
@@ -161,7 +161,7 @@ class Image:
 
 _PARTS: Mapping[str, type[ImageSection]] = get_type_hints(Image)
 _OF_DATA_RECORDS = tuple(name for name in _PARTS if name != "quorum")
-"""The parts that data records make. Control records stand apart in a snapshot, and no transaction takes them back."""
+"""The sections built from data records. Control records are separate in a snapshot, and never aborted."""
 
 # By name, not by class: an overlay's records have classes of their own.
 _BY_PART: Mapping[str, tuple[str, Callable[[Any, Any], object]]] = {

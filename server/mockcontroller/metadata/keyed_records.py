@@ -45,7 +45,7 @@ def _holds_structs(value: object) -> bool:
 
 
 class LatestRecordByKey(ImageSection, Mapping[Hashable, Message]):
-    """Records by key, in the order in which the keys came."""
+    """Records by key, in insertion order."""
 
     def __init__(self, by_key: Mapping[Hashable, Message] | None = None) -> None:
         self._by_key = dict(by_key or {})
@@ -62,14 +62,14 @@ class LatestRecordByKey(ImageSection, Mapping[Hashable, Message]):
     @staticmethod
     @abstractmethod
     def key(record: Any) -> Hashable:
-        """The key of a record. A later record with the same key replaces this one, or takes it away."""
+        """The key of a record. A later record with the same key replaces or removes it."""
 
     def keep(self, record: Message) -> None:
         """Replay the record, which replaces the one before."""
         self._by_key[self.key(record)] = drop_unknown_tags(record)
 
     def drop(self, record: Message) -> None:
-        """Replay the record, which takes away the one before, if there is one."""
+        """Replay the record, which removes the previous one, if any."""
         self._by_key.pop(self.key(record), None)
 
     def clone(self) -> Self:

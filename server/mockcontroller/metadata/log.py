@@ -67,7 +67,7 @@ class Batch(NamedTuple):
 
     def encoded(self, codec: SchemaSet) -> bytes:
         """The batch in Kafka's form, as it is on a disk and on the wire."""
-        # Imported here, because a log that nobody fetches and no disk has is never encoded.
+        # Imported lazily, because an in-memory log without followers is never encoded.
         from kafkaproto.records.entries import control_batch, metadata_batch
 
         if self.control:
@@ -88,9 +88,7 @@ class EpochOffset(NamedTuple):
 
 
 class InMemoryLog:
-    """A log that lives as long as the process. What came before ``start_offset`` is only in an image, and ended in
-    ``start_epoch``.
-    """
+    """An in-memory log. The records before ``start_offset`` exist only in an image, and ended in ``start_epoch``."""
 
     def __init__(self, start_offset: int = 0, start_epoch: int = 0) -> None:
         self.start_offset = start_offset
@@ -119,7 +117,7 @@ class InMemoryLog:
         return len(self._batches)
 
     def append(self, draft: PendingBatch, *, epoch: int, timestamp: int) -> Batch:
-        """Add one batch at the end. Raises ``ValueError`` if it is empty, since no reader could tell its offsets."""
+        """Append a batch. Raises ``ValueError`` if it is empty, since it would have no offsets."""
         if not draft.records:
             raise ValueError("a batch must hold a record")
         batch = Batch(self.end_offset, epoch, timestamp, draft.control, draft.records)
@@ -162,12 +160,12 @@ class InMemoryLog:
         return made
 
     def keep_vote(self, epoch: int, voter_id: int, directory_id: uuid.UUID) -> None:
-        """Keep that this candidate has the node's vote as long as the log is kept. Raises ``OSError``."""
+        """Persist the node's vote. Raises ``OSError``."""
 
     # -- What nodes that fetch are sent
 
     def begins_after(self, offset: int, epoch: int) -> bool:
-        """Whether what a node has that is there, in its log or in time, ended before this log begins."""
+        """Whether a follower at this offset and epoch is before the start of this log."""
         return offset < self.start_offset or (self.start_offset > 0 and epoch < self._begins[0].epoch)
 
     def end_of_epoch(self, epoch: int) -> EpochOffset:

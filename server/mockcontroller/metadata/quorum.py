@@ -1,4 +1,4 @@
-"""The raft quorum as the control records of the log tell it: leader, kraft.version and voters (KIP-853).
+"""The quorum state from the log's control records: leader, kraft.version and voters (KIP-853).
 
 Raft acts on the latest VotersRecord in the log, whether it is committed or not.
 """
@@ -27,7 +27,7 @@ class Voter(NamedTuple):
 
     @classmethod
     def of(cls, voter: RecordVoter) -> Voter:
-        """What one entry of a VotersRecord says."""
+        """Convert from an entry of a VotersRecord."""
         feature = voter.kraft_version_feature
         return cls(
             voter.voter_id,
@@ -37,7 +37,7 @@ class Voter(NamedTuple):
         )
 
     def entry(self) -> RecordVoter:
-        """The entry of a VotersRecord that says this."""
+        """Convert to an entry of a VotersRecord."""
         lowest, highest = self.kraft_versions
         return RecordVoter(
             voter_id=self.voter_id,
@@ -75,7 +75,7 @@ class QuorumState(PlainSection):
         self.recorded_voters = (voter,) if self.recorded_voters else ()
 
     def leave_addresses_out(self) -> None:
-        """See ``addresses_left_out``."""
+        """See ``address_redaction``."""
         self.recorded_voters = tuple(
             voter._replace(endpoints=tuple((name, LEFT_OUT_HOST, LEFT_OUT_PORT) for name, *_ in voter.endpoints))
             for voter in self.recorded_voters

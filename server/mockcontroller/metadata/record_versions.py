@@ -19,7 +19,7 @@ from kafkaproto.protocol.levels import (
 
 STATIC_CONFIGS_VERSION = 5
 """The version of RegisterBrokerRecord that has static configs, by the draft KIP. No release of Kafka reads it, and no
-metadata.version asks for it.
+metadata.version requires it.
 """
 
 _PARTITION = ((ELIGIBLE_LEADER_REPLICAS_LEVEL, 2), (DIRECTORY_ASSIGNMENT_LEVEL, 1))

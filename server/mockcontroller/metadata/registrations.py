@@ -1,7 +1,7 @@
 """Registrations of controllers, and the one place that reads the decommission marker.
 
-A registration is what the latest RegisterControllerRecord (key 27) of an id says, until an UnregisterControllerRecord
-(key 29) takes it away. As in Kafka, unknown tags of a record are not kept.
+A registration is an id's latest RegisterControllerRecord (27), until an UnregisterControllerRecord (29) removes it. As
+in Kafka, unknown tags are dropped.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class Endpoint(NamedTuple):
 
 
 class FeatureRange(NamedTuple):
-    """The levels of one feature that a node says it can run, both inclusive."""
+    """The inclusive range of levels that a node supports for a feature."""
 
     name: str
     lowest: int
@@ -52,7 +52,7 @@ class ControllerRegistration(NamedTuple):
 
     @classmethod
     def of(cls, record: RegisterControllerRecord) -> ControllerRegistration:
-        """What the record says."""
+        """Convert from the record."""
         return cls(
             record.controller_id,
             record.incarnation_id,
@@ -65,7 +65,7 @@ class ControllerRegistration(NamedTuple):
         )
 
     def record(self) -> RegisterControllerRecord:
-        """The record that says this. It is equal to the one that the registration came from."""
+        """Convert to a record, equal to the original one."""
         return RegisterControllerRecord(
             controller_id=self.controller_id,
             incarnation_id=self.incarnation_id,
@@ -116,10 +116,10 @@ class Registrations(ImageSection, Mapping[int, ControllerRegistration]):
         return len(self._by_id)
 
     def counts_for_upgrades(self, controller_id: int) -> bool:
-        """Whether feature decisions must ask this controller: it is registered and not decommissioned.
+        """Whether feature decisions must consider this controller: it is registered and not decommissioned.
 
-        Every decision asks here, so a marked controller is the same to all of them as an absent one. Nothing else
-        may look at the marker, except the call that sets it.
+        All decisions use this, so a marked controller equals an absent one. Only the code that sets the marker also
+        reads it.
         """
         registration = self._by_id.get(controller_id)
         return registration is not None and not registration.decommissioned
@@ -133,7 +133,7 @@ class Registrations(ImageSection, Mapping[int, ControllerRegistration]):
         self._by_id.pop(record.controller_id, None)
 
     def leave_addresses_out(self) -> None:
-        """See ``addresses_left_out``."""
+        """See ``address_redaction``."""
         for registration in self._by_id.values():
             endpoints = tuple(endpoint.without_address() for endpoint in registration.endpoints)
             self._by_id[registration.controller_id] = registration._replace(endpoints=endpoints)

@@ -1,4 +1,4 @@
-"""What each part of the image can do, whatever it holds."""
+"""The interface of an image section."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from kafkaproto.messages.base import Message
 
 
 class ImageSection(ABC):
-    """What the log says about one subject. Two parts are equal if they say the same, wherever their logs say it."""
+    """One subject of the metadata. Sections are equal if their content is, regardless of offsets."""
 
     __slots__ = ()
 

@@ -1,7 +1,7 @@
 """Topics and their partitions.
 
 They come from TopicRecord (2), PartitionRecord (3), PartitionChangeRecord (5), RemoveTopicRecord (9) and ClearElrRecord
-(28). ``decisions/partition_rules`` says how they change.
+(28). ``decisions.partitions`` decides their changes.
 """
 
 from __future__ import annotations

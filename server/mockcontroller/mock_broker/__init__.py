@@ -2,9 +2,8 @@
 
 It is a client of controllers, mock or real, and knows nothing of the mock controller. These are its modules:
 
-* ``settings`` says what the broker is.
-* ``registration`` makes the request that tells a controller so.
+* ``settings`` holds the broker's configuration.
+* ``registration`` builds its BrokerRegistration request.
 * ``active_controller`` finds the controller to talk to.
 * ``lifecycle`` does one thing after the other, from registration to shutdown.
-* ``command`` is ``mock-broker``.
 """

@@ -1,7 +1,7 @@
 """The connection to the active controller. When that is not active any more, another one is looked for.
 
-Any controller's answer to DescribeCluster names the active one (KIP-919). There is no such answer below
-metadata.version 3.7-IV0, and for a client that has no right to ask. Then the addresses given are tried in turn.
+DescribeCluster at any controller names the active one (KIP-919). Below metadata.version 3.7-IV0, or without permission,
+the given addresses are tried in turn.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ class BrokerConnection(Connection):
         return min(version, highest)
 
     async def metadata_version(self) -> int:
-        """The finalized level, as the controller tells it, or 0 if it does not."""
+        """The finalized level that the controller reports, or 0."""
         level = self.versions.finalized_features.get(METADATA_VERSION, 0)
         if 0 < level < CORDONED_LOG_DIRS_LEVEL:
             # It may have risen since. Once it is at that level, the exact one doesn't matter here.
@@ -89,10 +89,10 @@ class ActiveController:
         self._mocks_only = mocks_only
         self._connection: BrokerConnection | None = None
         self.trouble = ""
-        """Why there is no answer, while there is none."""
+        """The current reason for getting no response."""
 
     def note(self, trouble: str) -> None:
-        """Log why there is no answer, unless that was noted last."""
+        """Log that reason, unless it is a repeat."""
         if trouble != self.trouble:
             logger.warning("%s; looking for the active controller", trouble)
             self.trouble = trouble
@@ -112,7 +112,7 @@ class ActiveController:
         if self._connection is not None:
             await self._connection.aclose()
             self._connection = None
-            # If no controller says which one is active, the next address is tried.
+            # If no controller names the active one, the next address is tried.
             self._controllers.append(self._controllers.pop(0))
 
     async def _find(self) -> Address:

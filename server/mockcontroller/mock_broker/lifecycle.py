@@ -1,14 +1,14 @@
 """The life of a broker, which is that of a real one (kafka-behaviour, §8):
 
 1. It registers once.
-2. It heartbeats, and asks to stay fenced, until the controller says that it has caught up.
+2. It sends heartbeats and stays fenced until the controller reports that it has caught up.
 3. It asks to be unfenced, and then heartbeats each broker.heartbeat.interval.ms.
-4. When it is stopped, it asks to be let go.
+4. When stopped, it requests a controlled shutdown.
 
 From metadata.version 30 on, which it learns from ApiVersions, each heartbeat has its cordoned log directories. A broker
-that was unregistered goes on with heartbeats, which are refused, and does not register again.
+that was unregistered keeps sending heartbeats, which are rejected, and does not register again.
 
-Unlike a real broker it reads no metadata. The offset that it says it has read is that of its own registration.
+Unlike a real broker it reads no metadata, and reports the offset of its own registration.
 """
 
 from __future__ import annotations
@@ -48,12 +48,12 @@ R = TypeVar("R", BrokerRegistrationResponse, BrokerHeartbeatResponse)
 _RETRY_BACKOFF_S = 0.1
 _RETRY_BACKOFF_MAX_S = 1.0
 _CORDONED_SINCE = 2
-"""The version of BrokerHeartbeat that tells cordoned log directories."""
+"""The version of BrokerHeartbeat that reports cordoned log directories."""
 _STALE = int(ErrorCode.STALE_BROKER_EPOCH)
 
 
 class RegistrationError(Exception):
-    """The broker is not registered and gives up; the text says why."""
+    """Registration failed permanently."""
 
 
 class ShutdownResult(Enum):
@@ -67,10 +67,10 @@ class ShutdownResult(Enum):
 
 @dataclass(frozen=True, slots=True)
 class ReadyInfo:
-    """What is known of a broker that is ready.
+    """The fields of the broker's ready line.
 
     ``state`` is ``unfenced``, or ``registered`` if the broker is to stay fenced. ``static_configs`` is how many it
-    told, or ``None`` if the version of the request has none.
+    reported, or ``None`` if the version of the request has none.
     """
 
     state: str
@@ -227,7 +227,7 @@ class MockBroker:
             self._on_ready(replace(registered, state="unfenced") if unfenced else registered)
 
     async def _heartbeat(self, ready: ReadyInfo, *, want_fence: bool, leave: bool) -> BrokerHeartbeatResponse | None:
-        """The answer. ``None`` if the heartbeat was refused, which is logged."""
+        """The response, or ``None`` if the heartbeat was rejected, which is logged."""
 
         async def request(connection: BrokerConnection) -> BrokerHeartbeatRequest:
             return BrokerHeartbeatRequest(
@@ -259,7 +259,7 @@ class MockBroker:
         return None if code else response
 
     async def _cordoned(self, connection: BrokerConnection) -> list[uuid.UUID] | None:
-        """The cordoned log directories. Like a real broker, it also tells if there are none.
+        """The cordoned log directories. Like a real broker, it reports an empty list too.
 
         ``None`` below the metadata.version that has them (KIP-1066).
         """
@@ -274,7 +274,7 @@ class MockBroker:
     async def _ask(
         self, make: Callable[[BrokerConnection], Awaitable[Message]], expected: type[R]
     ) -> tuple[BrokerConnection, R]:
-        """Ask the active controller, whichever that is, until it answers.
+        """Send a request to the active controller, retrying until it responds.
 
         Raises only a ``ClientError`` that another try would not help.
         """

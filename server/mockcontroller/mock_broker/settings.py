@@ -1,4 +1,4 @@
-"""What a mock broker is, from the options of the command, and from a ``server.properties`` if there is one.
+"""The settings of a mock broker, from command options and an optional ``server.properties``.
 
 The value of a property may be a secret, so no error here has one, except for those of listeners.
 """
@@ -52,10 +52,10 @@ _INT32_MAX = 2**31 - 1
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BrokerSettings:
-    """What the fields mean:
+    """The settings of one broker.
 
     * ``controllers`` are the bootstrap addresses. ``mocks_only`` is set if they come from the properties.
-    * ``cluster_id`` is ``None`` if the controllers have to tell it.
+    * ``cluster_id`` is ``None`` if the controllers must report it.
     * ``features`` are the lowest and highest level by name.
     * ``max_version`` is the highest version of BrokerRegistration to be used, and ``max_heartbeat_version`` that of
       BrokerHeartbeat, which depends on the release.
@@ -63,7 +63,7 @@ class BrokerSettings:
     * ``static_configs`` are names and values. The value of a secret is ``None``. There are none if ``max_version``
       has none.
     * ``stay_fenced`` means that the broker never asks to be unfenced.
-    * ``client`` says how it gets in at secured controllers.
+    * ``client`` has the TLS and SASL settings for secured controllers.
     """
 
     broker_id: int
@@ -101,7 +101,7 @@ class BrokerSettings:
         client: ClientConfig | None = None,
         config_constraints: str | Path | None = None,
     ) -> BrokerSettings:
-        """From the options of ``mock-broker``, which have the same names. ``client`` is what ``--command-config`` says.
+        """From the options of ``mock-broker``, which have the same names. ``client`` comes from ``--command-config``.
 
         Raises ValueError, with one line of text that names the option or property.
 
@@ -158,7 +158,7 @@ class BrokerSettings:
 def _static_configs(
     properties: Mapping[str, str], constraints: str | Path | None
 ) -> tuple[tuple[str, str | None], ...]:
-    """The configs that the broker tells.
+    """The configs that the broker reports.
 
     Raises ValueError for a value of a wrong type, with which no broker starts, and for a file of definitions that can't
     be used.
@@ -221,7 +221,7 @@ def _with_name(text: str) -> str:
 
 
 def _listeners(properties: Mapping[str, str]) -> Iterator[Endpoint]:
-    """The broker's listeners, as it tells them. Listeners of controllers may be in the same file, and are left out."""
+    """The broker's advertised listeners, without controller listeners from the same file."""
     controllers = controller_listeners(properties)
     by_name = protocols(properties, controllers)
     setting = next((key for key in (ADVERTISED, LISTENERS) if properties.get(key)), None)
@@ -229,7 +229,7 @@ def _listeners(properties: Mapping[str, str]) -> Iterator[Endpoint]:
     for name, (host, port) in addresses(reported, setting or LISTENERS).items():
         if name not in controllers:
             protocol = SecurityProtocol.__members__.get(by_name.get(name, name), SecurityProtocol.PLAINTEXT)
-            # As in Kafka, a listener on every address is told with a name of this machine.
+            # As in Kafka, a wildcard listener is advertised with a name of this machine.
             yield Endpoint(name, host or "localhost", port, protocol)
 
 

@@ -1,8 +1,7 @@
 """One or several nodes of one quorum, in one process. Each has listeners of its own, and all share one log.
 
-Promises: once started, clients can connect to every node, and where one leads, all are registered; one that ends takes
-no other along.  A node that is killed is gone at once, its connections with it: it neither leads nor acknowledges until
-it is started again.  Does not: print or handle signals.
+Once started, every node accepts clients, and if there is a leader, all are registered. A killed node drops its
+connections at once, and neither leads nor acknowledges until it restarts; the others keep running.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ _PORTS_TRIED = 1000
 
 
 class ListenError(OSError):
-    """An address can't be listened on. The text says which, and why."""
+    """An address cannot be bound."""
 
     def __init__(self, address: Address, error: OSError) -> None:
         super().__init__(f"can't listen on {address}: {_reason(error)}")
@@ -64,7 +63,7 @@ class Cluster:
         *,
         on_request: Callable[[int, RequestContext], None] | None = None,
     ) -> None:
-        """``on_request`` gets each request before the controller does, with the id of the node that was asked."""
+        """``on_request`` gets each request before the controller does, with the id of the receiving node."""
         self.plan = plan
         self._changes: Notifier | None = None
         self.raft = self._first_quorum()
@@ -95,7 +94,7 @@ class Cluster:
 
     @property
     def ready_facts(self) -> dict[str, object]:
-        """What clients have to know of it, as the ready line says it."""
+        """The fields of the ready line."""
         nodes = {str(node_id): str(address) for node_id, address in self.addresses().items()}
         found: dict[str, object] = {
             "bootstrap_controller": ",".join(nodes.values()),
@@ -115,7 +114,7 @@ class Cluster:
 
     @property
     def state(self) -> NodeState:
-        """What a node knows. What is committed there is the same on every node."""
+        """The state of one node. Its committed image is the same on every node."""
         return self._any_node.controller.state
 
     @property
@@ -138,7 +137,7 @@ class Cluster:
 
     @property
     def changes(self) -> Notifier:
-        """Happen after each commit and election, and when a fault met a request."""
+        """Notifies of each commit, election and triggered fault."""
         if self._changes is None:
             from mockcontroller.node.notifier import Notifier
 
@@ -151,7 +150,7 @@ class Cluster:
 
     @property
     def faults(self) -> FaultRegistry:
-        """The faults that requests to any node may meet."""
+        """The active faults of all nodes."""
         if self._faults is None:
             # Imported only here, because most mocks have none.
             from mockcontroller.faults.registry import FaultRegistry
@@ -162,13 +161,13 @@ class Cluster:
         return self._faults
 
     def take_unmet_faults(self) -> list[str]:
-        """Take away the faults that were to meet a request, and didn't. Returns them as text."""
+        """Remove the required faults that never triggered, and return them as text."""
         return [] if self._faults is None else [str(fault) for fault in self._faults.take_unmet()]
 
     def committer_of(self, node_id: int) -> HeldCommitter:
-        """What can hold the commits of that node, or let them fail.
+        """The committer that can hold or fail that node's commits.
 
-        It is made when it is first asked for: without one there is less to do for each commit.
+        It is created lazily, since commits are cheaper without one.
         """
         if node_id not in self._committers:
             from mockcontroller.state.committer import HeldCommitter
@@ -247,7 +246,7 @@ class Cluster:
     async def elect(self, node_id: int) -> None:
         """Let that node lead in a new epoch. Returns once it is active, or once another one was elected.
 
-        ``ValueError`` for a node that doesn't run, is no voter, or has no majority.
+        ``ValueError`` for a node that doesn't run, is not a voter, or has no majority.
         """
         controller = self._find(node_id).node.controller
         if not controller.state.may_lead:
@@ -256,9 +255,7 @@ class Cluster:
         await controller.lead()
 
     async def resign(self) -> int:
-        """Let the active node resign; the next voter leads.  Returns the id of who leads then, once it is active, or
-        -1 at once where no majority of the voters is there.
-        """
+        """Make the leader resign. Returns the next leader's id once it is active, or -1 without a majority."""
         leader = self.nodes.get(self.raft.leader_id)
         if leader is not None:
             leader.controller.hand_over()
@@ -267,8 +264,7 @@ class Cluster:
     async def kill(self, node_id: int) -> int:
         """End a node at once, as a crash would. Its registration stays.
 
-        Returns who leads then. That is -1 if this node did: the others miss it only after a while, and then elect.
-        Raises ``ValueError`` if the node doesn't run.
+        Returns the leader's id, or -1 if this node led. Raises ``ValueError`` if the node does not run.
         """
         running = self._find(node_id)
         self.raft.kill(node_id)
@@ -276,10 +272,9 @@ class Cluster:
         return self.active_id
 
     async def start(self, node_id: int) -> None:
-        """Start a killed node again, at its address. It is a new incarnation, so it registers anew.
+        """Restart a killed node at its address. It registers as a new incarnation.
 
-        Where nobody leads and there is a majority with it, it leads.  ``ValueError`` for one that runs, or isn't in the
-        plan.
+        It leads if it restores the majority. Raises ``ValueError`` for a running or unknown node.
         """
         async with self._changing:
             config = next((node for node in self.plan.nodes if node.node_id == node_id), None)
@@ -289,7 +284,7 @@ class Cluster:
             await self._start_node(config, opened[node_id])
 
     async def reset(self) -> None:
-        """Begin anew, with the state that the cluster had at its start, at the same addresses and under the same id.
+        """Restore the initial state, with the same addresses and cluster id.
 
         Nodes that were killed are there again. Connections are closed. ``ValueError`` if the log is on a disk.
         """
@@ -340,7 +335,7 @@ class Cluster:
                 self.faults.add(Fault(words))
 
     def _route(self) -> None:
-        """Have requests pass by the faults, as long as there are any."""
+        """Route requests through the injector while there are faults."""
         for node in self.nodes.values():
             if self._faults:
                 from mockcontroller.faults.injector import FaultInjector
@@ -359,7 +354,7 @@ class Cluster:
         return self._running[node_id]
 
     async def _settle(self) -> int:
-        """Who leads, once it is active; whoever that is may be killed meanwhile."""
+        """The leader's id once it is active. It may be killed meanwhile."""
         while self.raft.leader is not None:
             leader = self.nodes[self.raft.leader_id].controller
             if leader.state.is_active:

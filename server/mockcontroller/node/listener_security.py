@@ -1,6 +1,6 @@
-"""How clients get in at the listeners of a mock, from its options.
+"""Builds the security of a mock's listeners from its options.
 
-This is imported only if an option is about that, since most mocks let everybody in.
+Imported only if a security option is given.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 def build_security(listeners: Sequence[ListenerConfig], said: Mapping[str, Any]) -> Security:
-    """How clients get in at these listeners. Raises ValueError with one line of text."""
+    """The security of these listeners. Raises ValueError with a one-line message."""
     users, files = dict(_users(said.get("sasl_user", ()))), None
     if "tls" in said:
         listeners, files = _with_keys(listeners, users, said.get("tls_dir"))
@@ -42,7 +42,7 @@ def build_security(listeners: Sequence[ListenerConfig], said: Mapping[str, Any])
 
 
 def _as_a_node(listener: ListenerConfig) -> Mapping[str, str]:
-    """The settings by which Kafka's controllers get in at one another's listener of that kind."""
+    """The client settings with which controllers connect to that listener of one another."""
     mechanism = listener.settings.get("sasl.mechanism.controller.protocol", "GSSAPI")
     jaas = listener.settings.get(f"{mechanism.lower()}.{JAAS}", "")
     if not jaas and listener.protocol.startswith("SASL_"):
@@ -96,7 +96,7 @@ def _has(listener: ListenerConfig, store: str) -> bool:
 def _client_settings(
     listener: ListenerConfig, authority: CertificateAuthority, users: Mapping[str, str]
 ) -> Mapping[str, str]:
-    """How a client gets in at that listener, as the first of the users."""
+    """The client settings for that listener, as the first user."""
     found = {"security.protocol": listener.protocol, **authority.trust_store()}
     if listener.settings.get(CLIENT_AUTH, "none") != "none" and not _has(listener, "truststore"):
         found |= authority.key_store("client")

@@ -1,8 +1,7 @@
 """One mock node: a controller, and the server of its listeners.
 
-Promises: the node's own registration, with the addresses that clients are told, is committed before it accepts the
-first connection (without it Java clients wait for 60 s), unless nobody leads. Does not: open listeners, print or
-handle signals.
+If there is a leader, the node's registration is committed before it accepts a connection; otherwise Java clients would
+wait 60 s. The caller opens the listeners.
 """
 
 from __future__ import annotations
@@ -50,13 +49,13 @@ class Node:
         raft: Raft | None = None,
         security: Security = OPEN_TO_ALL,
     ) -> None:
-        """What the optional arguments are for:
+        """Optional arguments:
 
         * ``seed`` makes random values the same at each start.
-        * ``committer`` says when records are committed. Without one they are committed at once.
+        * ``committer`` decides when records are committed. Without one they are committed at once.
         * ``on_request`` gets each request before the controller does.
         * ``raft`` is the quorum that the node belongs to. Without one the node gets a quorum of its own.
-        * ``security`` says how clients get in. Without it everybody may come in.
+        * ``security`` has the TLS and SASL settings of the listeners, by default none.
         """
         self.config = config
         self._to_others = {"client.id": f"raft-client-{config.node_id}", **security.to_others}
@@ -71,7 +70,7 @@ class Node:
             raft=raft,
         )
         self.handler: Controller | OverlayAdapter = self.controller
-        """What the listeners give requests to."""
+        """The target of the listeners' requests."""
         if config.values["overlay"] is not None:
             from mockcontroller.node.overlay_adapter import OverlayAdapter
 
@@ -117,7 +116,7 @@ class Node:
                     await listener.aclose()
 
     def stop(self) -> None:
-        """Accept no more connections, answer the requests that came, and end `run` within a limited time.
+        """Stop accepting connections, finish the received requests, and end `run` within a time limit.
 
         May be called more than once.
         """
@@ -136,7 +135,7 @@ class Node:
 
 
 def endpoint_of(listener: ListenerConfig) -> Endpoint:
-    """How a listener stands in the node's registration."""
+    """The listener's endpoint in the node's registration."""
     return Endpoint(listener.name, *listener.advertised, int(SecurityProtocol[listener.protocol]))
 
 

@@ -1,4 +1,4 @@
-"""Tells whoever waits for something that it may have come: a request, a commit, another leader."""
+"""Notifies waiters of a request, a commit or a leader change."""
 
 from __future__ import annotations
 
@@ -6,18 +6,18 @@ from collections.abc import Callable
 
 
 class Notifier:
-    """What nobody waits for costs next to nothing."""
+    """A notification without waiters costs almost nothing."""
 
     def __init__(self) -> None:
         self._waiting: list[Callable[[], None]] = []
 
     def happened(self) -> None:
-        """Call everybody who waits, once."""
+        """Call each waiter once."""
         if self._waiting:
             waiting, self._waiting = self._waiting, []
             for waiter in waiting:
                 waiter()
 
     def call_at_next(self, function: Callable[[], None]) -> None:
-        """Have a function called when something changes. It must not wait."""
+        """Call a non-blocking function at the next change."""
         self._waiting.append(function)

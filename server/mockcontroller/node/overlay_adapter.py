@@ -1,8 +1,7 @@
-"""Stands between clients and a controller where clients speak messages that Kafka doesn't have yet (``--overlay``).
+"""Adapts between the messages of ``--overlay`` and those that the handlers know.
 
-The handlers go on as they are. They get each request as they know it, and their answers are sent as the new definitions
-have them: fields that only one side knows are left out, or have their defaults. What tests see of a request is what
-arrived. An API that has no handler is answered with the defaults of its response.
+Fields that only one side knows are dropped or get their defaults. Tests see the request as it arrived. An API without a
+handler gets a default response.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ M = TypeVar("M", bound=Message)
 
 
 class OverlayAdapter:
-    """What the server needs of a controller, with the messages of that one's overlay."""
+    """A controller as the server sees it, with the overlay's messages."""
 
     def __init__(self, controller: Controller, overlay: str | Path) -> None:
         self._controller = controller

@@ -28,7 +28,7 @@ async def send_request(
 ) -> M | None:
     """Send a request to the node at that address, as a client with these settings of Kafka's.
 
-    Returns ``None`` if no answer comes in time.
+    Returns ``None`` without a response in time.
     """
     address = Address(host, port)
     with trio.move_on_after(seconds):
@@ -51,7 +51,7 @@ async def send_request(
 async def probe_api_versions(
     settings: Mapping[str, str], host: str, port: int, seconds: float
 ) -> ApiVersionsResponse | None:
-    """Ask the node at that address for its API versions."""
-    # Every connection begins with ApiVersions. The leader asks once more, and uses that answer.
+    """Send ApiVersions to the node at that address."""
+    # Every connection starts with ApiVersions. A leader sends a second one, and uses that response.
     question = ApiVersionsRequest(client_software_name=SOFTWARE_NAME, client_software_version=software_version())
     return await send_request(settings, host, port, seconds, question, ApiVersionsResponse)

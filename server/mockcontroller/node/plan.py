@@ -27,14 +27,13 @@ if TYPE_CHECKING:
     from mockcontroller.storage.store import Store
 
 STORED = frozenset({"data_dir", "from_", "from_controller"})
-"""The options by which a log has begun already, or is kept."""
+"""The options that load or persist a log."""
 
 
 class Security(NamedTuple):
-    """How clients get in. At a listener that ``access`` doesn't have, by its name, everybody may do so.
+    """The security of the listeners. One that ``access`` does not name is open.
 
-    ``client_files`` are what clients need, if that is made on the spot. ``to_others`` are Kafka's settings by which the
-    nodes connect to controllers that run elsewhere.
+    ``client_files`` are generated files for clients. ``to_others`` are client settings for remote controllers.
     """
 
     access: Mapping[str, ListenerSecurity] = MappingProxyType({})
@@ -46,9 +45,9 @@ OPEN_TO_ALL = Security()
 
 
 class Plan(NamedTuple):
-    """What was asked for by options, after they were checked.
+    """The validated options of a mock.
 
-    ``nodes`` are in the order in which they start, and the first one leads. ``several`` says that they were named by
+    ``nodes`` are in the order in which they start, and the first one leads. ``several`` means that they were named by
     ``--nodes``, even if that named only one.
 
     Every node has the same ``listeners``, at ports of its own.
@@ -56,11 +55,11 @@ class Plan(NamedTuple):
     ``first_epoch`` is that of a new log.  In memory it comes from the clock if the cluster has an id of its own: nodes
     that have run under that id before then see that this log is later than theirs.
 
-    ``store`` holds files and a lock. Whoever doesn't start the plan must close it.
+    ``store`` holds files and a lock. A caller that does not start the plan must close it.
 
     ``beginning`` is the state that a fork begins with. The nodes of ``killed`` crash once all have registered.
 
-    ``faults`` are the words of each fault that is set at the start.
+    ``faults`` has the parameters of each initial fault.
     """
 
     nodes: tuple[NodeConfig, ...]
@@ -76,7 +75,7 @@ class Plan(NamedTuple):
     killed: tuple[int, ...] = ()
 
     def quorum(self) -> Raft:
-        """What the nodes begin with: another one at each call, but for a log on a disk."""
+        """The initial quorum: a new one at each call, unless the log is on disk."""
         if self.store is not None and self.store.disk_log is not None:
             return self.store.raft
         beginning = self.beginning if self.store is None else self.store.raft
@@ -86,7 +85,7 @@ class Plan(NamedTuple):
 
     @classmethod
     def of(cls, options: Mapping[str, Any]) -> Plan:
-        """Make a plan from options, by the names that they have in a program.
+        """Build a plan from options, named by their Python keywords.
 
         ``None`` stands for an option that wasn't given. Raises ``OptionError`` or another ValueError, with one line of
         text, if no mock can be made from the options, and ``DirectoryError`` if a directory can't be used. If there is
@@ -167,7 +166,7 @@ def _nodes(given: Mapping[str, Any], listener_name: str) -> tuple[NodeConfig, ..
 
 
 def _stored(given: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConfig, ...], Store]:
-    """The nodes that go on with the log of a directory."""
+    """The nodes that continue a directory's log."""
     if "nodes" not in given:
         of_the_node = {name: value for name, value in given.items() if name in OF_ONE_NODE}
         store = _open_store(given, {**of_the_node, "listener_name": listener_name})

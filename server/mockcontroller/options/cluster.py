@@ -1,4 +1,4 @@
-"""What several nodes of one quorum are made from: ``--nodes``, and options that all of them share.
+"""The configs of several nodes, from ``--nodes`` and the shared options.
 
 This is an example of ``--nodes``::
 

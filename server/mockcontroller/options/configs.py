@@ -1,4 +1,4 @@
-"""What a node is told about configs and topics: the options of the group "configs and topics", checked."""
+"""The validated options of the group "configs and topics"."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ class InitialTopic(NamedTuple):
 
 
 class ConfigSettings(NamedTuple):
-    """What the fields mean:
+    """The config and topic settings of a node.
 
-    * ``static_configs`` allows brokers to tell theirs.
+    * ``static_configs`` allows brokers to report theirs.
     * ``validation`` checks values by the rules of the finalized metadata.version. Without it they are checked as Kafka
       4.4 does.
-    * ``constraints`` are what the file of rules says.
+    * ``constraints`` come from the constraints file.
     * ``topics`` are those that the log begins with.
-    * ``release`` says which configs topics have.
+    * ``release`` determines the config definitions.
     """
 
     static_configs: bool = False

@@ -1,12 +1,12 @@
-"""Every word of a fault, and the one parser of them.
+"""The table of fault parameters, and their parser.
 
-A fault says which requests it meets, and what happens to them. It is a text, or the same words as a mapping::
+A fault selects requests and an action. It is a string, or a mapping of the same parameters::
 
     UnregisterController error=NOT_CONTROLLER times=2
     {"API": "UnregisterController", "error": "NOT_CONTROLLER", "times": 2}
 
-The words that Python programs may use and the types of their values come from the table here too. To add a word, write
-its entry, run ``make generate``, and act on it in the room ``faults``.
+The Python keywords and their types come from this table too. To add a parameter, write its entry, run ``make
+generate``, and implement it in the ``faults`` package.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ from mockcontroller.options.table import OptionError
 
 
 class FaultParameter(NamedTuple):
-    """One word of a fault.
+    """One fault parameter.
 
-    * ``name`` and ``metavar`` are what is written, and ``help`` says what it does, for people.
+    * ``name``, ``metavar`` and ``help`` are its documentation.
     * ``read`` turns what was given into the value, which JSON can hold too. Raises ValueError with the reason.
-    * ``annotation`` tells checkers what a value is in a program.
-    * ``default`` is the value without the word, and ``otherwise`` says what that means.
+    * ``annotation`` is its Python type.
+    * ``default`` is its default value, and ``otherwise`` describes that.
     """
 
     name: str
@@ -231,7 +231,7 @@ PARAMETERS: Mapping[str, FaultParameter] = {
 """By name, in the order in which they take effect."""
 
 ACTIONS = frozenset(list(PARAMETERS)[list(PARAMETERS).index("optional") + 1 :])
-"""The words that say what happens."""
+"""The parameters that are actions."""
 
 _WORD = re.compile(r"\s*([^\s=]+)(?:(=)(\S*))?")
 
@@ -241,13 +241,13 @@ _WITHOUT_EFFECT: Mapping[str, tuple[str, ...]] = {
     "drop=before": ("commit", *_UNANSWERED),
     "drop=after": _UNANSWERED,
 }
-"""Words that change nothing beside another one."""
+"""Parameters that have no effect together with another one."""
 
 
 def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
-    """Check the words of a fault, given as a text or a mapping. Returns them as their table reads them.
+    """Parse and validate a fault given as a string or a mapping.
 
-    Raises `OptionError`, with the nearest right word where one is wrong.
+    Raises `OptionError`, with a suggestion for a misspelled parameter.
     """
     given = split_parameters(said) if isinstance(said, str) else said
     words = {}
@@ -276,7 +276,7 @@ def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
 
 
 def check_nodes(words: Mapping[str, Any], node_ids: Collection[int]) -> None:
-    """`OptionError` if the words of a fault name a node that isn't there."""
+    """Raise `OptionError` if a fault names an unknown node."""
     for name in ("node", "elect", "kill"):
         node_id = words.get(name)
         if node_id is not None and node_id is not True and node_id not in node_ids:
@@ -284,7 +284,7 @@ def check_nodes(words: Mapping[str, Any], node_ids: Collection[int]) -> None:
 
 
 def format_fault(words: Mapping[str, Any]) -> str:
-    """The text that says the same as these words."""
+    """The parameters as a string."""
 
     def text(name: str, value: object) -> str:
         if name == "api":
@@ -301,7 +301,7 @@ def format_fault(words: Mapping[str, Any]) -> str:
 
 
 def format_parameter_help() -> str:
-    """All words, for the help of a command."""
+    """The help text of all parameters."""
     import textwrap
 
     lines = ["fault parameters, as in --fault 'UnregisterController error=NOT_CONTROLLER':"]
@@ -314,7 +314,7 @@ def format_parameter_help() -> str:
 
 
 def split_parameters(text: str) -> dict[str, object]:
-    """The words of a text, unchecked. A value is JSON if it begins with a brace or a quote, else it ends at a blank."""
+    """Split a string into unvalidated parameters. A value that starts with a brace or quote is JSON."""
     words: dict[str, object] = {}
     at = 0
     while found := _WORD.match(text, at):
@@ -322,7 +322,7 @@ def split_parameters(text: str) -> dict[str, object]:
         at = found.end()
         value: object = plain
         if not equals:
-            # A word alone says yes, but the first one may be the API.
+            # A bare parameter means true, but the first may be the API.
             name, value = (name, True) if words or name in PARAMETERS else ("api", name)
         elif plain[:1] in ("{", '"'):
             try:
@@ -351,10 +351,10 @@ def api_keys() -> Mapping[str, int]:
 
 
 def suggest_name(given: object, known: Iterable[str]) -> str:
-    """What is added to an error about a name that isn't known: the one that was probably meant, if there is any."""
+    """The suffix of an error about an unknown name, which suggests the closest known one."""
     from difflib import get_close_matches
 
-    # Who writes everything in small or in capital letters is understood too.
+    # Match regardless of case.
     plain = {candidate.lower().replace("_", ""): candidate for candidate in known}
     found = get_close_matches(str(given).lower().replace("_", ""), plain, n=1, cutoff=0.6)
     return f" (did you mean {plain[found[0]]}?)" if found else ""

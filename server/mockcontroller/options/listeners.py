@@ -20,8 +20,7 @@ class ListenerConfig(NamedTuple):
     """One listener.
 
     * ``listen`` is the address that it is bound to. Port 0 is any free one.
-    * ``advertise`` is the address that clients are told. Without one it is ``listen``, and port 0 stands for the port
-      listened on.
+    * ``advertise`` is the advertised address, by default ``listen``. Port 0 stands for the bound port.
     * ``protocol`` is the name of a ``SecurityProtocol``.
     * ``settings`` are Kafka's own ``ssl.*`` and ``sasl.*`` settings, as they count for this listener.
     """
@@ -35,7 +34,7 @@ class ListenerConfig(NamedTuple):
 
     @property
     def advertised(self) -> Address:
-        """The address that clients are told."""
+        """The advertised address."""
         reported = self.listen if self.advertise is None else self.advertise
         return reported._replace(port=reported.port or self.listen.port)
 
@@ -49,7 +48,7 @@ _SHORT_FORMS: tuple[tuple[ListenerKind, str, str], ...] = (
     ("controller", "listen", "advertise"),
     ("broker", "broker_listen", "broker_advertise"),
 )
-"""The options for the first listener of each kind: its address, and what clients are told."""
+"""The options for the bound and advertised addresses of the first listener of each kind."""
 
 _NAMES: Mapping[ListenerKind, str] = {"controller": "CONTROLLER", "broker": "PLAINTEXT"}
 
@@ -58,7 +57,7 @@ OF_SECURITY = ("config", "override", "tls", "tls_dir", "sasl_user")
 
 
 class ListenerAddresses(NamedTuple):
-    """The addresses of a listener, and the options or settings that said them."""
+    """The addresses of a listener, and the options or settings that set them."""
 
     name: str
     listen: Address
@@ -66,7 +65,7 @@ class ListenerAddresses(NamedTuple):
     said_by: tuple[str, str]
 
     def config(self, kind: ListenerKind, *, several_nodes: bool) -> ListenerConfig:
-        """The listener, in plain text. Raises ``OptionError`` if clients can't be told such an address."""
+        """The listener, as plaintext. Raises ``OptionError`` if its address cannot be advertised."""
         found = ListenerConfig(self.name, kind, self.listen, self.advertise)
         by, advertise_by = self.said_by
         if is_wildcard(found.advertised.host):
@@ -84,7 +83,7 @@ def listeners_of(said: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
     """The listeners that every node has by these options. Raises ValueError with one line of text."""
     settings = None
     if not said.keys().isdisjoint(OF_SECURITY):
-        # Only imported if it is needed, since most mocks let everybody in.
+        # Imported lazily, since most mocks have no security.
         from mockcontroller.options.node_settings import NodeSettings
 
         settings = NodeSettings(said)

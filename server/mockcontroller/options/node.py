@@ -1,7 +1,6 @@
-"""What one node of a mock is made from.
+"""The configuration of one mock node.
 
-Promises: a ``NodeConfig`` is complete and consistent; whatever was left out has the default that the command line's
-help names.  It opens no socket and makes no id: those are the server's and the controller's.
+A ``NodeConfig`` is complete and consistent, with the documented defaults. It opens no socket and generates no id.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ FIRST_RELEASE_WITH_UPSTREAM_KEY_94 = "4.4"
 
 
 class StaleRegistration(NamedTuple):
-    """A registration that a controller of ``release`` left behind; nobody need listen at its endpoint."""
+    """The stale registration of a controller of ``release``. Nothing has to listen at its endpoint."""
 
     node_id: int
     release: str
@@ -47,7 +46,7 @@ class StaleRegistration(NamedTuple):
 
     @classmethod
     def parse(cls, text: str) -> StaleRegistration:
-        """Read ``ID=RELEASE[@HOST:PORT]``; ``OptionError`` says what is wrong."""
+        """Parse ``ID=RELEASE[@HOST:PORT]``. Raises ``OptionError``."""
         option = f"--register {text}"
         node, separator, rest = text.partition("=")
         if not separator:
@@ -64,7 +63,7 @@ class StaleRegistration(NamedTuple):
 
     @classmethod
     def parse_all(cls, register: str | Iterable[str | StaleRegistration]) -> list[StaleRegistration]:
-        """Read what ``--register`` says: one text, or any number of them."""
+        """Parse ``--register``: one string or several."""
         entries = [register] if isinstance(register, str) else list(register)
         if len(entries) > REGISTRATIONS_MAX:
             raise OptionError(f"--register: {len(entries):,} registrations; the limit is {REGISTRATIONS_MAX:,}")
@@ -82,9 +81,9 @@ class NodeConfig(NamedTuple):
     """One node, checked.  Made by ``NodeConfig.of``.
 
     ``metadata_version`` is a level, ``voters`` the voter set of the first boot, ``static_voters`` this node's own
-    ``controller.quorum.voters``, and in a static quorum both are that; ``absent_voters_up`` says whether voters that
-    are never started acknowledge; ``cluster_id`` is ``None`` where the controller is to make one, ``authorizer`` where
-    everybody may do everything.
+    ``controller.quorum.voters``, and in a static quorum both are that; ``absent_voters_up`` is whether voters that are
+    never started acknowledge; ``cluster_id`` is ``None`` where the controller is to make one, ``authorizer`` where
+    there is none.
     """
 
     node_id: int
@@ -105,7 +104,7 @@ class NodeConfig(NamedTuple):
 
     @property
     def facts(self) -> ReleaseFacts:
-        """What a node of this release knows."""
+        """The APIs, features and error codes of this node's release."""
         return release_facts(self.release)
 
     @property
@@ -122,7 +121,7 @@ class NodeConfig(NamedTuple):
 
     @property
     def fetch_timeout_s(self) -> float:
-        """So long voters wait for something of their leader, before they have another one elected."""
+        """How long followers wait for the leader before they start an election."""
         return float(self.values["controller_quorum_fetch_timeout_ms"]) / 1000
 
     @classmethod

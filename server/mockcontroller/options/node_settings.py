@@ -83,7 +83,7 @@ def _entry(text: str) -> tuple[str, str]:
 
 
 class NodeSettings:
-    """What the settings say of a node's listeners, and of those that options have added."""
+    """A node's listeners according to its settings, and those that options add."""
 
     def __init__(self, said: Mapping[str, Any]) -> None:
         """``said`` are the options of the mock. Raises ValueError with one line of text."""
@@ -106,7 +106,7 @@ class NodeSettings:
             if is_wildcard(listen.host) if advertise is None else not advertise.host:
                 advertise = loopback_of(advertise or listen)
             if advertise is not None and advertise.port == listen.port:
-                # With several nodes, each listens on another port, and tells that.
+                # With several nodes, each listens on another port, and advertises it.
                 advertise = advertise._replace(port=0)
             if (name in self._controllers) == (kind == "controller"):
                 found.append(ListenerAddresses(name, listen, advertise, (LISTENERS, ADVERTISED)))

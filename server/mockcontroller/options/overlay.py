@@ -1,4 +1,4 @@
-"""``--overlay``: definitions of messages that Kafka doesn't have yet, in a folder or jar."""
+"""``--overlay``: definitions of messages that Kafka doesn't have yet, in a directory or jar."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def check_overlay(overlay: str | Path, others: Iterable[str]) -> None:
-    """Raise `OptionError` if the definitions are wrong, or if one of the bundled ``others`` has such a message too."""
+    """Raise `OptionError` if the definitions are invalid, or if one of the bundled ``others`` has such a message too."""
     from kafkaproto.schema.definitions import overlay_entries
 
     try:

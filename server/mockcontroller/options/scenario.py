@@ -1,9 +1,7 @@
-"""Scenarios: situations that operators meet, by name or from a file.
+"""Scenarios: typical operational situations, by name or from a file.
 
-A scenario is a TOML file. ``about`` says in one line what has happened, and ``[options]`` has the options that make the
-mock so, by their names in a program. Options that are given beside it count more. The shipped ones are in the folder
-``scenarios``, each with a page in ``docs/scenarios``; ``schema.json`` there tells editors what
-a file may have.
+A scenario is a TOML file with a one-line ``about`` and an ``[options]`` table of Python keywords. Explicit options take
+precedence. The built-in ones are in ``scenarios``, with a ``schema.json`` for editors.
 """
 
 from __future__ import annotations
@@ -33,7 +31,7 @@ def with_scenario(said: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def list_scenarios() -> Mapping[str, str]:
-    """What the shipped scenarios are about, by name."""
+    """The descriptions of the built-in scenarios, by name."""
     return {path.stem: _read(path)["about"] for path in sorted(FOLDER.glob("*.toml"))}
 
 

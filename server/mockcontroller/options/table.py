@@ -1,11 +1,9 @@
 """Every option of a mock: the one place that has its name, type, help, default and scope.
 
-From here come the command line of ``mock-controller``, what `mockcontroller.running` and `running_cluster` take, and
-what ``--nodes`` may say of a single node.  ``make generate`` writes the types for checkers (``typed.py``) and the page
-``docs/options.md`` from it.
+It defines the flags of ``mock-controller``, the keywords of `mockcontroller.running` and `running_cluster`, and the
+per-node settings of ``--nodes``. ``make generate`` derives ``typed.py`` and ``docs/options.md``.
 
-To add an option, write its entry here, run ``make generate``, and act on it in one place.  CONTRIBUTING.md says where
-its value is found.
+CONTRIBUTING.md explains how to add an option.
 """
 
 from __future__ import annotations
@@ -21,25 +19,24 @@ MIB = 1024 * 1024
 
 
 class Scope(enum.Enum):
-    """What an option is about, and so where it may be given."""
+    """What an option applies to, and so where it may be given."""
 
     PROCESS = "process"
-    """The process of the command: its log, its end and who controls it. A program that runs a mock has its own."""
+    """The command's process: logging, exit and the control port. Not available to embedded mocks."""
     SERVER = "server"
     """Where it listens and what it puts up with; with several nodes the same for each."""
     NODE = "node"
-    """Which node it is.  With ``--nodes`` each node says its own there, so the option is refused."""
+    """A node's identity. Rejected with ``--nodes``, which sets it per node."""
     CLUSTER = "cluster"
-    """What all nodes have in common, or each node has unless its entry in ``--nodes`` says otherwise."""
+    """Shared by all nodes, unless an entry of ``--nodes`` overrides it."""
     STORAGE = "storage"
     """The log on a disk.  The numbers among them need a ``--data-dir``."""
 
 
 class Type(NamedTuple):
-    """``annotation`` tells checkers what a value is in a program, ``form`` how it is written on a command line.
+    """``annotation`` is the Python type, and ``form`` the command-line syntax.
 
-    Values of another type than ``only`` are refused, and of a list all that has another item than ``items``. Without
-    these, whatever reads the option looks for itself.
+    A value must be of type ``only``, and its items of ``items``. Without these, the option's reader validates it.
     """
 
     annotation: str
@@ -48,7 +45,7 @@ class Type(NamedTuple):
     items: tuple[type, ...] = ()
 
     def misfit(self, value: object) -> type | None:
-        """The type of the value, or of an item in it, if that is a wrong one. A truth value is no number here."""
+        """The type of the value or of an item, if that is invalid. A bool does not count as a number."""
         if self.items and isinstance(value, list | tuple):
             return next((type(element) for element in value if not isinstance(element, self.items)), None)
         fits = self.only is None or (isinstance(value, self.only) and isinstance(value, bool) == (self.only is bool))
@@ -67,7 +64,7 @@ RELEASE = Type("str", only=(str, float))
 """In TOML, JSON and YAML, an unquoted 4.2 is a number."""
 SWITCH = Type("bool", "switch", bool)
 YES_OR_NO = Type("bool", "yes or no", bool)
-"""With a second form on the command line that says no: ``--no-escalate``."""
+"""With a negated flag too: ``--no-escalate``."""
 ON_OR_OFF = Type("str | bool")
 
 
@@ -75,10 +72,9 @@ class Option(NamedTuple):
     """One option.
 
     * ``name`` is the Python keyword. ``help`` begins with a summary, which ends at the first semicolon.
-    * ``default`` is the value without the option.  Where that depends on something it is ``None``, and ``otherwise``
-      says what happens.
-    * ``lowest`` is the lowest number allowed, ``choices`` are the only texts.
-    * ``in_nodes``: an entry of ``--nodes`` may say it for its node.  ``of_patched``: vanilla nodes have no such thing.
+    * ``default`` is the default value, or ``None`` if that varies; ``otherwise`` then describes it.
+    * ``lowest`` is the lowest number allowed, ``choices`` are the valid strings.
+    * ``in_nodes``: an entry of ``--nodes`` may set it. ``of_patched``: it applies only to patched nodes.
     """
 
     name: str
@@ -100,12 +96,12 @@ class Option(NamedTuple):
 
     @property
     def default_text(self) -> str:
-        """What happens without it, for people."""
+        """The default, as the help shows it."""
         return self.otherwise or ("off" if self.type is SWITCH else str(self.default))
 
 
 def flag(name: str) -> str:
-    """The name on the command line of what has this one in a program: ``from_`` is ``--from``."""
+    """The flag for a Python keyword: ``from_`` is ``--from``."""
     return "--" + name.rstrip("_").replace("_", "-")
 
 
@@ -512,11 +508,11 @@ def default_of(name: str) -> Any:
 OF_ONE_NODE = frozenset(
     name for name, option in OPTIONS.items() if option.scope in (Scope.NODE, Scope.CLUSTER) and name != "nodes"
 )
-"""What says how a single node is."""
+"""The options that configure a single node."""
 
 
 def node_values(said: Mapping[str, Any]) -> dict[str, Any]:
-    """Every option of a single node: what was said, and the defaults of the others."""
+    """All options of a single node, with defaults."""
     check_names(said, OF_ONE_NODE)
     return {name: default_of(name) for name in OF_ONE_NODE} | {
         name: value for name, value in said.items() if value is not None
@@ -524,9 +520,7 @@ def node_values(said: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def check(said: Mapping[str, Any]) -> None:
-    """``OptionError`` for an option that is unknown, that is out of its scope and so without effect, or that has a
-    value which can't be.
-    """
+    """Raise ``OptionError`` for an option that is unknown, out of scope or invalid."""
     check_names(said, OPTIONS)
     for name, value in said.items():
         option = OPTIONS[name]
@@ -545,7 +539,7 @@ def check(said: Mapping[str, Any]) -> None:
 
 
 def check_names(said: Iterable[str], known: Iterable[str]) -> None:
-    """``UnknownOptionError``, with the nearest right name, where one isn't known."""
+    """Raise ``UnknownOptionError``, with a suggestion, for an unknown name."""
     unknown = [name for name in said if name not in known]
     for name in unknown:
         meant = next((option for option in known if flag(option) == flag(name.lstrip("-").replace(".", "_"))), None)

@@ -1,1 +1,1 @@
-"""The log as other nodes see it: who fetches it, how far they are, and the snapshots that they are sent."""
+"""Replication to remote nodes: followers, waiting fetches and snapshots."""

@@ -1,4 +1,4 @@
-"""Wakes those that wait for the log to go on."""
+"""Wakes the fetches that wait for new records."""
 
 from __future__ import annotations
 
@@ -6,19 +6,19 @@ import trio
 
 
 class FetchWaiters:
-    """Any number of tasks may wait. One that nobody waits for costs nothing."""
+    """Any number of tasks may wait. A notification without waiters costs nothing."""
 
     def __init__(self) -> None:
         self._next: trio.Event | None = None
 
     def happened(self) -> None:
-        """Wake everybody who waits."""
+        """Wake all waiters."""
         if self._next is not None:
             self._next.set()
             self._next = None
 
     async def wait(self, seconds: float) -> None:
-        """Return as soon as something happens, or after so many seconds."""
+        """Wait for a notification, or until the timeout."""
         if self._next is None:
             self._next = trio.Event()
         happened = self._next

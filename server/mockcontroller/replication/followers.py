@@ -12,14 +12,14 @@ from collections.abc import Iterator
 from kafkaproto.messages.base import ZERO_UUID
 
 SESSION_MS = 300_000
-"""An observer that has not fetched for so long is no longer one."""
+"""An observer expires after this time without a fetch."""
 
 MOST_FOLLOWERS = 10_000
 """More than a cluster can have. A client that makes ids up takes no more memory than that."""
 
 
 class Follower:
-    """What its fetches told. ``end_offset`` is that of its own log, and times are in ms since 1970.
+    """A follower's progress. ``end_offset`` is its log end offset, and times are in ms since 1970.
 
     ``caught_up_ms`` is when it last had everything that the leader had then; -1 if it never did.
     """
@@ -48,7 +48,7 @@ class Followers:
         elif end_offset >= follower.leader_end > 0:
             follower.caught_up_ms = max(follower.caught_up_ms, follower.fetch_ms)
         follower.end_offset, follower.fetch_ms, follower.leader_end = end_offset, now_ms, leader_end
-        # Whoever fetched last is last, so the first ones are those that have been silent for longest.
+        # Ordered by last fetch, oldest first.
         self._known[key] = follower
         if len(self._known) > MOST_FOLLOWERS:
             del self._known[next(iter(self._known))]

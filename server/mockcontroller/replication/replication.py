@@ -1,4 +1,4 @@
-"""What a quorum keeps for the nodes elsewhere that fetch its log. It is made when the first of them asks."""
+"""A quorum's state for remote nodes, created at the first fetch."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ MOST_READERS = 2
 
 
 class Replication:
-    """``growth`` happens when these nodes have something new to hear: records, what is committed, or who leads.
+    """``growth`` signals new records, a new high watermark or a new leader.
 
     ``readers`` limits how many threads read old parts of the log for them, so that commits always have threads.
     """

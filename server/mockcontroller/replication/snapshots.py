@@ -1,7 +1,7 @@
 """The snapshots that nodes are sent instead of the beginning of the log.
 
-They are the files of the log's folder. A log that began with a copied image in memory has one snapshot, of that image;
-it is written to a temporary file when a node first asks for it, so that it takes no memory.
+They are the files of the log directory. A log that began with a copied image in memory has one snapshot, of that image;
+it is written to a temporary file when a node first requests it, so that it takes no memory.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ class Snapshots:
     """``newest`` is quick. ``read`` blocks, and may be called from any thread."""
 
     def __init__(self, source: Path | InitialImage | None = None) -> None:
-        """``source`` is the folder that has them, or the image that there is one of."""
+        """``source`` is the snapshot directory, or the image to write one from."""
         self._source = source
         self._one_at_a_time = threading.Lock()
         # They stay open, so that a node can read a snapshot to its end which is removed meanwhile.
@@ -51,14 +51,14 @@ class Snapshots:
             return SnapshotId(self._source.image.end_offset, self._source.epoch)
         if self._source is None:
             return None
-        # Some releases leave one at offset 0 when they format a folder. What it has is in the log too.
+        # Some releases write one at offset 0 when they format a directory. Its records are in the log too.
         found = [snapshot_id(path) for path in snapshots(self._source)]
         return next(
             (snapshot for snapshot in reversed(found) if snapshot is not None and snapshot.end_offset > 0), None
         )
 
     def take(self, image: Image, epoch: int, timestamp: int) -> SnapshotId:
-        """Have a snapshot of the image, whose last record is of that epoch, besides those that are open already."""
+        """Add a snapshot of the image, whose last record has that epoch."""
         from kafkaproto.records.snapshot import SnapshotId
 
         found = SnapshotId(image.end_offset, epoch)

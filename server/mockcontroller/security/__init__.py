@@ -1,4 +1,4 @@
-"""Who may do what: the authorizer over the ACLs of the metadata log."""
+"""Authentication and authorization on the mock's listeners."""
 
 from mockcontroller.security.authorizer import Authorizer as Authorizer
 from mockcontroller.security.authorizer import Decision as Decision

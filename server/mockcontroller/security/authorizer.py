@@ -1,4 +1,4 @@
-"""Kafka's StandardAuthorizer. It looks at super users, then at the ACLs about the resource, then at the default.
+"""Kafka's StandardAuthorizer: super users first, then the resource's ACLs, then the default.
 
 These are its rules in Kafka 4.0 to 4.4:
 
@@ -8,8 +8,8 @@ These are its rules in Kafka 4.0 to 4.4:
 * An ACL that denies the operation, or ALL, wins over all that allow it.
 * To allow READ, WRITE, DELETE or ALTER allows DESCRIBE too, and to allow ALTER_CONFIGS allows DESCRIBE_CONFIGS. To deny
   one of them denies nothing else.
-* If no ACL counts, the answer is no. If there isn't even one about the resource, whoever it names, the answer is that
-  of ``allow.everyone.if.no.acl.found``.
+* Without a matching ACL access is denied, unless the resource has no ACL at all and ``allow.everyone.if.no.acl.found``
+  is set.
 """
 
 from __future__ import annotations
@@ -37,14 +37,14 @@ _ALLOWED_BY: Mapping[int, frozenset[int]] = {
 
 
 class Requester(NamedTuple):
-    """Who asks: ``User:alice``, and the address of the client as Java writes it."""
+    """The principal, such as ``User:alice``, and the client's address in Java's format."""
 
     principal: str
     host: str
 
 
 class Decision(NamedTuple):
-    """Whether it is allowed, and why, in words for a log."""
+    """Whether it is allowed, with a reason for the log."""
 
     allowed: bool
     reason: str
@@ -64,7 +64,7 @@ class Authorizer(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class StandardAuthorizer:
-    """``super_users`` are principals. ``host_ranges`` says whether ACLs can name ranges of hosts, as from 4.4 on."""
+    """``super_users`` are principals. ``host_ranges`` is whether ACLs can name ranges of hosts, as from 4.4 on."""
 
     super_users: frozenset[str] = frozenset()
     allow_everyone_if_no_acl_found: bool = False
@@ -99,7 +99,7 @@ def _is_for(acl: Acl, operation: int) -> bool:
 
 
 def authorizer_of(config: NodeConfig) -> Authorizer | None:
-    """The authorizer that a node's settings ask for. ``None`` if everybody may do everything."""
+    """The authorizer of a node's settings, if any."""
     settings = config.authorizer
     if settings is None:
         return None

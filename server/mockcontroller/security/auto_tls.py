@@ -1,7 +1,7 @@
-"""Certificates that are made on the spot (``--tls auto``), and the files by which clients get in then.
+"""Generated certificates (``--tls auto``), and the files that clients need for them.
 
-The authority is made anew for each mock, unless a folder has one. It signs a new certificate at each start, since the
-hosts that clients are told may be others than before.
+Each mock creates an authority unless its directory has one. A new certificate is signed at each start, since the
+advertised hosts may have changed.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class CertificateAuthority:
     """Signs certificates. Clients that have its own certificate trust them."""
 
     def __init__(self, folder: Path | None = None) -> None:
-        """Take the authority that the folder has, or make one. Raises ``OptionError`` if the folder can't be used."""
+        """Load the directory's authority, or create one. Raises ``OptionError`` if the directory is unusable."""
         self._made = trustme.CA() if folder is None else _kept(folder)
 
     @property
@@ -37,7 +37,7 @@ class CertificateAuthority:
         return self._made.cert_pem.bytes().decode()
 
     def trust_store(self) -> Mapping[str, str]:
-        """Kafka's settings for who trusts this authority."""
+        """The client settings that trust this authority."""
         return {"ssl.truststore.type": "PEM", "ssl.truststore.certificates": self.certificate}
 
     def key_store(self, owner: str, hosts: Iterable[str] = ()) -> Mapping[str, str]:
@@ -99,7 +99,7 @@ def _write_once(path: Path, data: bytes) -> None:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class ClientFiles:
-    """What clients need: the certificate to trust, and all of it as Kafka's client properties."""
+    """The files for clients: the CA certificate, and Kafka client properties."""
 
     certificate: str
     settings: Mapping[str, str]
@@ -109,7 +109,7 @@ class ClientFiles:
     def written(self) -> Iterator[Mapping[str, str]]:
         """The paths of the files, by what the ready line calls them.
 
-        They stay if they have a folder of their own. Otherwise they are deleted at the end.
+        They stay if they have a directory of their own. Otherwise they are deleted at the end.
         """
         if self.folder is not None:
             yield self._write(self.folder)

@@ -42,7 +42,7 @@ class HostRange(NamedTuple):
 
 @lru_cache(maxsize=1024)
 def parse_range(text: str) -> HostRange:
-    """Read a range like ``10.0.0.0/8`` or ``fe80::/10``. The text of a ValueError says what is wrong."""
+    """Parse a range such as ``10.0.0.0/8`` or ``fe80::/10``. Raises ValueError."""
     return _ipv6_range(text) if ":" in text else _ipv4_range(text)
 
 

@@ -1,4 +1,4 @@
-"""How clients get in at one listener: by TLS, by a login, or by both.
+"""The security of one listener: TLS, SASL or both.
 
 It is made from Kafka's own settings. One that can't be obeyed is an error, so that no listener is less secure than it
 was meant to be.
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 PLAIN, OAUTHBEARER = "PLAIN", "OAUTHBEARER"
 
 KeysInLog = Callable[[str, int], ScramKeys | None]
-"""What the metadata log has for a user, and for the number of a mechanism of SCRAM."""
+"""Looks up the stored credential of a user and SCRAM mechanism."""
 
 _MOST_BYTES = "sasl.server.max.receive.size"
 _SESSION_MS = "connections.max.reauth.ms"
@@ -66,8 +66,8 @@ _OF_A_MECHANISM = re.compile(r"(?:plain|scram-sha-256|scram-sha-512|oauthbearer|
 class ListenerSecurity:
     """``tls`` is there if the listener has TLS.
 
-    * ``most_bytes`` is the size of the largest frame before a login.
-    * ``delay`` is how many seconds a client waits until it hears that its login failed.
+    * ``most_bytes`` is the size of the largest frame before authentication.
+    * ``delay`` is the time in seconds before a failed authentication is reported.
     """
 
     def __init__(self, listener: ListenerConfig, users: Mapping[str, str] | None = None) -> None:
@@ -85,15 +85,15 @@ class ListenerSecurity:
 
     @property
     def wants_login(self) -> bool:
-        """Whether clients have to log in."""
+        """Whether SASL authentication is required."""
         return bool(self._mechanisms)
 
     def principal_of(self, certificate: bytes | None) -> str:
-        """Who has this certificate, in DER. Without one it is anonymous. Raises ``NoRuleError``."""
+        """The principal of a DER certificate, or anonymous without one. Raises ``NoRuleError``."""
         return ANONYMOUS if certificate is None else f"User:{self._rules.apply(subject_of(certificate))}"
 
     def mechanisms(self, in_log: KeysInLog) -> Mapping[str, Mechanism]:
-        """The mechanisms by which a client can log in now."""
+        """The enabled SASL mechanisms."""
         return {name: Mechanism(partial(make, in_log), ms) for name, (make, ms) in self._mechanisms.items()}
 
     def _enabled(self) -> Mapping[str, tuple[Callable[[KeysInLog], Exchange], int]]:
@@ -108,7 +108,7 @@ class ListenerSecurity:
         return found
 
     def _start(self, name: str, settings: Mapping[str, str]) -> Callable[[KeysInLog], Exchange]:
-        """What begins a login by that mechanism."""
+        """The factory of exchanges for that mechanism."""
         if name == OAUTHBEARER:
             rules = TokenRules.of(settings)
             return lambda _: BearerExchange(rules.verify)
@@ -136,7 +136,7 @@ class ListenerSecurity:
         return f"listener.name.{self._listener.lower()}.{mechanism.lower()}.{JAAS}"
 
     def _keys_of(self, in_log: KeysInLog, passwords: Mapping[str, str], mechanism: int, user: str) -> ScramKeys | None:
-        """What the log says counts, since clients can change it."""
+        """Credentials in the log take precedence, since clients can change them."""
         found = in_log(user, mechanism) or self._keys.get((user, mechanism))
         if found is None and user in passwords:
             found = self._keys[user, mechanism] = ScramKeys.of_password(passwords[user], mechanism)

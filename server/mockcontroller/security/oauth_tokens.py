@@ -1,4 +1,4 @@
-"""Tokens for OAUTHBEARER: JSON web tokens, verified by a key, or unsecured ones if they are asked for."""
+"""Tokens for OAUTHBEARER: JSON web tokens, verified by a key, or unsecured ones if configured."""
 
 from __future__ import annotations
 
@@ -76,8 +76,8 @@ class TokenRules:
         )
 
     def verify(self, token: str) -> Authenticated:
-        """Who has this token. Raises `InvalidCredentialsError`."""
-        # Imported with the first login.
+        """The token's principal. Raises `InvalidCredentialsError`."""
+        # Imported at the first authentication.
         import jwt
 
         try:
@@ -117,7 +117,7 @@ class TokenRules:
 
 
 def _expected(settings: Mapping[str, str], what: str) -> str:
-    """The value that a claim must have. As from Kafka 4.4 on, it may only be left out if that is said."""
+    """The required value of a claim. As from Kafka 4.4 on, omitting it needs an explicit setting."""
     name, opening = f"sasl.oauthbearer.expected.{what}", f"sasl.oauthbearer.allow.unverified.{what}"
     value = settings.get(name, "").strip()
     if not value and settings.get(opening, "").strip().lower() != "true":

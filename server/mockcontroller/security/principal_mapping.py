@@ -1,4 +1,4 @@
-"""Who a certificate's owner is: the name in the certificate, and ``ssl.principal.mapping.rules``, which change it.
+"""Maps a certificate's subject to a principal, by ``ssl.principal.mapping.rules``.
 
 The name is written as Java writes it, since ACLs and rules have it in that form.
 """
@@ -34,7 +34,7 @@ _REFERENCE = re.compile(r"\\(?P<plain>.)|\$(?P<digits>[0-9]+)", re.DOTALL)
 
 
 class NoRuleError(Exception):
-    """No rule applies to that name, so its owner is nobody here."""
+    """No rule matches the subject, so it has no principal."""
 
 
 class PrincipalRules:
@@ -57,7 +57,7 @@ class PrincipalRules:
             position = found.end()
 
     def apply(self, subject: str) -> str:
-        """What the owner of that name is called here. Raises `NoRuleError`."""
+        """The principal name for that subject. Raises `NoRuleError`."""
         for rule in self._rules:
             if rule.pattern.fullmatch(subject):
                 return rule.apply(subject)

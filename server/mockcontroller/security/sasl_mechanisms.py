@@ -1,7 +1,6 @@
 """The server's side of SASL's mechanisms: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER.
 
-An exchange takes what the client sends, and returns what it is answered. As soon as the client has proved who it is,
-the exchange has its ``proved``. Nothing here knows Kafka's frames.
+An exchange maps the client's messages to responses, and sets ``proved`` on success. It knows no Kafka frames.
 """
 
 from __future__ import annotations
@@ -20,11 +19,11 @@ _BEARER = re.compile(
     re.ASCII,
 )
 _BAD_TOKEN = '{"status":"invalid_token"}'
-"""What RFC 7628 has a server say. The client acknowledges it, and only then is refused."""
+"""The error challenge of RFC 7628. The client is rejected after it acknowledges this."""
 
 
 class InvalidCredentialsError(Exception):
-    """The client did not prove who it is. The text is for the log, and ``told`` for the client.
+    """Authentication failed. The message is for the log, and ``told`` for the client.
 
     The client never hears whether the user exists.
     """
@@ -35,19 +34,19 @@ class InvalidCredentialsError(Exception):
 
 
 class Authenticated(NamedTuple):
-    """Who the client is. ``expires`` is in seconds since 1970, if the proof doesn't hold for ever."""
+    """The authenticated user. ``expires`` is in seconds since 1970, if the credential expires."""
 
     user: str
     expires: float | None = None
 
 
 class Exchange(Protocol):
-    """One login."""
+    """One SASL exchange."""
 
     proved: Authenticated | None
 
     def take(self, data: bytes) -> bytes:
-        """The answer to what the client sent. Raises `InvalidCredentialsError`."""
+        """The response to the client's message. Raises `InvalidCredentialsError`."""
         ...
 
 
@@ -64,7 +63,7 @@ class PlainExchange:
             raise _malformed()
         wanted, user, password = parts
         known = self._passwords.get(user)
-        # Compared in any case, so that the time doesn't tell whether there is such a user.
+        # Always compared, so that timing does not reveal whether the user exists.
         is_right = hmac.compare_digest(password.encode(), (known or "").encode())
         if known is None or not password:
             raise InvalidCredentialsError(
@@ -81,7 +80,7 @@ class ScramExchange:
     """The client proves that it knows its password, and so does the server."""
 
     def __init__(self, mechanism: str, keys_of: Callable[[str], ScramKeys | None]) -> None:
-        # Imported with the first login.
+        # Imported at the first authentication.
         from scramp import ScramMechanism
 
         self.proved: Authenticated | None = None
@@ -123,10 +122,10 @@ class ScramExchange:
 
 
 class BearerExchange:
-    """The client sends a token, which says who it is (RFC 7628)."""
+    """The client sends a bearer token (RFC 7628)."""
 
     def __init__(self, verify: Callable[[str], Authenticated]) -> None:
-        """``verify`` says who has this token, or raises `InvalidCredentialsError`."""
+        """``verify`` returns the token's user, or raises `InvalidCredentialsError`."""
         self.proved: Authenticated | None = None
         self._verify = verify
         self._rejection: InvalidCredentialsError | None = None

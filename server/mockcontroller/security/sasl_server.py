@@ -1,12 +1,11 @@
-"""The login of one connection, without any I/O (KIP-43, KIP-152, KIP-368).
+"""The sans-I/O SASL server of one connection (KIP-43, KIP-152, KIP-368).
 
-A client first says which mechanism it will use, in SaslHandshake, and then sends what that mechanism asks of it. In
-version 1 of SaslHandshake that is in SaslAuthenticate. In version 0 the frames have nothing but the mechanism's own
-bytes. Before all that it may ask once for ApiVersions. Whatever else it sends ends the connection.
+A client selects a mechanism with SaslHandshake, then sends its tokens: in SaslAuthenticate after version 1, as raw
+frames after version 0. One ApiVersions request may precede that. Anything else closes the connection.
 
-A client whose session is limited logs in again on the same connection, and has to be the same user then.
+A client with a limited session re-authenticates on the same connection, as the same user.
 
-This is how Kafka 4.4 answers (``docs/kafka-behaviour.md`` § 13).
+This is how Kafka 4.4 responds (``docs/kafka-behaviour.md`` § 13).
 """
 
 from __future__ import annotations
@@ -33,14 +32,14 @@ if TYPE_CHECKING:
 
 
 class Mechanism(NamedTuple):
-    """A mechanism by which clients can log in, and how long a login holds at most, in ms. 0 is for ever."""
+    """An enabled mechanism, with its maximum session lifetime in ms; 0 is unlimited."""
 
     start: Callable[[], Exchange]
     session_ms: int = 0
 
 
 class Session(NamedTuple):
-    """Who has logged in, how, and for how many seconds, if not for ever."""
+    """The authenticated principal, its mechanism, and the session lifetime in seconds, if limited."""
 
     principal: str
     mechanism: str
@@ -56,11 +55,11 @@ class AuthenticationFailedError(Exception):
 
 
 class NotAuthenticatedError(Exception):
-    """The client sent a request that nobody gets answered without a login."""
+    """The client sent a request that requires authentication."""
 
 
 class SaslServer:
-    """`session` is there as soon as the client is logged in. Nothing more may be asked of this object then."""
+    """`session` is set once the client is authenticated. The object must not be used after that."""
 
     def __init__(
         self,
@@ -70,7 +69,7 @@ class SaslServer:
         *,
         before: Session | None = None,
     ) -> None:
-        """``clock`` gives seconds since 1970. ``before`` is the session that goes on, if the client logs in again."""
+        """``clock`` gives seconds since 1970. ``before`` is the current session of a client that re-authenticates."""
         self.session: Session | None = None
         self._mechanisms = mechanisms
         self._schema_set = schema_set
@@ -84,7 +83,7 @@ class SaslServer:
 
     @property
     def has_begun(self) -> bool:
-        """Whether the client has said by which mechanism it logs in. From then on every request is for `answer`."""
+        """Whether the client has selected a mechanism. All further requests then go to `answer`."""
         return self._exchange is not None
 
     @property
@@ -102,11 +101,11 @@ class SaslServer:
             raise NotAuthenticatedError("it sent ApiVersions twice before authenticating")
 
     def versions_told(self) -> None:
-        """Say that ApiVersions was answered without an error."""
+        """Record a successful ApiVersions response."""
         self._knows_versions = True
 
     def answer(self, request: Request) -> Message:
-        """The answer to any request but the ApiVersions that `check` allows. Raises `AuthenticationFailedError`."""
+        """The response to any request but the ApiVersions that `check` allows. Raises `AuthenticationFailedError`."""
         body = request.body
         if self._exchange is None:
             assert isinstance(body, SaslHandshakeRequest)
@@ -127,7 +126,7 @@ class SaslServer:
         return SaslAuthenticateResponse(auth_bytes=data, session_lifetime_ms=int((seconds or 0) * 1000))
 
     def answer_token(self, token: bytes) -> bytes:
-        """As `answer`, for clients that send the mechanism's bytes alone. They get no answer if they fail."""
+        """Like `answer`, for raw tokens. A failure has no response."""
         assert self._exchange is not None
         try:
             return self._take(self._exchange, token)

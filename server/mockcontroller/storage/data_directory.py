@@ -1,6 +1,6 @@
-"""Checks and locks a data directory before it is used. A directory that is refused stays as it is.
+"""Checks and locks a data directory before it is used. A directory that is rejected stays as it is.
 
-While a copy is made, the directory has a file that says so. If it has neither that file nor a log, but has
+While a copy is made, the directory has a marker file. If it has neither that file nor a log, but has
 ``meta.properties``, it was formatted, or its first start was interrupted. A new log can then begin there.
 """
 

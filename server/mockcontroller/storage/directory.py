@@ -1,7 +1,7 @@
 """Finds the files of a metadata directory, and reads the small ones. Nothing is changed.
 
-A *log folder* holds ``meta.properties`` and the folder ``__cluster_metadata-0``. That folder is the *partition*: it has
-the segments, the snapshots and the raft state. Controllers and brokers have the same files.
+A *log directory* holds ``meta.properties`` and the *partition* directory ``__cluster_metadata-0``, which has the
+segments, snapshots and quorum state. Controllers and brokers have the same files.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ logger = logging.getLogger("mockcontroller.storage")
 
 @dataclass(frozen=True, slots=True)
 class MetadataDirectory:
-    """``root`` is the log folder. ``meta`` and ``quorum_state`` are ``None`` if their files are missing."""
+    """``root`` is the log directory. ``meta`` and ``quorum_state`` are ``None`` if their files are missing."""
 
     root: Path
     partition: Path
@@ -82,7 +82,7 @@ class MetadataDirectory:
 
     @classmethod
     def of(cls, root: Path) -> MetadataDirectory:
-        """The directory with this log folder, whose files may still be missing.
+        """The metadata directory at this path. Its files may not exist yet.
 
         Raises ``DirectoryError`` if a file can't be read.
         """
@@ -108,7 +108,7 @@ class MetadataDirectory:
         return self.partition.is_dir() and bool(snapshots(self.partition) or any(log_segments(self.partition)))
 
     def leader_epochs(self) -> list[EpochStart]:
-        """Where each epoch of the log begins. Raises ``DirectoryError`` if the file that says it can't be read."""
+        """The start of each epoch. Raises ``DirectoryError`` if the checkpoint file cannot be read."""
         path = self.partition / LEADER_EPOCHS_FILE
         try:
             return read_leader_epochs(path) if path.exists() else []
@@ -123,7 +123,7 @@ class MetadataDirectory:
     def keep_real_voters(self, voter_ids: Iterable[int]) -> None:
         """Write down which voters are real.
 
-        The next start must ask them who leads.  The log doesn't say it: it has voters that are only played too.
+        The next start must query them for the leader. The log does not distinguish them from simulated voters.
         """
         try:
             write_atomically(
@@ -134,7 +134,7 @@ class MetadataDirectory:
 
 
 def _locate(path: Path) -> tuple[Path, Path]:
-    """The log folder and the partition."""
+    """The log directory and the partition."""
     if not path.exists():
         raise DirectoryError(path, "there is no such directory")
     if not path.is_dir():

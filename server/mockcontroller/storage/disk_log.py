@@ -46,10 +46,10 @@ from mockcontroller.storage.batches import BatchReader
 from mockcontroller.storage.segments import Segments
 
 REMEMBERED_BATCHES = 1024
-"""So many batches stay in memory after they are on the disk, since mostly recent ones are read again."""
+"""The number of flushed batches that stay in memory, since reads are mostly for recent ones."""
 
 _REMEMBERED_PLACES = 64
-"""So many nodes can read old parts of the log at the same time without a search for the place of each next batch."""
+"""The number of followers that can read old segments concurrently without seeking for each batch."""
 
 
 class _Volatile:
@@ -67,9 +67,9 @@ class _Volatile:
 class DiskLog(InMemoryLog):
     """Continues the log of a partition, which begins at ``start_offset`` and ends at ``end_offset``.
 
-    ``epochs`` says where each epoch of that log begins. One that has no records in it, but in a snapshot of what came
-    before, begins at its end. ``static_voters`` are written into the raft state while ``kraft_version`` is 0. Raises
-    ``OSError`` if the last segment can't be opened.
+    ``epochs`` has the start of each epoch. One that has no records in it, but in a snapshot of earlier records, begins
+    at its end. ``static_voters`` are written into the raft state while ``kraft_version`` is 0. Raises ``OSError`` if
+    the last segment can't be opened.
     """
 
     def __init__(
@@ -148,7 +148,7 @@ class DiskLog(InMemoryLog):
                 self._durable_end = min(self._durable_end, end_offset)
 
     def fork(self, end_offset: int) -> InMemoryLog:
-        """A log in memory that begins at that offset, since what came before may be too much to be read."""
+        """An in-memory log from that offset on, since the earlier records may be too many to read."""
         return InMemoryLog(end_offset, max(begin.epoch for begin in self._begins if begin.offset < end_offset))
 
     def _forget(self) -> None:
@@ -164,7 +164,7 @@ class DiskLog(InMemoryLog):
         """The batches from ``start_offset`` on that are on the disk and not in memory."""
         found: list[Batch] = []
         with self._files:
-            # With `tail`, a broken end of the log is no error. A write that failed may have left one.
+            # With `tail`, a broken end of the log is not an error. A write that failed may have left one.
             for batch in read_log(self.partition, start_offset, tail=[]):
                 if batch.base_offset >= self._memory_start:
                     break
@@ -184,7 +184,7 @@ class DiskLog(InMemoryLog):
         end_offset = min(end_offset, self._memory_start)
         place = self._places.pop(offset, None)
         if place is not None:
-            # The file may have ended there, or may have been cut and written anew since.
+            # The file may have ended there, or may have been truncated and rewritten since.
             with contextlib.suppress(FileNotFoundError, BatchError):
                 if found := self._read_from(*place, offset, end_offset, most_bytes):
                     return found
@@ -253,7 +253,7 @@ class DiskLog(InMemoryLog):
             return cut, waiting
 
     def _distrust(self, cut: int | None = None) -> None:
-        """Have the next flush first remove what the files hold after the durable end, or from ``cut`` on."""
+        """Make the next flush first truncate the files to the durable end, or to ``cut``."""
         with self._guard:
             self._cut = min(bound for bound in (cut, self._cut, self._durable_end) if bound is not None)
 

@@ -1,4 +1,4 @@
-"""Combines what a metadata directory says about a node with the options that the user gave.
+"""Computes a node's effective options from its metadata directory and the user's options.
 
 The directory decides the cluster id, whether the quorum is static or dynamic, the finalized features, and the voters of
 a dynamic quorum. The options decide how the node behaves. They may also name the voters of a static quorum, because
@@ -28,7 +28,7 @@ FIRST_START_OPTIONS = ("metadata_version", "quorum", "voters", "register")
 
 @dataclass(frozen=True, slots=True)
 class EffectiveOptions:
-    """What the directory says. ``voters`` may be empty, since not every directory names them."""
+    """The settings found in the directory. ``voters`` may be empty, since not every directory has them."""
 
     directory: MetadataDirectory
     image: Image
@@ -60,10 +60,9 @@ class EffectiveOptions:
         return not any(node_id in ids for ids in (self.voters, self.image.registrations, self.image.brokers))
 
     def led_by(self, node_id: int, directory_id: uuid.UUID) -> EffectiveOptions:
-        """What the directory says, but for the voters: a new node takes the place of all of them.
+        """The same settings, with a new node replacing all voters.
 
-        Their registrations go too. Otherwise these would stand against each upgrade, since no voter is there to
-        register anew.
+        Their registrations are removed too, since they would block every upgrade.
         """
         self.image.quorum.replace_voters(Voter(node_id, directory_id))
         for voter in self.voters:
@@ -73,8 +72,8 @@ class EffectiveOptions:
     def config(self, given: Mapping[str, Any]) -> NodeConfig:
         """The configuration of a node that starts here. What the options leave open, the directory decides.
 
-        ``FIRST_START_OPTIONS`` are ignored if the log has an answer of its own. Raises ``OptionError`` if the options
-        don't fit the directory.
+        ``FIRST_START_OPTIONS`` are ignored if the log determines them. Raises ``OptionError`` if the options don't fit
+        the directory.
         """
         options = {**given}
         options.setdefault("release", self.newest_release())
@@ -119,7 +118,7 @@ class EffectiveOptions:
         return config._replace(
             metadata_version=self.level,
             listener_name=listener,
-            # They only tell the addresses of voters that don't run. Nothing is registered in a log that has begun.
+            # They only supply the addresses of absent voters. Nothing is registered in an existing log.
             registrations=tuple(
                 StaleRegistration(node_id, config.release, found.host, found.port)
                 for node_id, found in endpoints.items()
@@ -128,7 +127,7 @@ class EffectiveOptions:
         )
 
     def check_voter(self, config: NodeConfig) -> None:
-        """Raise ``OptionError`` if the node is no voter, and so can't lead."""
+        """Raise ``OptionError`` if the node is not a voter, and so can't lead."""
         if config.node_id in config.voters:
             return
         if config.voters != self.voters:
@@ -191,7 +190,7 @@ def _configured(given: Mapping[str, Any]) -> bool:
 
 
 def _unable(release: str, features: Mapping[str, int]) -> str:
-    """Says which finalized feature the release doesn't support. Empty if it supports all."""
+    """Describe a finalized feature that the release does not support. Empty if it supports all."""
     facts = release_facts(release)
     for name, level in features.items():
         if name == METADATA_VERSION:

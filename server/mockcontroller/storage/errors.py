@@ -1,4 +1,4 @@
-"""The errors of a directory. Each message is one line that names the file or folder."""
+"""The errors of a directory. Each message is one line that names the file or directory."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from kafkaproto.records.errors import FileError, LogError
 
 
 class DirectoryError(Exception):
-    """The directory can't be used. ``path`` is the file or folder that is at fault."""
+    """The directory is unusable. ``path`` is the offending file or directory."""
 
     def __init__(self, path: Path, reason: str) -> None:
         self.path, self.reason = path, reason
@@ -23,7 +23,7 @@ class DirectoryError(Exception):
 
 
 class LoadError(DirectoryError):
-    """The log or a snapshot can't be replayed. ``offset`` is that of the record at fault, if it is a single one."""
+    """The log or a snapshot can't be replayed. ``offset`` is that of the invalid record, if it is a single one."""
 
     def __init__(self, path: Path, reason: str, offset: int | None = None) -> None:
         self.offset = offset

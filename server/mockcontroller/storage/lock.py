@@ -17,13 +17,13 @@ from mockcontroller.storage.errors import DirectoryError
 LOCK_FILE = ".lock"
 
 _held: set[Path] = set()
-"""The folders that this process has locked. A record lock doesn't keep its own process from locking again."""
+"""The directories that this process has locked. A record lock doesn't keep its own process from locking again."""
 
 
 class DirectoryLock:
-    """Locks the folder until ``release`` is called.
+    """Locks the directory until ``release`` is called.
 
-    Raises ``DirectoryError`` if the folder is locked already, and ``OSError`` if the file can't be made.
+    Raises ``DirectoryError`` if the directory is locked already, and ``OSError`` if the file can't be made.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -39,7 +39,7 @@ class DirectoryLock:
         _held.add(self._directory)
 
     def release(self) -> None:
-        """Unlock the folder. This may be called more than once."""
+        """Unlock the directory. This may be called more than once."""
         if self._file >= 0:
             _held.discard(self._directory)
             os.close(self._file)

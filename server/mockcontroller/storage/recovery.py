@@ -22,7 +22,7 @@ def align(directory: MetadataDirectory, loaded: LoadResult) -> int:
     segments = log_segments(directory.partition)
     while len(segments) > 1 and (segment_base_offset(segments[-1]) or 0) > loaded.end_offset:
         # It is empty. A real node begins it before the segment before it is synced, so a power cut can take the end of
-        # that one. Records that came here now would have lower offsets than the file's name says.
+        # that one. Records appended now would have offsets below the file's base offset.
         remove_segment(segments.pop())
     if segments and loaded.snapshot is not None and not loaded.log_bytes:
         ends = recover_segment(segments[-1], truncate=False).next_offset

@@ -1,6 +1,6 @@
 """Writes the segment files of a log.
 
-After an ``OSError`` the end of the log may be half written. Once ``truncate`` has removed that, writing can go on.
+After an ``OSError`` the end of the log may be half written. Once ``truncate`` has removed that, writing can continue.
 Nothing is buffered here, so a failed write can't reach the disk later. Only one thread at a time may use the segments.
 """
 

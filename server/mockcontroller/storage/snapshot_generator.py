@@ -1,8 +1,7 @@
-"""Writes snapshots of the committed metadata while the log goes on.
+"""Writes snapshots of the committed metadata in the background.
 
-As in real controllers, a snapshot is due when the log has grown by so many bytes since the last one, or after so much
-time if anything new came. None is written inside a metadata transaction. After each snapshot, old files are removed
-(``DiskLog.drop_old``).
+As in real controllers, a snapshot is due when the log has grown by a byte limit, or by anything after a time limit.
+None is written inside a metadata transaction. After each snapshot, old files are removed (``DiskLog.drop_old``).
 """
 
 from __future__ import annotations
@@ -32,8 +31,8 @@ class SnapshotLimits:
     """When a snapshot is written, and how much is kept. The defaults are Kafka's.
 
     * ``bytes_between`` is metadata.log.max.record.bytes.between.snapshots.
-    * ``interval_ms`` is metadata.log.max.snapshot.interval.ms. With 0, time alone is no reason for a snapshot.
-    * ``retention_bytes`` is metadata.max.retention.bytes. `DiskLog.drop_old` says what it does.
+    * ``interval_ms`` is metadata.log.max.snapshot.interval.ms; 0 disables it.
+    * ``retention_bytes`` is metadata.max.retention.bytes: see `DiskLog.drop_old`.
     """
 
     bytes_between: int = default_of("metadata_log_max_record_bytes_between_snapshots")

@@ -6,7 +6,7 @@
   nor a client of it connects to them.
 
 Only one process at a time can use a data directory. The directory that is copied from isn't changed. A data directory
-that is refused stays as it is, except for its lock file. If the process is killed while it makes a new directory, the
+that is rejected stays as it is, except for its lock file. If the process is killed while it makes a new directory, the
 same command can be run again.
 """
 
@@ -239,7 +239,7 @@ class _Opening:
         config = self._named(facts.config(self._given))
         real = found.real_voters()
         if not real:
-            # Otherwise one of them may lead, and this node tells who.
+            # Otherwise one of them may lead, and this node reports it.
             facts.check_voter(config)
         _check_directory_id(found, loaded)
         # All checks come before this line, and all changes to the directory after it.
@@ -285,7 +285,7 @@ class _Opening:
     # -- Steps that both have
 
     def _load(self, directory: MetadataDirectory) -> LoadResult:
-        """Load the directory. If its log is damaged, the error says how to go on without the rest of it."""
+        """Load the directory. If its log is damaged, the error explains how to continue without the rest."""
         try:
             return load(directory, codec=self._codec, report=self._report)
         except DamagedLogError as error:
@@ -302,7 +302,7 @@ class _Opening:
         return config._replace(cluster_id=config.cluster_id or uuid_to_text(random_uuid(self._random)))
 
     def _complete(self, found: MetadataDirectory, config: NodeConfig) -> MetaProperties:
-        """What ``meta.properties`` says. The file is written first if it is missing, or if it has no directory id."""
+        """The contents of ``meta.properties``, which is written first if it or its directory id is missing."""
         if found.meta is not None and found.meta.directory_id is not None:
             return found.meta
         return self._write_meta(found.root, config, None)
@@ -370,7 +370,7 @@ class _Opening:
 
 
 def _whole(epochs: Iterable[EpochStart], loaded: LoadResult) -> list[EpochStart]:
-    """Where each epoch begins: what the file beside the log says, and what was read where that says nothing."""
+    """The start of each epoch: from the checkpoint file, completed by the loaded batches."""
     begins = {epoch.epoch: epoch for epoch in loaded.epochs}
     begins |= {epoch.epoch: epoch for epoch in epochs if epoch.offset < loaded.end_offset}
     return [begins[epoch] for epoch in sorted(begins)]

@@ -1,4 +1,4 @@
-"""What a node gets when it starts with ``--data-dir`` or ``--from``."""
+"""The loaded state of a node that starts with ``--data-dir`` or ``--from``."""
 
 from __future__ import annotations
 
@@ -24,8 +24,7 @@ logger = logging.getLogger("mockcontroller.storage")
 class Store:
     """The configuration and the raft state to start a node with, and the log and snapshots that it writes.
 
-    ``settled`` is what the log says about the node, or ``None`` if the log is new. Without a data directory nothing is
-    written.
+    ``settled`` has the settings found in the log, or ``None`` for a new one. Only a data directory is written to.
     """
 
     def __init__(
