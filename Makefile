@@ -140,7 +140,7 @@ nodes-test: setup ## real nodes of each release at the mock, and at a real contr
 clients-test: setup ## clients in five languages at the mock, as docs/clients.md has them (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients
 
-failure-points: setup ## what clients make of every fault, into docs/failure-points.md (needs Go, Node and Rust)
+failure-points: setup ## what clients make of every fault, into docs/client-fault-results.md (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients.failure_points
 
 wireshark-test: setup ## more than 10,000 random messages in tshark, compared with the codec (ROUNDS=20, KAFKAPROTO_SEED=n)

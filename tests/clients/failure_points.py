@@ -1,4 +1,4 @@
-"""Runs ``mock-controller every-fault`` with commands of many clients, and writes ``docs/failure-points.md``.
+"""Runs ``mock-controller every-fault`` with commands of many clients, and writes ``docs/client-fault-results.md``.
 
 What the page says above and below its tables is written by hand.
 """
@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from tests.clients.clients import CLIENTS, RELEASES, Place, install
 
-PAGE = Path(__file__).parents[2] / "docs/failure-points.md"
+PAGE = Path(__file__).parents[2] / "docs/client-fault-results.md"
 PROGRAMS = Path(sys.executable).parent
 CONTROLLERS = "--bootstrap-controller {bootstrap_controller}"
 BROKERS = "--bootstrap-server {bootstrap_server}"

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def check_overlay(overlay: str | Path, others: Iterable[str]) -> None:
-    """Raise `OptionError` if the definitions are invalid, or if one of the bundled ``others`` has such a message too."""
+    """Raise `OptionError` if the definitions are invalid, or conflict with the bundled ``others``."""
     from kafkaproto.schema.definitions import overlay_entries
 
     try:

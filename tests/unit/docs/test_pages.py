@@ -24,7 +24,7 @@ PAGES = {
     "docs/admin-client.md": (),
     "docs/codec.md": (),
     # C3–C8
-    "docs/configuration.md": ("kafka-configs", "kafka-features", "mock-broker", "mock-controller", "kafka-storage"),
+    "docs/config-validation.md": ("kafka-configs", "kafka-features", "mock-broker", "mock-controller", "kafka-storage"),
     # D1, D16, D18, S3
     "docs/decommissioning.md": (
         "kafka-cluster decommission-controller",

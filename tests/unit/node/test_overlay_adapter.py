@@ -17,7 +17,7 @@ from mockcontroller.options.table import OptionError
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
-PAGE = (ROOT / "docs/proposals.md").read_text("utf-8")
+PAGE = (ROOT / "docs/schema-overlays.md").read_text("utf-8")
 
 
 @pytest.fixture
