@@ -123,7 +123,7 @@ class Codec:
             self.reference.decode(data, offset)
         except DecodeError as error:
             return error.reason, (error.path, error.offset)
-        return "refused by the fast reader alone, which is a fault of kafkaproto", ("", offset)
+        return "rejected only by the fast decoder, which is a bug in kafkaproto", ("", offset)
 
     def encode(self, message: Message) -> bytes:
         """The message's bytes. Raises ``EncodeError`` or ``UnsupportedVersionError`` if this version can't have it."""

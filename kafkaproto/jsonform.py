@@ -100,7 +100,7 @@ class JsonForm:
     def _held(self, value: Any, path: str, *kinds: type) -> Any:
         if isinstance(value, kinds):
             return value
-        reason = f"{type(value).__name__}, where {kinds[0].__name__} belongs"
+        reason = f"{type(value).__name__}, expected {kinds[0].__name__}"
         raise EncodeError(reason, path, message=self.layout.message)
 
     # -- JSON → message
@@ -166,25 +166,25 @@ class JsonForm:
                 return float(value)
             except OverflowError:
                 raise self._fail("an integer beyond float64", path) from None
-        raise self._fail(f"{_kind(value)}, where a number belongs", path)
+        raise self._fail(f"{_kind(value)}, expected a number", path)
 
     def _expect(self, kind: type[Any], value: object, path: str) -> Any:
         if not isinstance(value, kind) or (isinstance(value, bool) and kind is not bool):
-            raise self._fail(f"{_kind(value)}, where {_KINDS[kind]} belongs", path)
+            raise self._fail(f"{_kind(value)}, expected {_KINDS[kind]}", path)
         return value
 
     def _read_base64(self, text: str, path: str) -> bytes:
         try:
             return base64.b64decode(text, validate=True)
         except (binascii.Error, ValueError):
-            raise self._fail("no padded base64", path) from None
+            raise self._fail("invalid padded base64", path) from None
 
 
 _KINDS: dict[type, str] = {
     bool: "true or false",
     int: "an integer",
     float: "a number",
-    str: "a text",
+    str: "a string",
     list: "a list",
     dict: "an object",
     type(None): "null",

@@ -39,7 +39,7 @@ class EscapeError(ValueError):
     """A ``\\u`` has no four hexadecimal digits. The text has no part of the value, which may be a secret."""
 
     def __init__(self, line: int) -> None:
-        super().__init__("has a \\u without four hexadecimal digits behind it")
+        super().__init__("has a \\u without four hexadecimal digits after it")
         self.line = line
 
 

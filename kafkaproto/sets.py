@@ -93,7 +93,7 @@ class SchemaSet(MessageCodec):
     def _with_versions(self, kind: MessageKind, api_key: int) -> MessageSchema:
         schema = self.definitions.by_key(kind, api_key)
         if not schema.valid_versions:
-            raise UnknownMessageError(f"{kind.value} with api key {api_key}", f"{schema.name} has no versions left")
+            raise UnknownMessageError(f"{kind.value} with API key {api_key}", f"{schema.name} has no versions left")
         return schema
 
     def decode_request_header(self, frame: bytes, header_version: int) -> tuple[RequestHeader, int]:
@@ -149,7 +149,7 @@ class SchemaSet(MessageCodec):
             schema = self.definitions.by_key(MessageKind.REQUEST, key)
         except UnknownMessageError:
             at = ("header.request_api_key", frames.LENGTH_BYTES)
-            raise DecodeError(f"no request has the api key {key}", at) from None
+            raise DecodeError(f"no request has the API key {key}", at) from None
         if version not in schema.valid_versions:
             reason = f"{schema.name} has the versions {schema.valid_versions}, not {version}"
             raise DecodeError(reason, ("header.request_api_version", frames.LENGTH_BYTES + 2))
@@ -279,5 +279,5 @@ def _bundled(*overlays: str) -> SchemaSet:
 def _of_kind(message: Message, kind: MessageKind) -> MessageSchema:
     schema = message.schema()
     if schema.kind is not kind:
-        raise EncodeError(f"a message of type {schema.kind.value}, where a {kind.value} belongs", message=schema.name)
+        raise EncodeError(f"a message of type {schema.kind.value}, expected a {kind.value}", message=schema.name)
     return schema

@@ -7,10 +7,11 @@ content, which may be secret, and the caller adds the file name.
 from __future__ import annotations
 
 import codecs
+import io
 from collections.abc import Callable
 from os import PathLike
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 from kafkaproto.errors import KafkaProtoError
 
@@ -56,10 +57,18 @@ def decode_text(data: bytes, default: str = "UTF-8") -> str:
     raise TextFileError(f"invalid {encoding} in line {line}; save the file as UTF-8")
 
 
+def read_up_to(file: IO[bytes], limit: int) -> bytes:
+    """Like ``file.read(limit)``, but without allocating ``limit`` bytes in advance."""
+    data = io.BytesIO()
+    while chunk := file.read(min(2**16, limit - data.tell())):
+        data.write(chunk)
+    return data.getvalue()
+
+
 def read_small_file(path: str | PathLike[str]) -> bytes:
     """The content of a file or pipe. Raises ``OSError``, or ``TextFileError`` above ``MAX_FILE_BYTES``."""
     with Path(path).open("rb") as file:
-        data = file.read(MAX_FILE_BYTES + 1)
+        data = read_up_to(file, MAX_FILE_BYTES + 1)
     if len(data) > MAX_FILE_BYTES:
         raise TextFileError(f"larger than {MAX_FILE_BYTES >> 20} MiB, the limit for a configuration file")
     return data

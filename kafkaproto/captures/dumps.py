@@ -154,7 +154,7 @@ class _Rows:
         if folds and self.last and missing > 0:
             self.folded += missing
             if self.folded > _FOLDED_LIMIT:
-                raise DumpError(f"rows that are left out stand for more than {_FOLDED_LIMIT} bytes; give all of them")
+                raise DumpError(f"folded rows cover more than {_FOLDED_LIMIT} bytes; make the dump without folding")
             self.data += (self.last * (missing // len(self.last) + 1))[:missing]
         elif missing < 0 and -missing < len(self.last):
             # The previous row was shorter than it seemed: it had a padded last word, or text that looks like hex.
@@ -197,7 +197,7 @@ def _numbers(text: str) -> bytes | None:
     if _LIST.fullmatch(text):
         numbers = [int(number) for number in re.findall(r"-?\d+", text)]
         if min(numbers) < -128 or max(numbers) > 255:
-            raise DumpError("a list of numbers, of which some are no bytes")
+            raise DumpError("invalid byte in the list: expected numbers from -128 to 255")
         return bytes(number & 0xFF for number in numbers)
     found = _C_NUMBER.findall(text)
     return bytes(int(digits, 16) for digits in found) if len(found) > 1 else None
@@ -239,7 +239,7 @@ def from_hex(text: str) -> bytes:
     digits = _BETWEEN.sub("", _COMMENT.sub("", text))
     odd = _ODD.search(digits)
     if odd is not None:
-        raise DumpError(f"{odd[0]!r} is no hexadecimal digit (after {odd.start()} digits)")
+        raise DumpError(f"{odd[0]!r} is not a hexadecimal digit (after {odd.start()} digits)")
     if len(digits) % 2:
         raise DumpError(f"{len(digits)} hexadecimal digits, and two make a byte")
     return bytes.fromhex(digits)

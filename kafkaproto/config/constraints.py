@@ -67,7 +67,7 @@ class Constraint:
         if type(given.level) is not int:
             raise ConfigError(str(self.config), f"level must be a number of metadata.version, not {self.level!r}")
         if not hasattr(given.validator, "accepts") or not hasattr(given.validator, "rule"):
-            raise ConfigError(str(self.config), f"a {type(self.validator).__name__} is no validator")
+            raise ConfigError(str(self.config), f"a {type(self.validator).__name__} is not a validator")
         if self.resource not in get_args(Resource):
             raise ConfigError(str(self.config), f"resource must be broker or topic, not {self.resource!r}")
 
@@ -165,7 +165,7 @@ def _from_python(path: Path) -> Constraints:
     constraints = tuple(given)
     for constraint in constraints:
         if not isinstance(constraint, Constraint):
-            raise ConfigError(path.name, f"CONSTRAINTS has a {type(constraint).__name__}, which is no Constraint")
+            raise ConfigError(path.name, f"CONSTRAINTS has a {type(constraint).__name__}, which is not a Constraint")
     own = tuple((of, _step(path.name, of, names[of])) for of in get_args(Resource) if callable(names.get(of)))
     return Constraints(constraints, own)
 
@@ -191,7 +191,7 @@ def _from_toml(path: Path) -> Constraints:
         raise ConfigError(path.name, str(error)) from None
     for part, entries in parts.items():
         if part not in ("config", "constraint") or not isinstance(entries, list):
-            raise ConfigError(path.name, f"{part}: there are [[config]] and [[constraint]], and nothing else")
+            raise ConfigError(path.name, f"{part}: expected [[config]] or [[constraint]]")
     readers = [_Table(path.name, f"{part} {n}", entry) for part in parts for n, entry in enumerate(parts[part], 1)]
     own = tuple(_own(table) for table in readers if table.what.startswith("config "))
     return Constraints(tuple(_constraint(table) for table in readers if table.what.startswith("constraint ")), own)
@@ -240,7 +240,7 @@ class _Table:
     def _makers(self) -> Mapping[str, Callable[[Any], Validator]]:
         def texts(value: Any) -> list[str]:
             if not isinstance(value, list) or not value or not all(isinstance(element, str) for element in value):
-                raise self.error("one_of and each_of are lists of texts")
+                raise self.error("one_of and each_of must be lists of strings")
             return value
 
         def flag(validator: Validator) -> Callable[[Any], Validator]:

@@ -1,6 +1,6 @@
 """Opens what fields hold as mere bytes: record batches, the records in them, and messages within messages.
 
-``opened`` puts all that into an explanation. ``opening`` knows which fields hold what, ``batches`` reads record
+``expand_nested`` puts that into an explanation. ``expand`` knows which fields hold what, ``batches`` reads record
 batches, and ``messages`` reads the messages.
 """
 

@@ -61,9 +61,9 @@ def lines(
     if rest:
         if fault is None:
             yield []
-            what = f"behind the body, from offset {explanation.end}"
+            what = f"after the body, from offset {explanation.end}"
         else:
-            what = "from there on" if fault.offset == explanation.end else f"from offset {explanation.end} on"
+            what = "remaining" if fault.offset == explanation.end else f"from offset {explanation.end} on"
         yield [Segment("title", f"{what}: {_count(len(rest), 'byte')}")]
         may_be_shown = rest if show_secrets else explanation.open_rest
         yield from _dump(may_be_shown, explanation.end, full, width)

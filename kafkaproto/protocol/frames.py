@@ -148,6 +148,6 @@ def check_length(frame: bytes) -> None:
 def peek(frame: bytes) -> tuple[int, int]:
     """The API key and version of a request frame. Raises ``DecodeError`` if the frame is too short to have them."""
     if len(frame) < _HEAD.size:
-        raise DecodeError("too short for an api key and a version", ("header.request_api_key", LENGTH_BYTES))
+        raise DecodeError("too short for an API key and a version", ("header.request_api_key", LENGTH_BYTES))
     _, key, version = _HEAD.unpack_from(frame)
     return key, version

@@ -151,7 +151,7 @@ def encode_control_record_key(key: ControlRecordKey) -> bytes:
     try:
         return _INT16.pack(key.version) + _INT16.pack(key.type)
     except struct.error:
-        raise EncodeError(f"version {key.version} and type {key.type} are no int16", "type") from None
+        raise EncodeError(f"version {key.version} and type {key.type} must fit an int16", "type") from None
 
 
 def decode_control_record_key(data: bytes) -> ControlRecordKey:
@@ -168,7 +168,7 @@ def decode_control_record_key(data: bytes) -> ControlRecordKey:
 def _key_of(message: Message, kind: MessageKind) -> int:
     schema: MessageSchema = message.schema()
     if schema.kind is not kind or schema.api_key is None:
-        raise EncodeError(f"a message of type {schema.kind.value}, where a {kind.value} belongs", message=schema.name)
+        raise EncodeError(f"a message of type {schema.kind.value}, expected a {kind.value}", message=schema.name)
     return schema.api_key
 
 

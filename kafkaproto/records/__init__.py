@@ -3,8 +3,8 @@
 Nothing here uses sockets or an event loop. Functions get bytes, or the names of files. The modules, from the inside
 out:
 
-* ``record``, ``fastest`` and ``compression`` read and write the records of a batch.
-* ``reading`` and ``packing`` do that in Python.
+* ``record``, ``backend`` and ``compression`` read and write the records of a batch.
+* ``record_decoder`` and ``record_encoder`` do that in Python.
 * ``batch`` and ``batch_builder`` read and write batches; ``legacy`` reads message formats 0 and 1.
 * ``entries`` makes typed messages of records, and records of messages.
 * ``segment``, ``log`` and ``snapshot`` read and write files of batches.

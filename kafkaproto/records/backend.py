@@ -47,7 +47,7 @@ if backend == "native":
     def read_records(
         data: bytes, start: int, index: int, count: int, base_offset: int, base_timestamp: int
     ) -> tuple[list[Record], int]:
-        """As in the module ``reading``."""
+        """As in the module ``record_decoder``."""
         try:
             return _in_c.read(data, start, count, base_offset, base_timestamp)
         except Refused:
@@ -63,7 +63,7 @@ if backend == "native":
             return None
 
     def encode_records(records: Sequence[Record], base_offset: int, base_timestamp: int) -> bytes:
-        """As in the module ``packing``."""
+        """As in the module ``record_encoder``."""
         try:
             return _in_c.write(records, base_offset, base_timestamp)
         except Exception:  # an unusual value may cause any error

@@ -100,7 +100,7 @@ class RecordBatch:
         try:
             return Compression(self.attributes & COMPRESSION_MASK)
         except ValueError:
-            reason = f"no compression has the number {self.attributes & COMPRESSION_MASK}"
+            reason = f"unknown compression codec {self.attributes & COMPRESSION_MASK}"
             raise BatchError(reason, ("attributes", self.position + ATTRIBUTES_AT)) from None
 
     @property
@@ -198,7 +198,7 @@ class RecordBatch:
             reason = f"{len(data)} bytes of {compression.name.lower()} are more than {self.limit} bytes decompressed"
             raise DecompressedSizeError(reason, ("records", at)) from None
         except ValueError as error:
-            raise BatchError(f"no {compression.name.lower()}: {error}", ("records", at)) from None
+            raise BatchError(f"invalid {compression.name.lower()}: {error}", ("records", at)) from None
 
     def _read(self, data: bytes, pos: int, index: int, count: int) -> tuple[list[Record], int]:
         records, pos = read_records(data, pos, index, count, self.base_offset, self.base_timestamp)
@@ -210,7 +210,7 @@ class RecordBatch:
     def check_end(self, pos: int, end: int) -> None:
         """Raise ``BatchError`` unless the records, which were read up to ``pos``, are all there is."""
         if pos != end:
-            raise BatchError(f"{end - pos} bytes left over behind {self.count} records", ("records", pos))
+            raise BatchError(f"{end - pos} bytes left over after {self.count} records", ("records", pos))
 
 
 def _checksum(data: bytes, position: int, size: int) -> int:

@@ -73,7 +73,7 @@ def decompress(compression: Compression, data: bytes, limit: int = DECOMPRESSED_
             return _decompress_snappy(data, limit)
         case Compression.LZ4:
             if data[:4] != _LZ4_MAGIC:
-                raise ValueError("no lz4 frame")
+                raise ValueError("not an lz4 frame")
             import cramjam
 
             return _decompress_into(cramjam.lz4.decompress_into, data, limit)

@@ -108,7 +108,7 @@ def encode_control_record(
     codec = codec or SchemaSet.bundled()
     kind = _CONTROL_TYPES.get(type(message)) if kind is None else kind
     if kind is None or CONTROL_MESSAGES.get(kind) is not type(message):
-        raise EncodeError("no message of a control record", message=message.NAME)
+        raise EncodeError("not a control record message", message=message.NAME)
     key = encode_control_record_key(ControlRecordKey(kind))
     if isinstance(message, EndTxnMarker):
         return Record(encode_versioned(codec, message, 0), key=key)

@@ -53,7 +53,7 @@ def _entries(path: Path, entry: struct.Struct) -> Iterator[tuple[int, ...]]:
     with path.open("rb") as file:
         while data := file.read(_ENTRIES * entry.size):
             if len(data) % entry.size:
-                raise FileError(f"the size is no multiple of {entry.size} bytes", path)
+                raise FileError(f"the size is not a multiple of {entry.size} bytes", path)
             # A running node preallocates its indexes with zeros.
             if not first and not any(data):
                 return

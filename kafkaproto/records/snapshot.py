@@ -169,7 +169,7 @@ class SnapshotReader:
         finished = False
         for position, batch in self._file:
             if finished:
-                raise LogError("a batch behind the footer", self.path, position)
+                raise LogError("a batch after the footer", self.path, position)
             if batch.base_offset != offset:
                 raise LogError(f"offset {batch.base_offset}, where {offset} belongs", self.path, position)
             try:

@@ -102,9 +102,9 @@ def read_quorum_state(path: Path) -> tuple[QuorumStateData, int]:
     try:
         value = json.loads("\n".join(_lines(path)))
     except json.JSONDecodeError as error:
-        raise FileError(f"no JSON: {error.msg} at column {error.colno}", path, error.lineno) from None
+        raise FileError(f"invalid JSON: {error.msg} at column {error.colno}", path, error.lineno) from None
     except (RecursionError, ValueError):
-        raise FileError("no JSON: nested too deep, or a number of thousands of digits", path) from None
+        raise FileError("invalid JSON: nested too deep, or a number of thousands of digits", path) from None
     version = value.pop(_DATA_VERSION, None) if isinstance(value, dict) else None
     if type(version) is not int or version not in QuorumStateData.schema().valid_versions:
         raise FileError(f"{_DATA_VERSION} is {version!r}, not 0 or 1", path, 1)
@@ -129,9 +129,9 @@ def read_partition_metadata(path: Path) -> uuid.UUID:
     """The topic's id. Raises ``OSError`` or ``FileError``."""
     lines = _lines(path)
     if not lines or lines[0] != "version: 0":
-        raise FileError("'version: 0' belongs here", path, 1)
+        raise FileError("expected 'version: 0'", path, 1)
     if len(lines) != 2 or not lines[1].startswith("topic_id: "):
-        raise FileError("'topic_id: ' and an id belong here, and nothing behind it", path, 2)
+        raise FileError("expected 'topic_id: ID' as the last line", path, 2)
     return _uuid(lines[1].removeprefix("topic_id: "), "topic_id", path, 2)
 
 
@@ -154,10 +154,10 @@ def read_leader_epochs(path: Path) -> list[EpochStart]:
     """
     lines = _lines(path)
     if not lines or lines[0] != "0":
-        raise FileError("the version 0 belongs here", path, 1)
+        raise FileError("expected version 0", path, 1)
     entries = lines[2:]
     if len(lines) < 2 or lines[1] != str(len(entries)):
-        raise FileError(f"the number of lines behind this one, {len(entries)}, belongs here", path, 2)
+        raise FileError(f"expected the number of entries, {len(entries)}", path, 2)
     found: list[EpochStart] = []
     for number, line in enumerate(entries, 3):
         match = _EPOCH_LINE.fullmatch(line)

@@ -80,7 +80,7 @@ class Writer:
             return value
         wanted = self.classes[node.name]
         if not isinstance(value, wanted):
-            raise EncodeError(f"{_shown(value)}, where {wanted.__name__} belongs", path, message=self.layout.message)
+            raise EncodeError(f"{_shown(value)}, expected {wanted.__name__}", path, message=self.layout.message)
         self._check_absent(node, value, path)
         dot = f"{path}." if path else ""
         container = {
@@ -111,7 +111,7 @@ class Writer:
                 case (int() as tag, bytes() | bytearray() | memoryview() as data):
                     unknown.append((tag, bytes(data)))
                 case _:
-                    reason = f"{_shown(item)} among the unknown tagged fields, where a tag and its bytes belong"
+                    reason = f"{_shown(item)} among the unknown tagged fields, expected a tag and its bytes"
                     raise EncodeError(reason, path, message=self.layout.message)
         return unknown
 

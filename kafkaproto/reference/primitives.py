@@ -113,7 +113,7 @@ class Number(_Subconstruct):
             return self.subcon._build(obj, stream, context, path)
         except (cs.ConstructError, ValueError):
             shown = str(obj) if type(obj) in (int, float) and abs(obj) < _MOST_SHOWN else type(obj).__name__
-            raise Fault(f"{shown} is no {self.scalar.value}", path, stream.tell()) from None
+            raise Fault(f"{shown} is not a valid {self.scalar.value}", path, stream.tell()) from None
 
 
 class Value(Number):
@@ -197,7 +197,7 @@ class Sized(ConstructBase):
             self.length._build(None, stream, context, path)
             return obj
         if not isinstance(obj, self.kinds):
-            raise Fault(f"{type(obj).__name__}, where {self.what} belongs", path, stream.tell())
+            raise Fault(f"{type(obj).__name__}, expected {self.what}", path, stream.tell())
         data = self.write(obj)
         if self.most is not None and len(data) > self.most:
             raise Fault(f"{self.what} of {len(data)} bytes, more than {self.most}", path, stream.tell())
@@ -250,7 +250,7 @@ class BoundedArray(_Subconstruct):
             self.length._build(None, stream, context, path)
             return obj
         if not isinstance(obj, list | tuple):
-            raise Fault(f"{type(obj).__name__}, where a list belongs", path, stream.tell())
+            raise Fault(f"{type(obj).__name__}, expected a list", path, stream.tell())
         self.length._build(len(obj), stream, context, path)
         for index, element in enumerate(obj):
             self.subcon._build(element, stream, context, f"{path}[{index}]")
@@ -289,7 +289,7 @@ class AnyNonZero(_Adapter):
 
     def _encode(self, obj: Any, context: Any, path: str) -> int:
         if not isinstance(obj, bool):
-            raise cs.FormatFieldError(f"{type(obj).__name__}, where a bool belongs", path=path)
+            raise cs.FormatFieldError(f"{type(obj).__name__}, expected a bool", path=path)
         return int(obj)
 
 
@@ -301,7 +301,7 @@ class Uuid(_Adapter):
 
     def _encode(self, obj: Any, context: Any, path: str) -> bytes:
         if not isinstance(obj, uuid.UUID):
-            raise cs.FormatFieldError(f"{type(obj).__name__}, where a UUID belongs", path=path)
+            raise cs.FormatFieldError(f"{type(obj).__name__}, expected a UUID", path=path)
         return obj.bytes
 
 

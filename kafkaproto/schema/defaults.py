@@ -60,7 +60,7 @@ def _integer(primitive: Primitive, text: str | None) -> int:
     try:
         value = int(text, 0)
     except ValueError:
-        raise ValueError(f"default {text!r} is no {primitive.value}") from None
+        raise ValueError(f"default {text!r} is not a valid {primitive.value}") from None
     low, high = INT_BOUNDS[primitive]
     if not low <= value <= high:
         raise ValueError(f"default {text} is outside {primitive.value}, {low} to {high}")
@@ -79,7 +79,7 @@ def _float(text: str | None) -> float:
     try:
         return float(text)
     except ValueError:
-        raise ValueError(f"default {text!r} is no float64") from None
+        raise ValueError(f"default {text!r} is not a valid float64") from None
 
 
 def _uuid(text: str | None) -> uuid.UUID:

@@ -55,7 +55,7 @@ class Definitions(Mapping[str, MessageSchema]):
         """The message of this kind with this API key. Raises ``UnknownMessageError`` if there is none."""
         name = self._by_key.get((kind, api_key))
         if name is None:
-            raise UnknownMessageError(f"{kind.value} with api key {api_key}")
+            raise UnknownMessageError(f"{kind.value} with API key {api_key}")
         return self[name]
 
     def overlaid(self, entries: Iterable[Entry]) -> Definitions:
@@ -82,7 +82,7 @@ def _without_conflicts(entries: Iterable[Entry], below: Mapping[str, Entry]) -> 
         other_entry = entry if key is None else keys.setdefault(key, entry)
         if other_entry is not entry:
             raise SchemaError(
-                f"{entry.name} has api key {entry.api_key}, and so has {other_entry.name} in {other_entry.file}; "
+                f"{entry.name} has API key {entry.api_key}, and so has {other_entry.name} in {other_entry.file}; "
                 f'one must declare that it replaces the other ("replaces": "{other_entry.name}")',
                 file=entry.file,
             )

@@ -127,19 +127,19 @@ class _Parser:
     def _kind(self, raw: Mapping[str, object]) -> MessageKind:
         kind = _KINDS.get(str(raw.get("type")))
         if kind is None:
-            self.fail(f"type {raw.get('type')!r} is none of {', '.join(_KINDS)}")
+            self.fail(f"type {raw.get('type')!r} is not one of {', '.join(_KINDS)}")
         return kind
 
     def _api_key(self, raw: Mapping[str, object]) -> int | None:
         key = raw.get("apiKey")
         if key is not None and (not isinstance(key, int) or isinstance(key, bool) or not -1 <= key <= 32767):
-            self.fail(f"apiKey {key!r} is no int16")
+            self.fail(f"apiKey {key!r} is not a valid int16")
         return key
 
     def _listeners(self, raw: Mapping[str, object]) -> tuple[str, ...]:
         listeners = raw.get("listeners", [])
         if not isinstance(listeners, list) or not all(isinstance(listener, str) for listener in listeners):
-            self.fail("listeners is a list of texts")
+            self.fail("listeners must be a list of strings")
         return tuple(listeners)
 
     def _common_struct(self, raw: Mapping[str, object]) -> None:
@@ -208,7 +208,7 @@ class _Parser:
             self.path.append(self._name(raw_field))
             fields.append(self._field(raw_field, parent))
             if fields[-1].attribute in attributes:
-                self.fail("a field of this name stands here already")
+                self.fail("duplicate field name")
             attributes.add(fields[-1].attribute)
             self.path.pop()
         self._check_tags(fields)
@@ -254,7 +254,7 @@ class _Parser:
     def _inline_struct(self, raw: Mapping[str, object], field_type: FieldType, versions: Versions) -> None:
         target = field_type.element if isinstance(field_type, ArrayType) else field_type
         if not isinstance(target, StructType):
-            self.fail(f"fields under the type {raw['type']}, which is no struct")
+            self.fail(f"fields under the type {raw['type']}, which is not a struct")
         self._check_depth(len(self.path))
         self._declare(StructSpec(target.name, versions, self._fields(raw, versions), self._text(raw, "about")))
 
@@ -286,7 +286,7 @@ class _Parser:
         try:
             tag = int(str(raw["tag"]))
         except ValueError:
-            self.fail(f"tag {raw['tag']!r} is no number")
+            self.fail(f"tag {raw['tag']!r} is not a number")
         if not tagged:
             self.fail("a tag without taggedVersions")
         if tagged.highest != OPEN_END:
@@ -349,7 +349,7 @@ class _Parser:
     def _text(self, raw: Mapping[str, object], key: str) -> str:
         value = raw.get(key, "")
         if not isinstance(value, str):
-            self.fail(f"{key} is no text")
+            self.fail(f"{key} must be a string")
         return value
 
     def _objects(

@@ -64,14 +64,14 @@ def _path_texts(path: Path) -> Iterator[tuple[str, str]]:
         yield from _jar_texts(path)
         return
     if not path.is_dir():
-        raise SchemaError("neither a folder nor a jar", file=str(path))
+        raise SchemaError("neither a directory nor a jar", file=str(path))
     jars = sorted(path.glob("*.jar"))
     if not jars:
         yield from _folder_texts(path)
         return
     carrying = [jar for jar in jars if _carries_definitions(jar)]
     if not carrying:
-        raise SchemaError("no jar in this folder carries message definitions", file=str(path))
+        raise SchemaError("no jar in this directory contains message definitions", file=str(path))
     for jar in carrying:
         yield from _jar_texts(jar)
 
@@ -81,9 +81,9 @@ def _folder_texts(folder: Path) -> Iterator[tuple[str, str]]:
     try:
         files = sorted(folder.rglob("[!.]*.json"))  # macOS leaves ._NAME.json beside copied files
     except RecursionError:
-        raise SchemaError("folders nested too deeply", file=str(folder)) from None
+        raise SchemaError("directories nested too deeply", file=str(folder)) from None
     if not files:
-        raise SchemaError("no message definitions (*.json) in this folder", file=str(folder))
+        raise SchemaError("no message definitions (*.json) in this directory", file=str(folder))
     for path in files:
         name = path.relative_to(folder.parent).as_posix()
         try:

@@ -27,11 +27,11 @@ class Versions:
             return NO_VERSIONS
         found = _FORM.fullmatch(stripped)
         if found is None:
-            raise ValueError(f"{text!r} is no version range; one is written N, N-M, N+ or none")
+            raise ValueError(f"{text!r} is not a version range; expected N, N-M, N+ or none")
         low = int(found["low"])
         high = OPEN_END if found["open"] else int(found["high"] or low)
         if not low <= high <= OPEN_END:
-            raise ValueError(f"{text!r} is no version range: {low} to {high} is empty or beyond {OPEN_END}")
+            raise ValueError(f"{text!r} is not a version range: {low} to {high} is empty or beyond {OPEN_END}")
         return cls(low, high)
 
     def __contains__(self, version: object) -> bool:

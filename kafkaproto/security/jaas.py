@@ -115,7 +115,7 @@ def _read_module(module: _Token, tokens: Iterator[_Token]) -> LoginModule:
     if not module.text:
         raise _error("must begin with the name of a login module")
     if flag.text is None or flag.text.lower() not in _FLAGS:
-        raise _error(f"must have {', '.join(_FLAGS[:-1])} or {_FLAGS[-1]} behind the login module")
+        raise _error(f"must have {', '.join(_FLAGS[:-1])} or {_FLAGS[-1]} after the login module")
     options: dict[str, str] = {}
     for name in tokens:
         if name.sign == ";":

@@ -63,7 +63,7 @@ def load_identity(settings: Mapping[str, str]) -> Identity | None:
     key, chain = "ssl.keystore.key", "ssl.keystore.certificate.chain"
     if get_setting(settings, key):
         if not get_setting(settings, chain):
-            raise ConfigError(chain, f"is missing, though {key} is there")
+            raise ConfigError(chain, f"is missing, though {key} is set")
         return _pem_identity(
             settings, Source(key), get_setting(settings, key), Source(chain), get_setting(settings, chain)
         )
@@ -175,7 +175,7 @@ def _open_pkcs12(store: _Store) -> PKCS12KeyAndCertificates:
     try:
         return pkcs12.load_pkcs12(store.data, store.password.encode() or None)
     except UnsupportedAlgorithm:
-        reason = "is encrypted in a way that is no longer supported; write it anew with a present keytool or openssl"
+        reason = "is encrypted in a way that is no longer supported; export it again with a current keytool or openssl"
     except ValueError:
         state = "is wrong" if store.password else "is missing"
         reason = f"can't be opened: {store.password_setting} {state}, or the file is damaged"

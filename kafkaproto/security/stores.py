@@ -136,7 +136,7 @@ def _use_identity(context: ssl.SSLContext, own: Identity) -> None:
             file.write(b"".join(parts))
         context.load_cert_chain(name, password=password)
     except ssl.SSLError as error:
-        raise own.source.error(f"has a key or certificate that OpenSSL refuses: {_reason(error)}") from None
+        raise own.source.error(f"has a key or certificate that OpenSSL rejects: {_reason(error)}") from None
     finally:
         Path(name).unlink()
 

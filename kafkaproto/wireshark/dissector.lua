@@ -290,7 +290,7 @@ local function dissect(bytes, pinfo, root)
   tree:add(length_field, bytes(0, 4))
   local line = frame.unknown
   if not line then
-    line = frame.api[1] .. " v" .. frame.version .. (frame.asked and " answer" or " request")
+    line = frame.api[1] .. " v" .. frame.version .. (frame.asked and " response" or " request")
     tree:add(api_name, frame.api[1]):set_generated()
     local label = frame.api[4][frame.version]
     if label then

@@ -166,13 +166,13 @@ BATCHES: Sequence[Known] = (
     Known(
         "compressed data that break off behind the last record",
         "Kafka reads no further than the records; here all that a batch holds has to be in order",
-        _refused_over(*(f": no {codec.name.lower()}: " for codec in CODECS)),
+        _refused_over(*(f": invalid {codec.name.lower()}: " for codec in CODECS)),
         [read("", sealed(_GZIPPED + b"\x8b\x08\x00"))],
     ),
     Known(
         "bytes where a batch has no records",
         "Kafka does not look at them",
-        _refused_over("left over behind 0 records"),
+        _refused_over("left over after 0 records"),
         [read("", _one_with(COUNT_AT, bytes(4)))],
     ),
     Known(

@@ -166,7 +166,7 @@ def test_filters(tmp_path: Path) -> None:
     (answered,) = tshark.packets("kafkaproto.unregister_controller_response.error_code == 136")
     both = "kafkaproto.api_key == 94 && kafkaproto.api_version == 0 && kafkaproto.correlation_id == 7"
     assert tshark.packets(both) == [asked, answered]
-    assert answered.endswith("UnregisterController v0 answer: CONTROLLER_ID_NOT_REGISTERED  ")
+    assert answered.endswith("UnregisterController v0 response: CONTROLLER_ID_NOT_REGISTERED  ")
     # A second pass dissects again, and needn't see the request.
     again = tshark.run("-2", "-R", "kafkaproto.request_in", "-T", "fields", "-e", "kafkaproto.api")
     assert again == "UnregisterController\n"
@@ -199,5 +199,5 @@ def test_tokens_of_sasl_have_no_header(tmp_path: Path) -> None:
     assert tshark.packets(FAULTS) == []
     said = [line.split("Kafka ")[1].split(maxsplit=1)[1].strip() for line in tshark.packets("kafkaproto")]
     assert said == [
-        "SaslHandshake v0 request", "SaslHandshake v0 answer", "SASL token", "SASL token", "Metadata v12 request",
+        "SaslHandshake v0 request", "SaslHandshake v0 response", "SASL token", "SASL token", "Metadata v12 request",
     ]  # fmt: skip

@@ -215,7 +215,7 @@ def expected(image: Image, rules: Rules, level: int) -> list[Row]:
 
 
 def found_by(result: Audit) -> list[Row]:
-    """The same of the audit; a rule that is none of this test's is Kafka's, or the type's where it is alone and the
+    """The same of the audit; a rule that is not one of this test's is Kafka's, or the type's where it is alone and the
     value of another type.
     """
 

@@ -46,18 +46,18 @@ from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidd
 from kafkaproto.tools.runner import json_text, print_error
 
 _EXAMPLES = """\
-what you have, in any form: a capture, or what tcpdump, Wireshark, xxd, hexdump or a log printed:
-  kafkaproto explain --file capture.pcap             a line for each request, with what came of it
-  kafkaproto explain --file capture.pcap --open 17   all of request 17 and of its answer
+a capture, or the output of tcpdump, Wireshark, xxd, hexdump or a log:
+  kafkaproto explain --file capture.pcap             a line for each request, with its response
+  kafkaproto explain --file capture.pcap --open 17   request 17 and its response in full
   tcpdump -r capture.pcap -x | kafkaproto explain -
   kafkaproto explain 00000012005e00000000000700026d65000000270600
-an answer, which doesn't say what it is:
-  kafkaproto explain --response-frame UnregisterController 0 --file answer.bin
+a response, which does not identify its API:
+  kafkaproto explain --response-frame UnregisterController 0 --file response.bin
 a message without its frame:
   kafkaproto explain UnregisterControllerRequest 0 "00 00 27 06 00"
 
-Secrets are [hidden], with their bytes: see --show-secrets. Exit code: 0 the bytes are right, 1 they are broken (the
-last lines say where and why), 2 wrong arguments."""
+Secrets are [hidden], with their bytes: see --show-secrets. Exit code: 0 valid input, 1 invalid input (the
+last lines give the position and reason), 2 invalid arguments."""
 
 _MAX_NOTES = 20
 _LONG = 64
@@ -69,9 +69,9 @@ def add_explain(parser: argparse.ArgumentParser) -> None:
     parser.epilog = _EXAMPLES
     add_subject(parser, "")
     add_input(parser)
-    parser.add_argument("--open", type=int, metavar="N", help="show request N of a capture whole, with its answer")
-    parser.add_argument("--full", action="store_true", help="cut no wide values")
-    add_format(parser, "the rows, with values in full; of a capture an object a line")
+    parser.add_argument("--open", type=int, metavar="N", help="show request N of a capture in full, with its response")
+    parser.add_argument("--full", action="store_true", help="do not truncate long values")
+    add_format(parser, "the rows with full values, or an object per line for a capture")
     add_show_secrets(parser)
     parser.set_defaults(command=_explain)
 
@@ -200,7 +200,7 @@ def _show_fits(
     arguments: argparse.Namespace, schemas: SchemaSet, fits: Sequence[ResponseCandidate], data: bytes
 ) -> int:
     if not fits:
-        raise InputError(f"{len(data)} bytes that are neither a request nor an answer of an api that is known")
+        raise InputError(f"{len(data)} bytes that are neither a request nor a response of a known API")
     digester = Summarizer(schemas)
     if arguments.format == "json":
         forms: JsonValue = [
@@ -209,7 +209,7 @@ def _show_fits(
         ]
         print(json_text({"answers": forms}, indent=1))
         return 0
-    print(f"An answer doesn't say what it is. These {len(data)} bytes can be {len(fits)} of them:")
+    print(f"A response does not identify its API. These {len(data)} bytes match {len(fits)}:")
     for fit in fits:
         *others, version = fit.versions
         has_secrets = hide_in_form(fit.answer, schemas.to_json(fit.answer, version)) > 0

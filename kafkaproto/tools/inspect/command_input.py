@@ -18,7 +18,7 @@ from kafkaproto.captures.packets import payload_of
 from kafkaproto.captures.pcap_reader import is_capture, read_packets
 from kafkaproto.layout.text import text_in
 from kafkaproto.sets import SchemaSet
-from kafkaproto.text_files import TextFileError, decode_text, detect_encoding, parse_json
+from kafkaproto.text_files import TextFileError, decode_text, detect_encoding, parse_json, read_up_to
 
 TOOL = "kafkaproto"
 
@@ -58,7 +58,7 @@ class InputError(Exception):
 
 def add_input(parser: argparse.ArgumentParser) -> None:
     """Add ``--hex``, ``--base64``, ``--raw`` and ``--file``. Inline data is a positional argument."""
-    group = parser.add_argument_group("input", "Without one of the last three it is found out what the input is.")
+    group = parser.add_argument_group("input", "By default the input format is detected.")
     group.add_argument("--file", type=Path, metavar="FILE", help="read this file instead of DATA")
     forms = group.add_mutually_exclusive_group()
     for form, explained in _FORMS.items():
@@ -121,7 +121,7 @@ def _as_text(data: bytes) -> str | None:
 
 
 def _read_whole(source: str, stream: IO[bytes]) -> bytes:
-    data = stream.read(MAX_INPUT_BYTES + 1)
+    data = read_up_to(stream, MAX_INPUT_BYTES + 1)
     if len(data) > MAX_INPUT_BYTES:
         raise InputError(f"{source}: larger than {MAX_INPUT_BYTES >> 20} MiB; only explain reads more, from pcap(ng)")
     return data

@@ -30,8 +30,8 @@ _DECODE_EXAMPLES = """\
   kafkaproto decode UnregisterControllerRequest 0 0000270600
   kafkaproto decode --request-frame --base64 AAAAEgBeAAAAAAAHAAJtZQAAACcGAA==
 
-Secrets are [hidden]: give --show-secrets where the JSON is to become bytes again. Tagged fields that the definition
-does not know have no place in Kafka's JSON form. Stderr says so where there are some of either."""
+Secrets are [hidden]: use --show-secrets if the JSON will be encoded again. Tagged fields that the definition
+does not know have no place in Kafka's JSON form. Both are reported on stderr."""
 
 _ENCODE_EXAMPLES = """\
   kafkaproto encode UnregisterControllerRequest 0 '{"controllerId": 9990}'
@@ -39,7 +39,7 @@ _ENCODE_EXAMPLES = """\
   kafkaproto decode MetadataResponse 12 --file old.bin | kafkaproto encode MetadataResponse 13 -
 
 Keys are those of Kafka's JSON form; "kafkaproto schemas show NAME VERSION" lists the fields. Every field of the version
-must be there, but for tagged ones."""
+is required, except tagged ones."""
 
 
 def add_decode(parser: argparse.ArgumentParser) -> None:

@@ -25,11 +25,11 @@ _EXAMPLES = """\
   kafkaproto schemas diff kafka_2.13-4.2.1/libs kafka_2.13-4.4.0/libs"""
 
 _DIFF_NOTES = """\
-A and B are each a jar, a folder of jars, a folder of *.json, or "bundled" (Kafka 4.4.0; "bundled+decommission" with an
+A and B are each a jar, a directory of jars or of *.json, or "bundled" (Kafka 4.4.0; "bundled+decommission" with an
 overlay on top). Compare like with like: kafka-clients alone lacks what kafka-metadata and other jars carry.
 
 "-" only A has it, "+" only B has it, "~" it differs. Of a version that only B has, what differs from the version before
-is shown ("new version"). Exit code: 0 no difference, 1 some, 2 wrong arguments or a source that can't be read."""
+is shown ("new version"). Exit code: 0 no difference, 1 some, 2 invalid arguments or an unreadable source."""
 
 
 def load_set(sources: Sequence[str], overlays: Sequence[str]) -> SchemaSet:
@@ -46,7 +46,7 @@ def add_schemas(parser: argparse.ArgumentParser, add_sources: Callable[[argparse
     """Add the arguments of ``schemas`` and of its own commands."""
     parser.epilog = _EXAMPLES
     commands = parser.add_subparsers(metavar="list | show | diff", dest="schemas_command", required=True)
-    listed = commands.add_parser("list", help="name, type, api key and versions of each message")
+    listed = commands.add_parser("list", help="name, type, API key and versions of each message")
     listed.set_defaults(command=_list)
     shown = commands.add_parser("show", help="one message: its definition, or the layout of one version")
     shown.add_argument("message", metavar="NAME")

@@ -22,10 +22,10 @@ def add_subject(parser: argparse.ArgumentParser, *more_forms: str) -> None:
         "words", nargs="*", metavar="NAME VERSION [DATA]", help="message, version, and its bytes; - is stdin"
     )
     group = parser.add_mutually_exclusive_group()
-    group.add_argument("--request-frame", action="store_true", help="a request's frame: it says itself what it is")
+    group.add_argument("--request-frame", action="store_true", help="a request frame, which identifies its API")
     group.add_argument(
         "--response-frame", nargs=2, metavar=("KEY", "VERSION"),
-        help="the frame of a response to a request of that api key (94, or UnregisterController) and version",
+        help="the frame of a response to a request of that API key (94, or UnregisterController) and version",
     )  # fmt: skip
 
 
@@ -42,7 +42,7 @@ def read_subject(arguments: argparse.Namespace) -> tuple[str, int, str | None]:
     """Name and version, and the data if given as arguments."""
     words: list[str] = arguments.words
     if len(words) < 2:
-        raise UsageError(f"NAME and VERSION are missing{'; there is only one word' if words else ''}")
+        raise UsageError(f"NAME and VERSION are missing{'; only one argument is given' if words else ''}")
     return _checked_name("NAME", words[0]), _version(words[1]), data_word(words[2:])
 
 
@@ -56,7 +56,7 @@ def names_message(words: Sequence[str], schemas: SchemaSet) -> bool:
 def _checked_name(what: str, word: str) -> str:
     """The argument, if it could be a name. Otherwise it may be data, so the error does not quote it."""
     if not _NAME.fullmatch(word) or _HEX.fullmatch(word):
-        raise UsageError(f"{what}: a word of {len(word)} characters names no message")
+        raise UsageError(f"{what}: an argument of {len(word)} characters names no message")
     return word
 
 
@@ -71,7 +71,7 @@ def read_response(arguments: argparse.Namespace, schemas: SchemaSet) -> tuple[in
         name = _checked_name("KEY", key if key.endswith("Response") else f"{key}Response")
         number = schemas.schema(name).api_key
         if number is None:
-            raise UsageError(f"KEY {key!r} names no api")
+            raise UsageError(f"KEY {key!r} is not an API")
         key = number
     name, version = schemas.response(int(key)).schema().name, _version(version_word)
     check_version(name, version, schemas_for(schemas, int(key), version))
@@ -92,8 +92,8 @@ def _version(word: str) -> int:
         return int(word)
     except ValueError:
         # If the version was omitted, this argument is the data.
-        what = repr(word) if len(word) <= _MOST_QUOTED else f"(a word of {len(word)} characters)"
-        raise UsageError(f"VERSION {what} is no number") from None
+        what = repr(word) if len(word) <= _MOST_QUOTED else f"(an argument of {len(word)} characters)"
+        raise UsageError(f"VERSION {what} is not a number") from None
 
 
 def check_version(name: str, version: int, schemas: SchemaSet) -> None:

@@ -29,8 +29,8 @@ _EXAMPLES = """\
   kafkaproto tap --listen 127.0.0.1:19092 --to 127.0.0.1:9092 --save tap.pcap
   kafkaproto explain --file tap.pcap --open 17          what was number 17?
 
-Clients connect to --listen. The tap puts addresses of its own into the answers that name other nodes, so that clients
-stay with it; their ports are the next ones that are free. It ends by Ctrl+C."""
+Clients connect to --listen. The tap replaces node addresses in responses by its own, so that clients
+keep using it; each node gets the next free port. Stop it with Ctrl+C."""
 
 
 def add_tap(parser: argparse.ArgumentParser) -> None:
@@ -38,8 +38,8 @@ def add_tap(parser: argparse.ArgumentParser) -> None:
     parser.epilog = _EXAMPLES
     parser.add_argument("--listen", required=True, metavar="HOST:PORT", help="where clients connect to; port 0: any")
     parser.add_argument("--to", required=True, metavar="HOST:PORT", help="a broker or controller of the cluster")
-    parser.add_argument("--save", type=Path, metavar="FILE.pcap", help="write all that is sent into a capture")
-    add_format(parser, "an object a line, with all that the messages have")
+    parser.add_argument("--save", type=Path, metavar="FILE.pcap", help="save all traffic as a capture")
+    add_format(parser, "an object per line, with the complete messages")
     add_show_secrets(parser)
     parser.set_defaults(command=_tap)
 

@@ -55,7 +55,7 @@ def build_parser() -> argparse.ArgumentParser:
     parser = DiscreetParser(
         prog="kafkaproto dump-log", description="Show what is in log segments, snapshots and their indexes."
     )
-    parser.add_argument("paths", nargs="*", type=Path, metavar="FILE", help="a file, or a partition's folder")
+    parser.add_argument("paths", nargs="*", type=Path, metavar="FILE", help="a file, or a partition's directory")
     parser.add_argument(
         "--files", action="append", default=[], metavar="FILE,...", help="the same, as kafka-dump-log takes them"
     )
@@ -66,21 +66,19 @@ def build_parser() -> argparse.ArgumentParser:
     decoders.add_argument(
         "--cluster-metadata-decoder",
         action="store_true",
-        help=f"records are cluster metadata; assumed for snapshots and in folders named {METADATA_PARTITION}",
+        help=f"records are cluster metadata; assumed for snapshots and in directories named {METADATA_PARTITION}",
     )
     parser.add_argument("--deep-iteration", action="store_true", help="show each record of a batch")
     parser.add_argument("--print-data-log", action="store_true", help="show each record with its key and value")
-    parser.add_argument("--skip-record-metadata", action="store_true", help="of records show only keys and values")
+    parser.add_argument("--skip-record-metadata", action="store_true", help="show only the keys and values of records")
     parser.add_argument(
         "--max-bytes", type=int, default=None, metavar="N", help="read only the first N bytes of a file"
     )
     parser.add_argument(
         "--max-decompressed-bytes", type=int, default=DECOMPRESSED_LIMIT, metavar="N",
-        help="what the records of one batch may take at most (%(default)s)",
+        help="maximum decompressed size of a batch (%(default)s)",
     )  # fmt: skip
-    parser.add_argument(
-        "--schemas", type=Path, metavar="PATH", help="definitions in a folder or a jar instead of the bundled ones"
-    )
+    parser.add_argument("--schemas", type=Path, metavar="PATH", help="use the definitions in this directory or jar")
     add_show_secrets(parser)
     return parser
 

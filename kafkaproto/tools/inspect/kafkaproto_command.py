@@ -35,7 +35,7 @@ Kafka's protocol on the command line: what bytes mean, bytes from JSON and back,
 _EXAMPLES = """\
 examples:
   kafkaproto explain UnregisterControllerRequest 0 0000270600     each field of these bytes, or where they break off
-  kafkaproto explain --file capture.pcap                          each request in a capture, with what came of it
+  kafkaproto explain --file capture.pcap                          each request in a capture, with its response
   kafkaproto tap --listen 127.0.0.1:19092 --to 127.0.0.1:9092     the same live, for clients of port 19092
   kafkaproto decode UnregisterControllerRequest 0 0000270600      {"controllerId": 9990}
   kafkaproto encode UnregisterControllerRequest 0 '{"controllerId": 9990}'
@@ -118,9 +118,9 @@ def build_parser() -> _Parser:
         "decode": (add_decode, "bytes to Kafka's JSON form"),
         "encode": (add_encode, "Kafka's JSON form to bytes"),
         "schemas": (partial(add_schemas, add_sources=_add_sources), "list, show and compare message definitions"),
-        "tap": (add_tap, "stand between clients and a cluster, and show each request with what came of it"),
+        "tap": (add_tap, "proxy between clients and a cluster, and show each request with its response"),
         "wireshark": (add_wireshark, "write a dissector for Wireshark, which knows every message and version"),
-        "completion": (add_completion, "write what makes a shell complete the words of every program of this project"),
+        "completion": (add_completion, "print a shell completion script for all commands of this project"),
     }
     for name, (add, summary) in adders.items():
         added = commands.add_parser(name, help=summary, description=f"{summary[0].upper()}{summary[1:]}.")
@@ -141,11 +141,11 @@ def _add_sources(parser: argparse.ArgumentParser, prefix: str = "") -> None:
     group = parser.add_argument_group("definitions")
     group.add_argument(
         "--schemas", dest=f"{prefix}schemas", action="append", default=[], metavar="PATH",
-        help="take the definitions from a jar, a folder of jars, or a folder of *.json; more than one make one set",
+        help="use the definitions in a jar, or a directory of jars or of *.json; may be repeated",
     )  # fmt: skip
     group.add_argument(
         "--overlay", dest=f"{prefix}overlays", action="append", default=[], metavar="NAME",
-        help="put an overlay on top: decommission, static-configs, or a path whose definitions say what they replace",
+        help="add an overlay: decommission, static-configs, or a path whose definitions declare what they replace",
     )  # fmt: skip
 
 

@@ -245,7 +245,7 @@ class _Connection:
             if nodes:
                 return schemas.encode_response(answer.body, version, correlation_id=answer.correlation_id)
         except (KafkaProtoError, OSError) as error:
-            self._tap.note(f"connection {self._dialogue.number}: an answer keeps the addresses of its nodes: {error}")
+            self._tap.note(f"connection {self._dialogue.number}: cannot rewrite the addresses in a response: {error}")
         return frame
 
     def _sent(self, data: bytes, *, by_client: bool) -> None:

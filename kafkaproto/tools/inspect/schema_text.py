@@ -130,7 +130,7 @@ def _layout_rows(struct: nodes.Struct, depth: int) -> Iterator[tuple[str, ...]]:
         for tagged in struct.tags.fields:
             yield from _field_rows(tagged.field, depth + 1, f"tag {tagged.tag}")
     for absent in struct.absent:
-        rule = "dropped if set" if absent.ignorable else "refused if set"
+        rule = "dropped if set" if absent.ignorable else "rejected if set"
         yield f"{indent}{absent.attribute}", "not in this version", f"{rule}{default_note(absent.default)}"
 
 

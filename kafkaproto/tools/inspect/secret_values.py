@@ -14,8 +14,8 @@ def add_show_secrets(parser: argparse.ArgumentParser) -> None:
     """Add ``--show-secrets``."""
     parser.add_argument(
         _OPTION, action="store_true",
-        help="show what is [hidden] otherwise: values of configs that are sensitive or that no definition knows, "
-        "credentials and tokens, and bytes in which such may be",
+        help="show [hidden] values: sensitive or unknown configs, "
+        "credentials and tokens, and bytes that may contain them",
     )  # fmt: skip
 
 

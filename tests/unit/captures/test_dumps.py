@@ -66,13 +66,13 @@ def test_a_text_beside_the_bytes_that_looks_like_bytes_is_none() -> None:
     ("text", "reason"),
     [
         ("000", "3 hexadecimal digits, and two make a byte"),
-        ("00 0x", "'x' is no hexadecimal digit .after 3 digits."),
+        ("00 0x", "'x' is not a hexadecimal digit .after 3 digits."),
         ("0000000 000000 011000 057000\n0000006\n", "octal numbers.* make the dump with xxd"),
         ("00000000: 00000000 00000000 00000000 00010010 00000000 01011110  .....^\n", "binary digits"),
         ("00000000: 0000 0012\n00000010: 00\n", "the offset 00000010, but there are 4 bytes before it"),
-        ("00000000  00 00\n*\n40000000\n", "rows that are left out stand for more than"),
-        ("[1, 2, 300]", "some are no bytes"),
-        ("no dump at all!", "no hexadecimal digit"),
+        ("00000000  00 00\n*\n40000000\n", "folded rows cover more than"),
+        ("[1, 2, 300]", "invalid byte"),
+        ("no dump at all!", "not a hexadecimal digit"),
     ],
 )
 def test_what_is_no_dump_is_told(text: str, reason: str) -> None:

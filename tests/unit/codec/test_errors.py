@@ -166,28 +166,38 @@ UNWRITABLE: dict[str, tuple[Message, int, str, str]] = {
     "null": (topic(name=None), 7, "topics[1].name", "null, where this version has no null"),
     "null array": (topic(assignments=None), 7, "topics[1].assignments", "null, where"),
     "null where only later versions have it": (MetadataRequest(topics=None), 0, "topics", "null, where"),
-    "null struct": (CreateTopicsRequest(topics=[None]), 7, "topics[0]", "null, where CreatableTopic belongs"),  # type: ignore[list-item]
-    "number as text": (topic(num_partitions="1"), 7, "topics[1].num_partitions", "str is no int32"),
-    "number too large": (topic(num_partitions=2**31), 7, "topics[1].num_partitions", "2147483648 is no int32"),
-    "number too small": (topic(replication_factor=-32769), 7, "topics[1].replication_factor", "-32769 is no int16"),
-    "number of thousands of digits": (topic(num_partitions=10**5000), 7, "topics[1].num_partitions", "int is no int32"),
-    "fraction": (topic(num_partitions=1.0), 7, "topics[1].num_partitions", "1.0 is no int32"),
-    "text as bytes": (topic(name=b"x"), 7, "topics[1].name", "bytes, where a string belongs"),
-    "bool as number": (CreateTopicsRequest(validate_only=1), 7, "validate_only", "1 is no bool"),  # type: ignore[arg-type]
+    "null struct": (CreateTopicsRequest(topics=[None]), 7, "topics[0]", "null, expected CreatableTopic"),  # type: ignore[list-item]
+    "number as text": (topic(num_partitions="1"), 7, "topics[1].num_partitions", "str is not a valid int32"),
+    "number too large": (topic(num_partitions=2**31), 7, "topics[1].num_partitions", "2147483648 is not a valid int32"),
+    "number too small": (
+        topic(replication_factor=-32769),
+        7,
+        "topics[1].replication_factor",
+        "-32769 is not a valid int16",
+    ),
+    "number of thousands of digits": (
+        topic(num_partitions=10**5000),
+        7,
+        "topics[1].num_partitions",
+        "int is not a valid int32",
+    ),
+    "fraction": (topic(num_partitions=1.0), 7, "topics[1].num_partitions", "1.0 is not a valid int32"),
+    "text as bytes": (topic(name=b"x"), 7, "topics[1].name", "bytes, expected a string"),
+    "bool as number": (CreateTopicsRequest(validate_only=1), 7, "validate_only", "1 is not a valid bool"),  # type: ignore[arg-type]
     "uuid as text": (
         ControllerRegistrationRequest(incarnation_id="x"),  # type: ignore[arg-type]
         0,
         "incarnation_id",
-        "str is no uuid",
+        "str is not a valid uuid",
     ),
-    "no list": (topic(configs="x"), 7, "topics[1].configs", "str, where a list belongs"),
-    "the wrong struct": (topic(configs=[CreatableTopic()]), 7, "topics[1].configs[0]", "CreatableTopic, where"),
+    "no list": (topic(configs="x"), 7, "topics[1].configs", "str, expected a list"),
+    "the wrong struct": (topic(configs=[CreatableTopic()]), 7, "topics[1].configs[0]", "CreatableTopic, expected"),
     "text too long": (topic(name="é" * 16384), 7, "topics[1].name", "a string of 32768 bytes, more than 32767"),
     "unsigned beyond 65535": (
         ControllerRegistrationRequest(listeners=[Listener(port=65536)]),
         0,
         "listeners[0].port",
-        "65536 is no uint16",
+        "65536 is not a valid uint16",
     ),
     "unknown tags without a tag section": (
         MetadataRequest(topics=[MetadataRequestTopic(unknown_tagged_fields=[UnknownTag(1, b"")])]),

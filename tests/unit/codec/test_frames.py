@@ -37,9 +37,9 @@ BROKEN = {
     "a length too large": (REQUEST[:-1], "length", 0, "the length says 21 bytes, 20 follow"),
     "a length too small": (REQUEST + b"\0", "length", 0, "the length says 21 bytes, 22 follow"),
     "a negative length": (b"\xff\xff\xff\xff", "length", 0, "the length says -1 bytes, 0 follow"),
-    "no version": (framed("005e"), "header.request_api_key", 4, "too short for an api key and a version"),
-    "an unknown key": (framed("005f 0000 00000000 ffff"), "header.request_api_key", 4, "api key 95"),
-    "a negative key": (framed("ffff 0000 00000000 ffff"), "header.request_api_key", 4, "api key -1"),
+    "no version": (framed("005e"), "header.request_api_key", 4, "too short for an API key and a version"),
+    "an unknown key": (framed("005f 0000 00000000 ffff"), "header.request_api_key", 4, "API key 95"),
+    "a negative key": (framed("ffff 0000 00000000 ffff"), "header.request_api_key", 4, "API key -1"),
     "a version too new": (
         framed("005e 0001 00000000 ffff 00"),
         "header.request_api_version",
@@ -159,9 +159,9 @@ def test_the_parts_of_a_frame_before_the_body() -> None:
 
 def test_what_is_no_request_has_no_frame() -> None:
     for message in (UnregisterControllerResponse(), RegisterBrokerRecord(), RequestHeader()):
-        with pytest.raises(EncodeError, match="where a request belongs"):
+        with pytest.raises(EncodeError, match="expected a request"):
             kafkaproto.encode_request(message, 0)
-    with pytest.raises(EncodeError, match="where a response belongs"):
+    with pytest.raises(EncodeError, match="expected a response"):
         kafkaproto.encode_response(UnregisterControllerRequest(), 0, correlation_id=1)
     with pytest.raises(EncodeError) as caught:
         kafkaproto.encode_request(UnregisterControllerRequest(), 0, correlation_id=2**31)

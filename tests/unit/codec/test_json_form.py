@@ -105,7 +105,7 @@ def test_a_uuid_is_22_characters() -> None:
 
 
 BROKEN: dict[str, tuple[type[Message], int, object, str, str]] = {
-    "no object": (UnregisterControllerRequest, 0, [], "", "a list, where an object belongs"),
+    "no object": (UnregisterControllerRequest, 0, [], "", "a list, expected an object"),
     "null": (UnregisterControllerRequest, 0, None, "", "null, where this version has no null"),
     "missing key": (UnregisterControllerRequest, 0, {}, "controllerId", "missing"),
     "unknown key": (UnregisterControllerRequest, 0, {"controllerId": 1, "id": 2}, "id", "version 0 has no such field"),
@@ -121,10 +121,22 @@ BROKEN: dict[str, tuple[type[Message], int, object, str, str]] = {
         0,
         {"controllerId": "1"},
         "controllerId",
-        "a text, where an integer",
+        "a string, expected an integer",
     ),
-    "fraction": (UnregisterControllerRequest, 0, {"controllerId": 1.0}, "controllerId", "a number, where an integer"),
-    "bool as number": (UnregisterControllerRequest, 0, {"controllerId": True}, "controllerId", "true or false, where"),
+    "fraction": (
+        UnregisterControllerRequest,
+        0,
+        {"controllerId": 1.0},
+        "controllerId",
+        "a number, expected an integer",
+    ),
+    "bool as number": (
+        UnregisterControllerRequest,
+        0,
+        {"controllerId": True},
+        "controllerId",
+        "true or false, expected",
+    ),
     "out of range": (UnregisterControllerRequest, 0, {"controllerId": 2**31}, "controllerId", "outside int32"),
     "thousands of digits": (
         UnregisterControllerRequest,
@@ -140,18 +152,18 @@ BROKEN: dict[str, tuple[type[Message], int, object, str, str]] = {
         0,
         {"topics": [{"name": "a"}, {"name": 1}]},
         "topics[1].name",
-        "an integer, where a text",
+        "an integer, expected a string",
     ),
     "number as bool": (
         CreateTopicsRequest,
         7,
         {"topics": [], "timeoutMs": 1, "validateOnly": 1},
         "validateOnly",
-        "an integer, where true or false belongs",
+        "an integer, expected true or false",
     ),
-    "object as list": (MetadataRequest, 0, {"topics": {}}, "topics", "an object, where a list belongs"),
-    "broken base64": (SaslAuthenticateRequest, 2, {"authBytes": "+/8"}, "authBytes", "no padded base64"),
-    "foreign base64": (SaslAuthenticateRequest, 2, {"authBytes": "éééé"}, "authBytes", "no padded base64"),
+    "object as list": (MetadataRequest, 0, {"topics": {}}, "topics", "an object, expected a list"),
+    "broken base64": (SaslAuthenticateRequest, 2, {"authBytes": "+/8"}, "authBytes", "invalid padded base64"),
+    "foreign base64": (SaslAuthenticateRequest, 2, {"authBytes": "éééé"}, "authBytes", "invalid padded base64"),
     "broken uuid": (
         ControllerRegistrationRequest,
         0,
@@ -171,7 +183,7 @@ BROKEN: dict[str, tuple[type[Message], int, object, str, str]] = {
         1,
         {"entries": [{"entity": [], "ops": [{"key": "k", "value": "nan", "remove": False}]}], "validateOnly": False},
         "entries[0].ops[0].value",
-        "a text, where a number belongs",
+        "a string, expected a number",
     ),
 }
 
@@ -188,13 +200,13 @@ def test_what_is_not_the_form(which: type[Message], version: int, value: object,
 @pytest.mark.parametrize(
     ("message", "version", "path", "reason"),
     [
-        (UnregisterControllerRequest(controller_id="1"), 0, "controller_id", "str, where int belongs"),  # type: ignore[arg-type]
+        (UnregisterControllerRequest(controller_id="1"), 0, "controller_id", "str, expected int"),  # type: ignore[arg-type]
         (UnregisterControllerRequest(controller_id=2**31), 0, "controller_id", "outside int32"),
         (MetadataRequest(topics=None), 0, "topics", "null, where this version has no null"),
-        (SaslAuthenticateRequest(auth_bytes="x"), 2, "auth_bytes", "str, where bytes belongs"),  # type: ignore[arg-type]
-        (UnregisterControllerResponse(error_message=b"x"), 0, "error_message", "bytes, where str"),  # type: ignore[arg-type]
-        (CreateTopicsRequest(validate_only=1), 7, "validate_only", "int, where bool belongs"),  # type: ignore[arg-type]
-        (CreateTopicsRequest(topics=[None]), 7, "topics[0]", "null, where CreatableTopic belongs"),  # type: ignore[list-item]
+        (SaslAuthenticateRequest(auth_bytes="x"), 2, "auth_bytes", "str, expected bytes"),  # type: ignore[arg-type]
+        (UnregisterControllerResponse(error_message=b"x"), 0, "error_message", "bytes, expected str"),  # type: ignore[arg-type]
+        (CreateTopicsRequest(validate_only=1), 7, "validate_only", "int, expected bool"),  # type: ignore[arg-type]
+        (CreateTopicsRequest(topics=[None]), 7, "topics[0]", "null, expected CreatableTopic"),  # type: ignore[list-item]
     ],
 )
 def test_a_message_that_has_no_form(message: Message, version: int, path: str, reason: str) -> None:

@@ -145,9 +145,9 @@ def test_a_control_record_key() -> None:
 
 
 def test_what_has_no_such_prefix() -> None:
-    with pytest.raises(EncodeError, match="a message of type coordinator-key, where a metadata belongs"):
+    with pytest.raises(EncodeError, match="a message of type coordinator-key, expected a metadata"):
         prefixes.encode_metadata_record(BUNDLED, OffsetCommitKey(), 0)
-    with pytest.raises(EncodeError, match="where a coordinator-key belongs"):
+    with pytest.raises(EncodeError, match="expected a coordinator-key"):
         prefixes.encode_coordinator_key(BUNDLED, ClearElrRecord())
     with pytest.raises(EncodeError) as caught:
         prefixes.encode_metadata_record(BUNDLED, RegisterControllerRecord(controller_id="x"), 0)  # type: ignore[arg-type]

@@ -124,7 +124,7 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
     "no name": (definition(field("")), "Sample", "not made of letters and digits"),
     "name with a dash": (definition(field("A-B")), "Sample", "not made of letters and digits"),
     "no type": (definition({"name": "A", "versions": "0+"}), "Sample.A", "type is missing"),
-    "unknown kind": (definition(type="reqest"), "Sample", "'reqest' is none of request"),
+    "unknown kind": (definition(type="reqest"), "Sample", "'reqest' is not one of request"),
     "unknown type": (definition(field("A", "in32")), "Sample.A", "unknown type 'in32', int32 is meant?"),
     "array of arrays": (definition(field("A", "[][]int32")), "Sample.A", "unknown type"),
     "array of records": (definition(field("A", "[]records")), "Sample.A", "array of records"),
@@ -149,8 +149,8 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
         "Sample",
         "can't be that of a class",
     ),
-    "a field twice": (definition(field("A"), field("A", "string")), "Sample.A", "stands here already"),
-    "a field twice but for case": (definition(field("AbC"), field("abC")), "Sample.abC", "stands here already"),
+    "a field twice": (definition(field("A"), field("A", "string")), "Sample.A", "duplicate field name"),
+    "a field twice but for case": (definition(field("AbC"), field("abC")), "Sample.abC", "duplicate field name"),
     "a struct in itself": (
         definition(field("A", "X"), commonStructs=[struct("X", field("B", "[]X"))]),
         "Sample.A.B",
@@ -161,7 +161,7 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
         "Sample.A.B.C",
         "struct X contains itself",
     ),
-    "fields under a scalar": (definition(field("A", fields=[field("B")])), "Sample.A", "which is no struct"),
+    "fields under a scalar": (definition(field("A", fields=[field("B")])), "Sample.A", "which is not a struct"),
     "versions missing": (definition({"name": "A", "type": "int8"}), "Sample.A", "versions is missing"),
     "valid versions missing": (
         {"type": "data", "name": "Sample", "fields": []},
@@ -181,7 +181,7 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
     "a range that is none": (
         definition(field("A", versions="1..2")),
         "Sample.A",
-        "versions: '1..2' is no version range",
+        "versions: '1..2' is not a version range",
     ),
     "a range that is empty": (definition(field("A", versions="3-2")), "Sample.A", "is empty"),
     "a range beyond int16": (definition(field("A", versions="40000+")), "Sample.A", "beyond 32767"),
@@ -198,10 +198,10 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
     ),
     "tag without versions": (definition(field("A", tag=0)), "Sample.A", "a tag without taggedVersions"),
     "versions without tag": (definition(field("A", taggedVersions="0+")), "Sample.A", "taggedVersions without a tag"),
-    "a tag that is no number": (
+    "a tag that is not a number": (
         definition(field("A", tag="x", taggedVersions="0+")),
         "Sample.A",
-        "tag 'x' is no number",
+        "tag 'x' is not a number",
     ),
     "a closed tagged range": (
         definition(field("A", tag=0, taggedVersions="0-1")),
@@ -230,9 +230,13 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
     ),
     "nullable int": (definition(field("A", nullableVersions="0+")), "Sample.A", "a type that can't be null"),
     "default beyond its type": (definition(field("A", "int8", default=128)), "Sample.A", "outside int8, -128 to 127"),
-    "default that is no number": (definition(field("A", default="x")), "Sample.A", "'x' is no int32"),
+    "default that is not a number": (definition(field("A", default="x")), "Sample.A", "'x' is not a valid int32"),
     "default that is no bool": (definition(field("A", "bool", default="yes")), "Sample.A", "neither true nor false"),
-    "default that is no float": (definition(field("A", "float64", default="x")), "Sample.A", "'x' is no float64"),
+    "default that is no float": (
+        definition(field("A", "float64", default="x")),
+        "Sample.A",
+        "'x' is not a valid float64",
+    ),
     "default that is no uuid": (definition(field("A", "uuid", default="x")), "Sample.A", "'x' is no uuid"),
     "default of an array": (
         definition(field("A", "[]int8", default="[1]")),
@@ -246,11 +250,11 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
     ),
     "default of bytes": (definition(field("A", "bytes", default="x")), "Sample.A", "bytes start empty or null"),
     "ignorable that is no bool": (definition(field("A", ignorable="maybe")), "Sample.A", "neither true nor false"),
-    "about that is no text": (definition(field("A", about=1)), "Sample.A", "about is no text"),
+    "about that is no text": (definition(field("A", about=1)), "Sample.A", "about must be a string"),
     "fields that are no list": (definition(fields={}), "Sample", "fields is a list of objects"),
-    "api key beyond int16": (definition(apiKey=32768), "Sample", "apiKey 32768 is no int16"),
-    "api key that is no number": (definition(apiKey="94"), "Sample", "apiKey '94' is no int16"),
-    "listeners that are no list": (definition(listeners="broker"), "Sample", "a list of texts"),
+    "api key beyond int16": (definition(apiKey=32768), "Sample", "apiKey 32768 is not a valid int16"),
+    "api key that is not a number": (definition(apiKey="94"), "Sample", "apiKey '94' is not a valid int16"),
+    "listeners that are no list": (definition(listeners="broker"), "Sample", "a list of strings"),
 }
 
 

@@ -86,11 +86,11 @@ def test_the_module_is_the_bundled_set() -> None:
 def test_what_a_set_lacks() -> None:
     with pytest.raises(UnknownMessageError, match="UnregisterControllerRequest is meant"):
         BUNDLED.message("UnregisterControlerRequest")
-    with pytest.raises(UnknownMessageError, match="no request with api key 95"):
+    with pytest.raises(UnknownMessageError, match="no request with API key 95"):
         BUNDLED.request(95)
-    with pytest.raises(UnknownMessageError, match="no response with api key -1"):
+    with pytest.raises(UnknownMessageError, match="no response with API key -1"):
         BUNDLED.response(-1)
-    with pytest.raises(UnknownMessageError, match="no metadata with api key 30"):
+    with pytest.raises(UnknownMessageError, match="no metadata with API key 30"):
         BUNDLED.record(30)
     with pytest.raises(UnknownMessageError):
         kafkaproto.decode("NoSuchThing", 0, b"")
@@ -172,7 +172,7 @@ def test_the_decommission_overlay_without_its_replaces_line(tmp_path: Path) -> N
     assert "unsaid/DecommissionControllerRequest.json" in said
     assert "kafka-4.4.0/message/UnregisterControllerRequest.json" in said
     assert '"replaces": "UnregisterControllerRequest"' in said
-    assert "api key 94" in said
+    assert "API key 94" in said
 
 
 def test_an_overlay_of_ones_own(tmp_path: Path) -> None:
@@ -289,7 +289,7 @@ def test_from_jars(jars: Path) -> None:
 def test_a_source_that_is_none(tmp_path: Path, jars: Path) -> None:
     empty = tmp_path / "empty"
     empty.mkdir()
-    with pytest.raises(SchemaError, match="neither a folder nor a jar"):
+    with pytest.raises(SchemaError, match="neither a directory nor a jar"):
         SchemaSet.from_path(tmp_path / "missing")
     with pytest.raises(SchemaError, match="no message definitions"):
         SchemaSet.from_path(empty)
@@ -300,7 +300,7 @@ def test_a_source_that_is_none(tmp_path: Path, jars: Path) -> None:
     only = tmp_path / "only"
     only.mkdir()
     shutil.copy(jars / "other-1.0.jar", only)
-    with pytest.raises(SchemaError, match="no jar in this folder carries message definitions"):
+    with pytest.raises(SchemaError, match="no jar in this directory contains message definitions"):
         SchemaSet.from_path(only)
 
 

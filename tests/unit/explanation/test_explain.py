@@ -297,7 +297,7 @@ def test_bytes_behind_a_request_are_no_fault(frame: bytes) -> None:
     longer = (len(frame) - 1).to_bytes(4, "big") + frame[4:] + b"\x01\x02\x03"
     found = kafkaproto.explain_request(longer)
     assert (found.fault, found.rest) == (None, b"\x01\x02\x03")
-    assert "behind the body, from offset 22: 3 bytes" in str(found)
+    assert "after the body, from offset 22: 3 bytes" in str(found)
     assert kafkaproto.decode_request(longer).trailing == 3
 
 

@@ -228,7 +228,7 @@ def test_a_count_that_is_one_too_many_or_too_few() -> None:
         list(records)
     assert (caught.value.path, caught.value.offset) == ("records[3].length", len(SMALL))
     fewer = decode_batch(broken(SMALL, lambda batch: struct.pack_into(">i", batch, COUNT_AT, 2)))
-    with pytest.raises(BatchError, match="left over behind 2 records"):
+    with pytest.raises(BatchError, match="left over after 2 records"):
         fewer.records()
 
 

@@ -131,6 +131,6 @@ def test_the_limit_is_the_callers() -> None:
 def test_a_compression_that_there_is_not(number: int) -> None:
     data = bytearray(encode_batch([Record(b"x")]))
     data[22] = number
-    with pytest.raises(BatchError, match=f"no compression has the number {number}") as caught:
+    with pytest.raises(BatchError, match=f"unknown compression codec {number}") as caught:
         decode_batch(sealed(data)).records()
     assert (caught.value.path, caught.value.offset) == ("attributes", 21)

@@ -106,7 +106,7 @@ def data(offset: int) -> bytes:
         (data(0) + footer(1), 0, "its header at the start"),
         (header() + header(1) + footer(2), 1, "and only there"),
         (header() + data(2) + footer(3), 1, "offset 2, where 1 belongs"),
-        (header() + footer(1) + data(2), 2, "behind the footer"),
+        (header() + footer(1) + data(2), 2, "after the footer"),
         (header() + data(1)[:-1], 1, "are left"),
         (header() + data(1)[:-1] + b"x", 1, "checksum"),
     ],
@@ -115,7 +115,7 @@ def test_what_is_not_whole_is_an_error(tmp_path: Path, content: bytes, position:
     path = tmp_path / NAME
     path.write_bytes(content)
     starts = [0, len(header()), len(header()) + len(data(1))]
-    starts = [0, len(header()), len(header()) + len(footer(1))] if "behind" in reason else starts
+    starts = [0, len(header()), len(header()) + len(footer(1))] if "after" in reason else starts
     with pytest.raises(LogError, match=reason) as caught:
         read(path)
     assert caught.value.position == starts[position]

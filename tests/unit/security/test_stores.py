@@ -228,7 +228,7 @@ def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tm
         (own("chain.pem"), f"ssl.keystore.location: {tmp_path}/chain.pem has no private key"),
         (own("both.pem"), "both.pem has an encrypted private key, and ssl.key.password is missing"),
         (own("both.pem", wrong), "both.pem has an encrypted private key, and ssl.key.password is wrong"),
-        ({"ssl.keystore.key": key}, "ssl.keystore.certificate.chain: is missing, though ssl.keystore.key is there"),
+        ({"ssl.keystore.key": key}, "ssl.keystore.certificate.chain: is missing, though ssl.keystore.key is set"),
         ({"ssl.keystore.key": wrong, "ssl.keystore.certificate.chain": chain}, "ssl.keystore.key: has no private key"),
         ({"ssl.enabled.protocols": "TLSv1.1"}, "ssl.enabled.protocols: must have TLSv1.2 or TLSv1.3"),
         ({"ssl.enabled.protocols": "TLSv1.2,TLSv9"}, "ssl.enabled.protocols: must have TLSv1.2 or TLSv1.3"),

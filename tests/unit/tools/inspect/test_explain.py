@@ -97,7 +97,7 @@ def test_an_answer_without_its_request_can_be_opened(capsys: Capture, tmp_path: 
     ("code", "words", "text"),
     [
         (1, ["deadbeef"], "found no Kafka request or response"),
-        (1, ["00000005 00000001 ff"], "9 bytes that are neither a request nor an answer"),
+        (1, ["00000005 00000001 ff"], "9 bytes that are neither a request nor a response"),
         (1, [""], "there are no bytes"),
         (1, ["no dump!"], "DATA: "),
         (2, [REQUEST.hex(), "--open", "2"], "--open 2: the requests are numbered from 1 to 1"),

@@ -50,7 +50,7 @@ def test_showing_a_version(capsys: Capture) -> None:
     rows = {cells[0]: [cell.strip() for cell in cells[1:] if cell.strip()] for cells in lines if cells[0]}
     assert rows["fenced"] == ["bool", "default true"]
     assert rows["end_points"] == ["compact []BrokerEndpoint"]
-    assert rows["log_dirs"] == ["not in this version", "refused if set"]
+    assert rows["log_dirs"] == ["not in this version", "rejected if set"]
 
 
 def test_every_version_can_be_shown(capsys: Capture) -> None:
