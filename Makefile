@@ -35,14 +35,14 @@ find_python = for p in $(PYTHON) python3 python3.14 python3.13 python3.12 python
 .DEFAULT_GOAL := help
 .PHONY: help setup serve test lint docs pictures fmt generate fuzz bench schemas lock clean dist force kill-test power-test disk-test \
 	differential histories wheel workflows sanitize follow-test live-test nodes-test wireshark-test \
-	test-extended handshake-test clients-test failure-points
+	test-extended upgrade-test tools-test lowest-test capture-test handshake-test clients-test failure-points
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
 
 setup: $(READY) $(NATIVE) ## create .venv with the locked dependencies and this project, and build the codec in C
 
-# A virtual environment holds absolute paths: one that was moved or copied along is made anew.
+# A virtual environment holds absolute paths: one that was moved or copied along is recreated.
 ifneq ($(shell cat $(READY) 2>/dev/null),$(CURDIR))
 $(READY): force
 endif
@@ -86,7 +86,7 @@ test-extended: setup ## run all other tests: real nodes, other languages, docs, 
 	$(BIN)/pytest $(SHARED) -m extended
 	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) $(CODEC)
 
-lint: setup ## ruff, mypy, borders between parts, drift of generated files
+lint: setup ## ruff, mypy, import layers, drift of generated files
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
@@ -99,7 +99,7 @@ fmt: setup ## format the code and sort its imports
 	$(BIN)/ruff check --fix --exit-zero
 	$(BIN)/ruff format
 
-generate: setup ## write what is generated anew: message classes from schemas/, types and pages of the mock
+generate: setup ## regenerate the message classes from schemas/, types and pages of the mock
 	$(BIN)/python -m kafkaproto.generate
 	$(BIN)/python -m scripts.generate_mock
 	$(BIN)/python -m scripts.generate_schemas
@@ -115,11 +115,26 @@ bench: setup ## measure codec, start and server beside others, into build/bench.
 	@mkdir -p build
 	$(BIN)/python -m tests.bench --json $(FIGURES) $(BENCH)
 
-sanitize: setup ## the tests of the codec with a build of its C that notices wrong use of memory (TESTS="paths or options")
+sanitize: setup ## the tests of the codec under AddressSanitizer and UndefinedBehaviorSanitizer (TESTS="paths or options")
 	$(BIN)/python -m scripts.native.sanitize -q $(or $(TESTS),$(CODEC:tests/unit/codec=tests/unit/native))
 
 differential: setup ## the same random input to real Kafka and to us, far more than in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
 	$(LONG) $(BIN)/pytest -q -s tests/differential
+
+upgrade-test: setup ## upgrade real clusters by the plan of explain-upgrade (CASES="names, patterns or --resume")
+	set -f; $(BIN)/python -m tests.upgrade $(CASES)
+
+tools-test: setup ## our tools under every fault, and on real clusters of each release (RELEASES="4.4.0 4.2.1 4.0.2")
+	$(LONG) KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/soak/test_tool_faults.py \
+		tests/interop/test_storage_tool.py tests/interop/test_reregister.py
+
+lowest-test: setup ## the quick tests on the lowest declared versions of the dependencies (TESTS="paths or options")
+	@rm -rf $(VENV)/lowest; $(BIN)/python -m scripts.lowest_versions > $(VENV)/lowest.txt
+	@$(call install,$(VENV)/lowest,-r $(VENV)/lowest.txt)
+	PYTHONPATH="$(CURDIR)/$(VENV)/lowest" $(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended")
+
+capture-test: setup ## explain captures of 600 MB under a memory limit
+	KAFKAPROTO_ROUNDS=2 PYTEST_TIMEOUT=0 $(BIN)/pytest -q tests/soak/test_large_captures.py
 
 histories: setup ## random histories of nodes, brokers and partitions, far more than in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
 	$(LONG) $(BIN)/pytest -q -s tests/unit/controller/test_random_histories.py \
@@ -140,7 +155,7 @@ nodes-test: setup ## real nodes of each release at the mock, and at a real contr
 clients-test: setup ## clients in five languages at the mock, as docs/clients.md has them (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients
 
-failure-points: setup ## what clients make of every fault, into docs/client-fault-results.md (needs Go, Node and Rust)
+failure-points: setup ## how clients handle every fault, into docs/client-fault-results.md (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients.failure_points
 
 wireshark-test: setup ## more than 10,000 random messages in tshark, compared with the codec (ROUNDS=20, KAFKAPROTO_SEED=n)
@@ -159,7 +174,7 @@ docs: setup ## write the documentation as a site, build/site/index.html
 	@$(call install_once,$(SPHINX),-r scripts/site/requirements.txt)
 	PYTHONPATH=$(SPHINX) $(BIN)/python -m scripts.site
 
-pictures: setup ## take the pictures in docs anew, and draw the plots of docs/bench.json
+pictures: setup ## retake the pictures in docs, and draw the plots of docs/bench.json
 	@$(call install_once,$(PLOTS),matplotlib==3.11.2)
 	PYTHONPATH=$(PLOTS) $(BIN)/python -m scripts.site.plots
 	KAFKAPROTO_PICTURES=docs/pictures $(BIN)/pytest -q tests/unit/control/test_page.py tests/unit/failure_points/test_page.py
@@ -189,7 +204,7 @@ schemas: setup ## import the definitions and facts of a release: KAFKA=x.y.z (DR
 	@[ -n "$(KAFKA)" ] || { echo "make: say which release, as in: make schemas KAFKA=4.4.0" >&2; exit 2; }
 	$(BIN)/python -m scripts.import_release $(KAFKA) $(if $(DRY_RUN),--dry-run)
 
-lock: setup ## write requirements.lock anew with the newest versions that pyproject.toml allows
+lock: setup ## regenerate requirements.lock with the newest versions that pyproject.toml allows
 	@set -eu; \
 	uv=$$(command -v uv || true); \
 	[ -n "$$uv" ] || { $(BIN)/python -m pip install --quiet uv; uv=$(BIN)/uv; }; \

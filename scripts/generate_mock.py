@@ -23,6 +23,7 @@ from mockcontroller.handlers.registry import Handler, handler_of
 from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.listeners import ListenerKind
 from mockcontroller.options.table import NUMBER, OF_ONE_NODE, OPTIONS, Option, Scope
+from scripts.cli_page import CLI_PAGE, render_cli_page
 from scripts.drift import write_or_check
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -32,7 +33,7 @@ OPTIONS_PAGE = ROOT / "docs/options.md"
 REQUESTS_PAGE = ROOT / "docs/requests.md"
 FAULTS_PAGE = ROOT / "docs/faults.md"
 
-_TYPED_HEAD = '''"""Options as checkers see them, written by ``make generate`` from ``table.py``."""
+_TYPED_HEAD = '''"""The types of the options, written by ``make generate`` from ``table.py``."""
 
 from __future__ import annotations
 
@@ -42,7 +43,7 @@ from typing import TypedDict
 
 '''
 
-_TYPED_FAULTS_HEAD = '''"""The words of a fault as checkers see them, written by ``make generate``."""
+_TYPED_FAULTS_HEAD = '''"""The types of the fault parameters, written by ``make generate``."""
 
 from __future__ import annotations
 
@@ -59,17 +60,16 @@ _OPTIONS_HEAD = """\
 
 Written by `make generate` from `server/mockcontroller/options/table.py`; not edited by hand.
 
-Every option has one name: `--metadata-version` on the command line, `metadata_version` in a program (`running(...)`,
-`running_cluster(...)`, and the fixtures of pytest). In a program `listen` is any free port of 127.0.0.1 by default.
-The column "about" says where an option can be given:
+Each option is a flag (`--metadata-version`) and a Python keyword (`metadata_version`) of `running`, `running_cluster`
+and the pytest fixtures. In Python, `listen` defaults to a free port on 127.0.0.1. The scopes are:
 
-- **server**: where it listens, and what it puts up with; with several nodes the same for each.
-- **node**: which node it is. With `--nodes` each node says its own there, as in `3000=4.2/patched`.
-- **cluster**: the same for all nodes. Those with a star may also follow a single node in `--nodes`.
-- **storage**: the log on a disk. With `--nodes` only `--from` is possible; the numbers need a `--data-dir`.
-- **process**: the command's own log, its end, and who controls it; for the command line alone.
+- **server**: listeners and limits; the same for each node.
+- **node**: a node's identity. With `--nodes` it is set there, as in `3000=4.2/patched`.
+- **cluster**: the same for all nodes. Those with a star can also be set per node in `--nodes`.
+- **storage**: the log on disk. With `--nodes` only `--from` is possible; the limits require `--data-dir`.
+- **process**: logging, exit and the control port; only on the command line.
 
-| option | in a program | default | about | what it does |
+| flag | keyword | default | scope | description |
 | --- | --- | --- | --- | --- |
 """
 
@@ -255,6 +255,7 @@ def main() -> int:
             TYPED_FAULTS: typed_faults(),
             RUNNING: running(),
             OPTIONS_PAGE: options_page(),
+            CLI_PAGE: render_cli_page(),
             REQUESTS_PAGE: requests_page(),
             FAULTS_PAGE: faults_page(),
         },

@@ -14,10 +14,10 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.bench import clusters, codec, peers, scale, serving, starting, targets
+from tests.bench import clusters, codec, inspection, peers, scale, serving, starting, targets
 from tests.bench.rows import Row
 
-_PARTS = ("codec", "start", "server", "clusters", "scale")
+_PARTS = ("codec", "start", "server", "clusters", "scale", inspection.PART)
 
 
 def main() -> int:
@@ -33,7 +33,7 @@ def main() -> int:
         rows.append(row)
         figures = f"{row.own:>12,.2f} {row.yardstick:>12,.2f} {row.ratio:>7.3f}×"
         print(f"{row.what:<72} {figures}  {row.unit}{' against ' + row.against if row.against else ''}", flush=True)
-    verdicts = targets.report(rows, options.only or _PARTS)
+    verdicts = targets.report(rows, options.only or _PARTS, inspection.TARGETS)
     print("", *verdicts, sep="\n")
     if options.json:
         found = {
@@ -57,6 +57,8 @@ def _measured(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[Row]:
         yield from clusters.rows()
     if "scale" in parts:
         yield from scale.rows()
+    if inspection.PART in parts:
+        yield from inspection.rows()
 
 
 if __name__ == "__main__":

@@ -84,6 +84,6 @@ TARGETS = (
 )  # fmt: skip
 
 
-def report(rows: Sequence[Row], parts: Collection[str]) -> list[str]:
+def report(rows: Sequence[Row], parts: Collection[str], more: Sequence[Target] = ()) -> list[str]:
     """A line for each target of these parts of the benchmark."""
-    return [target.verdict(rows) for target in TARGETS if target.part in parts]
+    return [target.verdict(rows) for target in (*TARGETS, *more) if target.part in parts]

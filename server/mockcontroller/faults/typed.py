@@ -1,4 +1,4 @@
-"""The words of a fault as checkers see them, written by ``make generate``."""
+"""The types of the fault parameters, written by ``make generate``."""
 
 from __future__ import annotations
 

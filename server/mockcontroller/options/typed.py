@@ -1,4 +1,4 @@
-"""Options as checkers see them, written by ``make generate`` from ``table.py``."""
+"""The types of the options, written by ``make generate`` from ``table.py``."""
 
 from __future__ import annotations
 

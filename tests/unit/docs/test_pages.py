@@ -17,7 +17,7 @@ from .console import ROOT, Session
 from .pages import Reader
 
 PAGES = {
-    "README.md": ("make serve", "kafka-cluster", "mock-controller explain-upgrade", "kafkaproto explain"),
+    "README.md": ("make serve", "kafka-cluster", "mock-controller explain-upgrade", "mock-controller every-fault"),
     # L1
     "docs/brokers.md": ("mock-controller --broker-listen", "kafka-cluster", "kafka-configs"),
     # L3
