@@ -243,19 +243,23 @@ class ClusterAdmin:
         observe: Callable[[float], Awaitable[Verifier | None]],
         *,
         final: Collection[int] = (),
+        retried_once: Collection[int] = (),
         results: str = "",
     ) -> None:
         """Send a request that gets the same ``rejection`` for an invalid target as for a repeat.
 
         Only the state tells the two apart. ``observe`` reads it before the first attempt: it returns ``None`` for an
-        invalid target, and raises ``ClientError`` if it can't tell.
+        invalid target, and raises ``ClientError`` if it can't tell. Errors in ``retried_once`` get one retry if the
+        state can show its outcome.
         """
         verify: Verifier | ClientError | None = None
         reads_left = _STATE_READS
+        final_codes = {*final, *retried_once}
 
         async def attempt(deadline: float) -> None:
             nonlocal verify, reads_left
             (await self._for_writing(deadline)).version_of(type(message))
+            final_codes.update(retried_once)
             if reads_left:
                 reads_left -= 1
                 now = trio.current_time()
@@ -267,10 +271,12 @@ class ClusterAdmin:
                         raise
                     verify = error
                 reads_left = 0
+                if callable(verify):
+                    final_codes.difference_update(retried_once)
             await self._send(message, answer, deadline, results)
 
         try:
-            await self._call(attempt, final, _written_api(message))
+            await self._call(attempt, final_codes, _written_api(message))
         except AdminError as error:
             if error.code != rejection or not error.outcome_unknown:
                 raise

@@ -4,7 +4,8 @@
         quorum = await admin.describe_metadata_quorum()
         await admin.remove_raft_voter(3001, quorum.voters[1].directory_id)
 
-As in Kafka's client, a voter change that gets REQUEST_TIMED_OUT is not retried; its outcome is unknown.
+REQUEST_TIMED_OUT leaves the outcome of a voter change unknown, and Kafka's client does not retry it. Here an addition
+is retried once, since the leader also returns that error when its own connection to the new voter drops.
 """
 
 from __future__ import annotations
@@ -112,7 +113,7 @@ class QuorumAdmin(ClusterAdmin):
             ],
         )
         observe = partial(self._observe_voter, (voter_id, directory_id), wanted=True)
-        await self._change(request, AddRaftVoterResponse, ErrorCode.DUPLICATE_VOTER, observe, final=_MAY_BE_MADE)
+        await self._change(request, AddRaftVoterResponse, ErrorCode.DUPLICATE_VOTER, observe, retried_once=_MAY_BE_MADE)
 
     async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID) -> None:
         """Make a voter an observer. Returns when the change is committed.
