@@ -65,11 +65,11 @@ async def test_who_tries_again_has_no_red_point(autojump_clock: trio.testing.Moc
     assert report.wrong == [], str(report)
     assert {one.outcome for one in report.results} == {Outcome.SAME}
     assert [str(one) for one in report.points] == [
-        "ApiVersions#1", "DescribeCluster#1", "UnregisterController#1", "UnregisterController#2",
+        "ApiVersions#1", "DescribeCluster#1", "UnregisterController#1", "DescribeCluster#2", "UnregisterController#2",
     ]  # fmt: skip
     # A follower refuses changes, and answers everything else.
     assert Counter(one.case[0].fault for one in report.results) == {
-        "elect": 4, "kill": 4, "drop=before": 4, "drop=after": 4, "error=NOT_CONTROLLER": 2,
+        "elect": 5, "kill": 5, "drop=before": 5, "drop=after": 5, "error=NOT_CONTROLLER": 2,
     }  # fmt: skip
 
 
@@ -155,7 +155,7 @@ async def test_nothing_is_tried_with_a_client_that_fails_anyway(autojump_clock: 
     async def silent(_: AsyncMockCluster) -> None:
         pass
 
-    with pytest.raises(BaselineFailedError, match="asked nothing"):
+    with pytest.raises(BaselineFailedError, match="sent no request"):
         await aevery_fault(silent)
 
 

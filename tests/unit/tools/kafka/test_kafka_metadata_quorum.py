@@ -217,8 +217,9 @@ def test_add(make_mock_cluster: MakeMockCluster, tool: Run, tmp_path: Path) -> N
     assert [one.api_key for one in cluster.nodes[3001].received] == [18, 18]
     assert "DUPLICATE_VOTER (126)" in _refusal(tool(cluster, *add))
     _files(tmp_path, 3005, "CONTROLLER://127.0.0.1:1", B)
-    assert "REQUEST_TIMED_OUT (7)" in _refusal(tool(cluster, *add))
-    assert _sent(cluster).count(80) == 3, "a refusal is not tried again"
+    code, _, err = tool(cluster, *add)
+    assert (code, err.count("REQUEST_TIMED_OUT (7)"), "outcome is unknown" in err) == (1, 2, True)
+    assert _sent(cluster).count(80) == 4, "a timeout is retried once"
 
 
 def test_add_in_a_static_quorum(make_mock_controller: MakeMockController, tool: Run, tmp_path: Path) -> None:
