@@ -1,7 +1,7 @@
 """kafkaproto: a codec for the Kafka protocol, made from Kafka's message definitions.
 
-The functions here use the definitions of Kafka 4.4.0, which come with this package. For other definitions, make a
-``SchemaSet`` from a folder or a jar, or with overlays. It has each of these functions as a method.
+These functions use the bundled Kafka 4.4.0 definitions. For others, create a ``SchemaSet`` from a directory, a jar or
+overlays; it has the same functions as methods.
 
 Messages are typed objects from ``kafkaproto.messages``. The messages of an overlay know their own definitions, so they
 work with every function that takes a class or an object.

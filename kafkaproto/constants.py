@@ -12,7 +12,7 @@ from typing import Final
 METADATA_TOPIC: Final = "__cluster_metadata"
 METADATA_TOPIC_ID: Final = uuid.UUID(int=1)
 METADATA_PARTITION: Final = f"{METADATA_TOPIC}-0"
-"""The name of the folder that has the topic's only partition."""
+"""The directory of the topic's only partition."""
 
 
 class SecurityProtocol(IntEnum):
@@ -25,7 +25,7 @@ class SecurityProtocol(IntEnum):
 
 
 class UpgradeType(IntEnum):
-    """What an update of a feature may do. Only an unsafe downgrade may lose metadata."""
+    """The kind of a feature update. Only an unsafe downgrade may lose metadata."""
 
     UPGRADE = 1
     SAFE_DOWNGRADE = 2
@@ -36,7 +36,7 @@ class UpgradeType(IntEnum):
 
 
 class ConfigResourceType(IntEnum):
-    """What has configs, or loggers."""
+    """The type of a config resource."""
 
     TOPIC = 2
     BROKER = 4
@@ -46,7 +46,7 @@ class ConfigResourceType(IntEnum):
 
 
 class ConfigOperation(IntEnum):
-    """What IncrementalAlterConfigs does to a config. The last two are for configs that are lists."""
+    """An IncrementalAlterConfigs operation. The last two apply to lists."""
 
     SET = 0
     DELETE = 1
@@ -76,7 +76,7 @@ class ConfigSource(IntEnum):
 
 
 class AclResourceType(IntEnum):
-    """What an ACL protects."""
+    """The resource type of an ACL."""
 
     UNKNOWN = 0
     ANY = 1
@@ -99,7 +99,7 @@ class PatternType(IntEnum):
 
 
 class AclOperation(IntEnum):
-    """What an ACL allows or denies. TWO_PHASE_COMMIT exists since Kafka 4.1."""
+    """The operation of an ACL. TWO_PHASE_COMMIT exists since Kafka 4.1."""
 
     UNKNOWN = 0
     ANY = 1

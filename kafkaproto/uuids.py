@@ -25,7 +25,7 @@ def uuid_from_text(text: str) -> uuid.UUID:
     except ValueError:
         data = b""
     if len(data) != 16:
-        raise ValueError(f"{text!r} is no uuid of 22 base64 characters")
+        raise ValueError(f"{text!r} is not a UUID of 22 base64 characters")
     return uuid.UUID(bytes=data)
 
 

@@ -1,1 +1,1 @@
-"""Programs for those who work on the project; no part of the distribution."""
+"""Development scripts, which are not distributed."""

@@ -1,7 +1,7 @@
 """``python -m scripts.generate_schemas [--check]``: what programs in other languages, and editors, have to know.
 
-That is the description of the control port in the form of OpenAPI (P2), and the JSON schema of scenario files (P4).
-They are made from the functions that answer, and from the tables of options and of a fault's words.
+These are the control port's OpenAPI description and the JSON schema of scenario files, generated from the route
+handlers and the option and fault tables.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _WORDS: Mapping[object, Mapping[str, str]] = {
     AnyOptions: {name: f"{option.help}; default: {option.default_text}" for name, option in OPTIONS.items()},
     FaultBody: {name: parameter.help for name, parameter in PARAMETERS.items()},
 }
-"""What people are told of the words of a body."""
+"""Descriptions of the request body fields."""
 
 _ERROR = {
     "description": "The request can't be served; the text says why.",
@@ -62,7 +62,7 @@ def control_description() -> str:
 
 
 def scenario_schema() -> str:
-    """What a scenario file may have."""
+    """The JSON schema of a scenario file."""
     options = _object(AnyOptions, {})
     del options["properties"]["scenario"]
     schema = {
@@ -80,7 +80,7 @@ def scenario_schema() -> str:
 
 def _operation(operation: Operation, shapes: dict[str, Any]) -> dict[str, Any]:
     hints = get_type_hints(operation.run)
-    said: dict[str, Any] = {
+    given: dict[str, Any] = {
         "operationId": re.sub(r"_(\w)", lambda found: found[1].upper(), operation.run.__name__),
         "summary": " ".join((operation.run.__doc__ or "").split()),
     }
@@ -95,14 +95,14 @@ def _operation(operation: Operation, shapes: dict[str, Any]) -> dict[str, Any]:
         if name not in ("clusters", "body")
     ]
     if parameters:
-        said["parameters"] = parameters
+        given["parameters"] = parameters
     if "body" in hints:
-        said["requestBody"] = {"content": _json(_schema(hints["body"], shapes))}
-    answer: dict[str, Any] = {"description": "Done."}
+        given["requestBody"] = {"content": _json(_schema(hints["body"], shapes))}
+    response: dict[str, Any] = {"description": "Done."}
     if hints["return"] is not type(None):
-        answer["content"] = _json(_schema(hints["return"], shapes))
-    said["responses"] = {str(operation.status): answer, "4XX": _ERROR}
-    return said
+        response["content"] = _json(_schema(hints["return"], shapes))
+    given["responses"] = {str(operation.status): response, "4XX": _ERROR}
+    return given
 
 
 def _json(schema: object) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""What a package index shows: README.md with links that work there, and the addresses of the project.
+"""Package index metadata: README.md with absolute links, and the project URLs.
 
 The sources don't know their own address, since each copy of them has another. KAFKAPROTO_URL names it when something is
 built, as https://github.com/OWNER/NAME. Without it there are neither links nor addresses. A wheel made from a source

@@ -1,6 +1,6 @@
 """Configs of brokers and topics: their definitions, constraints by metadata.version, and secrets.
 
-What a release of Kafka has is read from data files. Nothing here connects to a server, or shows a sensitive value.
+Each release's configs are read from data files. Nothing here connects to a server or shows a sensitive value.
 
     >>> from kafkaproto.config import ConfigDef, ConfigType, broker_configs, collect_static_configs, validators
     >>> own = broker_configs().define("acme.tier", ConfigType.STRING, "gold", mv_validators={

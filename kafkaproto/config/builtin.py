@@ -84,7 +84,7 @@ def broker_synonym(config: str, part: str = "topic") -> str | None:
 
 
 def broker_fallbacks(topic_config: str) -> Mapping[str, int]:
-    """Broker configs that give the default if the synonym has no value, in the order in which they are asked.
+    """Fallback broker configs for a synonym without a value, in order of precedence.
 
     They have other units. The number says how many milliseconds one unit is.
     """
@@ -125,7 +125,7 @@ _NEVER_EMPTY = frozenset(
         "process.roles",
     }
 )
-"""Lists that must have an entry. Kafka's validators do not print this; it was found by asking those of 4.4.0."""
+"""Lists that must not be empty. Kafka's validators do not print this rule; it was measured on 4.4.0."""
 
 
 def _may_be_null(fact: Mapping[str, Any]) -> bool:
@@ -145,9 +145,7 @@ _DURATION = re.compile(
     r"(?:T(?=[-+\d])(?:([-+]?\d+)H)?(?:([-+]?\d+)M)?(?:([-+]?\d+)(?:[.,](\d{0,9}))?S)?)?)",
     re.ASCII,
 )
-"""What Java's ``Duration.parse`` takes: a sign, days, hours, minutes, seconds, and the digits of a fraction of a
-second.
-"""
+"""The syntax of Java's ``Duration.parse``: sign, days, hours, minutes, seconds and fraction."""
 _SECONDS = (86400, 3600, 60, 1)
 _MOST_SECONDS = 2**63
 
@@ -207,7 +205,7 @@ _PATTERN_FORMS = (
     (re.compile(r"\(\?<([a-zA-Z][a-zA-Z0-9]*)>"), r"(?P<\1>"),
     (re.compile(r"\\k<(\w+)>"), r"(?P=\1)"),
 )
-"""What Java writes in another way than Python, and what to put in its place.
+"""Java syntax and its Python replacement.
 
 The replacement need not mean the same, since it only matters whether the pattern is valid.
 """
@@ -237,13 +235,13 @@ def _bounded(fact: Mapping[str, Any], validator: Validator | None) -> Validator 
     """The validator, together with the limits that the defaults of broker configs set for the config of a group
     (KIP-1008).
     """
-    asked = [] if validator is None else [validator]
+    requested = [] if validator is None else [validator]
     for key, bound in (("at_least_config", validators.at_least), ("at_most_config", validators.at_most)):
         if key in fact:
-            asked.append(bound(int(config_facts("broker")[fact[key]]["default"])))
+            requested.append(bound(int(config_facts("broker")[fact[key]]["default"])))
     if "one_of_config" in fact:
-        asked.append(validators.in_list(config_facts("broker")[fact["one_of_config"]]["default"].split(",")))
-    return asked[0] if len(asked) == 1 else validators.both(*asked) if asked else None
+        requested.append(validators.in_list(config_facts("broker")[fact["one_of_config"]]["default"].split(",")))
+    return requested[0] if len(requested) == 1 else validators.both(*requested) if requested else None
 
 
 def _number(text: str) -> int | float:

@@ -117,13 +117,13 @@ EXAMPLES = Constraints(
             "cordoned.log.dirs",
             7,
             validators.empty(),
-            source="Kafka 4.4: the controller refuses to set it below 4.3-IV0 (ConfigurationControlManager)",
+            source="Kafka 4.4: the controller rejects it below 4.3-IV0 (ConfigurationControlManager)",
         ),
         Constraint(
             "cordoned.log.dirs",
             30,
             validators.anything(),
-            source="Kafka 4.4: cordoned log dirs came with 4.3-IV0",
+            source="Kafka 4.4: cordoned log directories require 4.3-IV0",
         ),
         Constraint("log.segment.bytes", 30, validators.at_least(16 << 20), source=ILLUSTRATIVE),
         Constraint("segment.bytes", 30, validators.at_least(16 << 20), "topic", source=ILLUSTRATIVE),
@@ -275,9 +275,9 @@ def _constraint(table: _Table) -> Constraint:
     from kafkaproto.protocol.releases import RELEASES, release_facts
 
     resource, config, source = table.resource(), table.take("config", str), table.take("source", str, "")
-    asked = table.take("from", (int, str))
+    requested = table.take("from", (int, str))
     try:
-        level = release_facts(RELEASES[-1]).metadata_version(str(asked)).level
+        level = release_facts(RELEASES[-1]).metadata_version(str(requested)).level
     except ValueError as error:
         raise table.error(f"from: {error}") from None
     validator = table.validator()

@@ -1,6 +1,6 @@
-"""Definitions of configs, like Kafka's ``ConfigDef`` and ``ConfigKey``, with validators by metadata.version (C3).
+"""Definitions of configs, like Kafka's ``ConfigDef`` and ``ConfigKey``, with validators by metadata.version.
 
-No violation or error holds the value of a sensitive config, or of one that has no definition (C8). Configs are not
+No violation or error holds the value of a sensitive config, or of one that has no definition. Configs are not
 checked against each other.
 """
 
@@ -55,7 +55,7 @@ class Importance(Enum):
 
 
 class Width(Enum):
-    """How much room a config needs in a form, in Kafka's terms."""
+    """The display width of a config."""
 
     NONE = "NONE"
     SHORT = "SHORT"
@@ -136,7 +136,7 @@ class ConfigKey:
         return self.type.is_sensitive
 
     def mv_validator_at(self, metadata_version: int | None) -> Validator | None:
-        """The validator of the highest level that is not above ``metadata_version`` (C3).
+        """The validator of the highest level that is not above ``metadata_version``.
 
         ``None`` if all levels are above it.
         """
@@ -188,9 +188,8 @@ class ConfigDef:
     ) -> ConfigDef:
         """Add a config. Returns this object, as Kafka's ``define`` does.
 
-        If the default is a text or a number, it is parsed. Raises ``ConfigError`` for a name that is defined already,
-        and for a default that is not of the type or that ``validator`` refuses. ``mv_validators`` are not asked about
-        the default.
+        A string or numeric default is parsed. Raises ``ConfigError`` for a duplicate name or an invalid default.
+        ``mv_validators`` do not check the default.
         """
         if name in self._keys:
             raise ConfigError(name, "is defined twice")
@@ -229,7 +228,7 @@ class ConfigDef:
         return self
 
     def key_of(self, name: str) -> ConfigKey | None:
-        """The config that a name means. For a config of a broker's listener, that is the one named at the end (C7)."""
+        """Look up a config, ignoring any listener prefix."""
         found = self._keys.get(name)
         if found is None and self._listener_overrides:
             suffix = listener_suffix(name)
@@ -237,12 +236,12 @@ class ConfigDef:
         return found
 
     def is_open(self, name: str) -> bool:
-        """Whether the value may be shown: only if the config is known and not sensitive (C8)."""
+        """Whether the value may be shown: only if the config is known and not sensitive."""
         key = self.key_of(name)
         return key is not None and not key.is_sensitive
 
     def parse(self, name: str, text: str) -> ConfigValue:
-        """The value that a text stands for.
+        """Parse a config's value.
 
         Raises ``ConfigError``, which names the config and the rule, but never the value.
 
@@ -255,7 +254,7 @@ class ConfigDef:
         return _each_once(key, parse_value(name, key.type, text))
 
     def violations(self, name: str, text: str | None, metadata_version: int | None) -> list[Violation]:
-        """What the text of a config breaks: its type, or else the base validator and that of the metadata.version (C3).
+        """The violations of a value: of its type, or else of the base and metadata.version validators.
 
         There is at most one violation, which names every broken rule. If ``text`` is ``None``, the config has no value.
         If ``metadata_version`` is ``None``, only the base validator counts. A name without a definition breaks nothing
@@ -275,8 +274,8 @@ class ConfigDef:
             except ConfigError as error:
                 return [Violation(name, shown, (error.rule,))]
         plain = _plain(value)
-        asked = (key.validator, key.mv_validator_at(metadata_version))
-        rules = tuple(check.rule for check in asked if check is not None and rejects(check, plain))
+        requested = (key.validator, key.mv_validator_at(metadata_version))
+        rules = tuple(check.rule for check in requested if check is not None and rejects(check, plain))
         return [Violation(name, shown, rules)] if rules else []
 
 

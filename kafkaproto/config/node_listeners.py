@@ -31,7 +31,7 @@ def addresses(properties: Mapping[str, str], setting: str) -> dict[str, Address]
     for entry in split_list(properties.get(setting, "")):
         name, separator, address = entry.partition("://")
         if not separator:
-            raise ConfigError(setting, f"{entry!r} is no listener, as CONTROLLER://host:9093")
+            raise ConfigError(setting, f"{entry!r} is not a valid listener: expected NAME://HOST:PORT")
         try:
             found[name.upper()] = Address.parse(address)
         except ValueError as error:

@@ -1,4 +1,4 @@
-"""Regular expressions whose time grows only in proportion to the text, whatever pattern and text are (K5).
+"""Regular expressions that match in linear time for any pattern and input.
 
 The module ``re`` tries one way through a pattern after the other, and ``(a+)+b`` has 2ⁿ ways for n letters. Here all
 ways are followed at the same time, letter by letter (Thompson's construction). Patterns are parsed by ``re``, and each
@@ -31,8 +31,8 @@ _BEGINNINGS = (_constants.AT_BEGINNING, _constants.AT_BEGINNING_STRING)
 _TESTED = (
     _constants.LITERAL, _constants.NOT_LITERAL, _constants.ANY, _constants.IN, _constants.AT, _constants.FAILURE,
 )  # fmt: skip
-"""Kinds that say something of one letter, or of the place between two. FAILURE is ``(?!)``, which fits nowhere."""
-_REFUSED = {
+"""Node kinds that test one character or position. FAILURE is ``(?!)``, which never matches."""
+_REJECTED = {
     _constants.ASSERT: "looks ahead or behind elsewhere than at its beginning",
     _constants.ASSERT_NOT: "looks ahead or behind elsewhere than at its beginning",
     _constants.ATOMIC_GROUP: "has an atomic group",
@@ -48,25 +48,25 @@ _END = 0
 def parse(pattern: str) -> Any:
     """The pattern as ``re`` parses it. It is not compiled, which would take longer.
 
-    Raises ``ValueError`` if it is no pattern.
+    Raises ``ValueError`` if it is not a valid pattern.
     """
     try:
         return _parser.parse(pattern)
     except (re.error, OverflowError, RecursionError) as error:
-        raise ValueError(f"{pattern!r} is no pattern: {error}") from None
+        raise ValueError(f"{pattern!r} is not a valid pattern: {error}") from None
 
 
 class Pattern:
     """A pattern that a whole text has to match.
 
-    Raises ``ValueError`` for a text that is no pattern, and for the few patterns that can't be followed in one pass
+    Raises ``ValueError`` for an invalid pattern, and for the few patterns that can't be followed in one pass
     over a text.
     """
 
     def __init__(self, pattern: str) -> None:
         self._pattern, self._left = pattern, len(pattern) + MAX_REPEATED
         self._steps: list[tuple[_Test | None, tuple[int, ...]]] = [(None, ())]
-        """What a text must have at each step, if anything, and which steps may come next."""
+        """Each step's condition, if any, and its successors."""
         self._tests: dict[str, _Test] = {}
         parsed = parse(pattern)
         flags, parts = parsed.state.flags, list(parsed)
@@ -98,7 +98,7 @@ class Pattern:
             here = beyond
         return _END in seen
 
-    # -- steps, made from the last to the first: each names those behind it
+    # -- steps, built in reverse so that each can name its successors
 
     def _conditions(self, parts: list[_Part], flags: int) -> Iterator[tuple[int, bool]]:
         """The conditions at the beginning of the pattern, which look ahead. They are taken out of ``parts``."""
@@ -134,7 +134,7 @@ class Pattern:
             case _constants.SUBPATTERN:
                 _, added, removed, inner = value
                 return self._sequence(inner, then, _combine_flags(flags, added, removed))
-        raise ValueError(f"{self._pattern!r} {_REFUSED[kind]}, which one pass over a text can't follow")
+        raise ValueError(f"{self._pattern!r} {_REJECTED[kind]}, which cannot be matched in linear time")
 
     def _repeat(self, value: tuple[int, int, Sequence[_Part]], then: int, flags: int) -> int:
         least, most, inner = value

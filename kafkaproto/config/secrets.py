@@ -1,7 +1,6 @@
-"""Which configs may be shown (C8), and how the others are hidden in messages.
+"""Which configs may be shown, and how the others are hidden in messages.
 
-The module ``kafkaproto.secrets`` tells which names and fields are secret. This module applies that to messages as
-objects.
+``kafkaproto.secrets`` defines the secret names and fields. This module applies them to message objects.
 """
 
 from __future__ import annotations

@@ -56,7 +56,7 @@ _SEPARATOR = re.compile(r"[\s=:]")
 
 
 def _is_text(source: str) -> bool:
-    # A text is never tried as the name of a file, since an error would repeat that name.
+    # File content is never tried as a path, because the error would print it.
     return not source or (_SEPARATOR.search(source) is not None and not _is_file(source))
 
 

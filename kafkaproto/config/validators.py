@@ -1,8 +1,7 @@
 """Validators of config values: the standard ones, and what any other must have.
 
-A validator says whether it accepts a parsed value. Its rule is a text such as "must be at least 1", which never holds
-the value (C8). A validator that raises an error refuses the value. Null and NaN are treated as by the validators in
-Kafka 4.4's ``ConfigDef``.
+A validator accepts or rejects a parsed value; raising counts as rejecting. Its rule, such as "must be at least 1",
+never contains the value. Null and NaN are treated as in Kafka 4.4's ``ConfigDef``.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from kafkaproto.config.values import ConfigValue, text_of
 
 
 class Validator(Protocol):
-    """``rule`` is a text for people, and ``accepts`` gets the parsed value.
+    """``rule`` is the description, and ``accepts`` receives the parsed value.
 
     That is the text of a PASSWORD, the tuple of a LIST, and ``None`` if the config has no value.
     """
@@ -44,7 +43,7 @@ def _number(value: float) -> str:
 def range_of(low: float | None = None, high: float | None = None) -> Validator:
     """A number from ``low`` to ``high``, both inclusive. A limit of ``None`` is no limit.
 
-    A missing value is refused.
+    Rejects null.
     """
     match low, high:
         case None, None:
@@ -80,7 +79,7 @@ def at_most(high: float) -> Validator:
 
 
 def in_list(allowed: Sequence[str], *, ignore_case: bool = False) -> Validator:
-    """One of the allowed texts. A missing value is refused."""
+    """One of the allowed strings. Rejects null."""
     names = frozenset(choice.lower() if ignore_case else choice for choice in allowed)
     rule = f"must be one of {', '.join(allowed)}" + (" (in any case)" if ignore_case else "")
     return Check(rule, lambda value: isinstance(value, str) and (value.lower() if ignore_case else value) in names)
@@ -102,14 +101,14 @@ def empty() -> Validator:
 
 
 def non_empty() -> Validator:
-    """A text or a list that isn't empty. A missing value is accepted, as by Kafka's ``NonEmptyString``."""
+    """A non-empty string or list. Accepts null, like Kafka's ``NonEmptyString``."""
     return Check("must not be empty", lambda value: value is None or value not in ("", ()))
 
 
 def regex(pattern: str, rule: str = "") -> Validator:
-    """A text that the pattern matches as a whole. The pattern is one of Python's ``re``. A missing value is refused.
+    """A string that fully matches a pattern in Python's ``re`` syntax. Rejects null.
 
-    Raises ``ValueError`` for a text that is no pattern, and for the few patterns that `Pattern` does not take.
+    Raises ``ValueError`` for a text that is not a valid pattern, and for the few patterns that `Pattern` does not take.
     """
     # Imported here, since few need patterns.
     from kafkaproto.config.patterns import Pattern
@@ -119,9 +118,9 @@ def regex(pattern: str, rule: str = "") -> Validator:
 
 
 class DistinctEntries(Check):
-    """Refuses a list that has an entry twice.
+    """Rejects a list with duplicates.
 
-    As in Kafka 4.4, ``ConfigDef.parse`` drops such entries before this is asked.
+    As in Kafka 4.4, ``ConfigDef.parse`` removes duplicates first.
     """
 
     __slots__ = ()
@@ -171,7 +170,7 @@ def both(*parts: Validator) -> Validator:
 
 
 def rejects(validator: Validator, value: ConfigValue) -> bool:
-    """Whether the validator refuses the value, which it also does by raising an error.
+    """Whether the validator rejects the value or raises.
 
     The error is dropped, since it may hold the value.
     """

@@ -1,7 +1,7 @@
 """The types of config values, and how their text is read and written.
 
 Both are done as in Kafka 4.4 (``ConfigDef.parseType`` and ``convertToString``), but a CLASS is only a name and is not
-loaded. No error holds the value, neither in its text nor in an error that caused it (C8).
+loaded. No error holds the value, neither in its text nor in an error that caused it.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from kafkaproto.secrets import HIDDEN
 
 
 class ConfigError(KafkaProtoError, ValueError):
-    """A config that can't be used. ``config`` is its name, and ``rule`` says what was expected.
+    """An invalid config. ``config`` is its name, and ``rule`` says what was expected.
 
-    The value is left out (C8).
+    The value is left out.
     """
 
     def __init__(self, config: str, rule: str) -> None:
@@ -81,7 +81,7 @@ _RULES = {
 }
 
 TRIMMED = "".join(map(chr, range(0x21)))
-"""What Java's ``String.trim`` takes off. Other blanks of Unicode stay."""
+"""The characters that Java's ``String.trim`` removes."""
 
 _BLANKS = " \t\n\x0b\f\r"
 """What Java's ``\\s`` matches. These may stand around the commas of a list."""
@@ -98,7 +98,7 @@ _SPECIAL = {"NaN": math.nan, "Infinity": math.inf}
 
 
 def parse_value(config: str, kind: ConfigType, text: str) -> ConfigValue:
-    """The value that a text stands for. Raises ``ConfigError`` if the text is not of that type."""
+    """Parse a value. Raises ``ConfigError`` if it is not of that type."""
     text = text.strip(TRIMMED)
     value: ConfigValue
     match kind:

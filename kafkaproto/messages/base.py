@@ -12,14 +12,14 @@ if TYPE_CHECKING:
     from kafkaproto.schema.model import MessageSchema
 
 UNSET: Any = object()
-"""Stands for a default that has to be made anew for each object: an empty list or a new struct."""
+"""Marks a default that is created per object: an empty list or a new struct."""
 
 ZERO_UUID = UUID(int=0)
 """The default of uuid fields."""
 
 
 class UnknownTag(NamedTuple):
-    """A tagged field that the definition doesn't have. Its bytes are kept as they came."""
+    """An unknown tagged field, with its bytes unchanged."""
 
     tag: int
     data: bytes
@@ -46,7 +46,7 @@ class Struct:
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Struct) or other.__class__ is not self.__class__:
             return NotImplemented
-        # The getter is no method, so it is taken from the class and gets the object as its argument.
+        # The getter is not a method, so it is read from the class and passed the object.
         values = type(self)._values
         return bool(values(self) == values(other)) and _same_tags(
             self.unknown_tagged_fields, other.unknown_tagged_fields
@@ -57,7 +57,7 @@ class Struct:
     def __repr__(self) -> str:
         """The call that makes an equal object. Fields with their default value are left out.
 
-        Of long bytes only the number is shown, and secrets are ``[hidden]`` (C8).
+        Long byte strings show only their length, and secrets are ``[hidden]``.
         """
         # This is imported late, because only programs that print messages need it.
         from kafkaproto.secrets import HIDDEN, hides_alone, may_be_in
@@ -130,5 +130,5 @@ class Message(Struct):
 
 
 def link(message: type[Message], *structs: type[Struct]) -> None:
-    """Tell a message class the classes of its structs. Each generated module calls this in its last line."""
+    """Link a message class to its struct classes. Each generated module ends with this call."""
     message.STRUCTS = MappingProxyType({struct.__name__: struct for struct in structs})

@@ -1,1 +1,1 @@
-"""The protocol around the messages: frames, headers, api keys, error codes, and what each release of Kafka supports."""
+"""The protocol around the messages: frames, headers, API keys, error codes, and what each release of Kafka supports."""

@@ -1,4 +1,4 @@
-"""Finds the error codes in an answer: at its top, in each of its results, or wherever else its definition has them."""
+"""Finds the error codes at any depth of a response."""
 
 from __future__ import annotations
 

@@ -75,7 +75,7 @@ class ControlRecordKey:
 
     @property
     def kind(self) -> ControlRecordType:
-        """What ``type`` means. It is ``UNKNOWN`` for a type that Kafka 4.4 doesn't have."""
+        """The decoded ``type``, or ``UNKNOWN`` if Kafka 4.4 doesn't define it."""
         known = 0 <= self.type <= max(ControlRecordType)
         return ControlRecordType(self.type) if known else ControlRecordType.UNKNOWN
 

@@ -1,4 +1,4 @@
-"""What each Kafka release supports: apis and their versions, metadata versions, features, and error codes.
+"""What each Kafka release supports: APIs and their versions, metadata versions, features, and error codes.
 
 These facts are in ``schemas/releases``. They were measured on the code of the releases.
 """
@@ -25,11 +25,11 @@ KRAFT_VERSION = "kraft.version"
 ELIGIBLE_LEADER_REPLICAS_VERSION = "eligible.leader.replicas.version"
 
 DECOMMISSION_MARKER = "__decommissioned_controller"
-"""An entry in a registration's features that marks a decommissioned controller. No release has such a feature (D13)."""
+"""An entry in a registration's features that marks a decommissioned controller. No release has such a feature."""
 
 
 class ApiFacts(NamedTuple):
-    """An api of a release. ``max`` is -1 if the api was removed. ``max_unstable`` includes unreleased versions."""
+    """An API of a release. ``max`` is -1 if the API was removed. ``max_unstable`` includes unreleased versions."""
 
     key: int
     name: str
@@ -213,7 +213,7 @@ def release_number(release: str) -> tuple[int, ...]:
 
 
 def release_of(version: str) -> str:
-    """Turn ``4.2.1`` into ``4.2``. A text of another form stays as it is."""
+    """Turn ``4.2.1`` into ``4.2``. Other strings are returned unchanged."""
     return re.sub(r"^(\d+\.\d+)\.\d+$", r"\1", version.strip(), flags=re.ASCII)
 
 

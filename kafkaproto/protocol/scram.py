@@ -24,7 +24,7 @@ def salt_password(password: str, mechanism: int, iterations: int, salt: bytes | 
 
 
 class ScramKeys(NamedTuple):
-    """What a server stores for a password."""
+    """A stored SCRAM credential."""
 
     salt: bytes
     stored_key: bytes

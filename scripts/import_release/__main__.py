@@ -15,7 +15,7 @@ _SCHEMAS = Path(__file__).resolve().parents[2] / "schemas"
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Import a release and print what changed.  Exit code 0, 1 where it can't be done, 2 for wrong arguments."""
+    """Import a release and print what changed. Exits with 1 on failure and 2 for invalid arguments."""
     parser = argparse.ArgumentParser(
         prog="import_release", description="Import a Kafka release's message definitions and facts from its jars."
     )

@@ -1,4 +1,4 @@
-"""What differs between two releases, or two states of one: lines for a person."""
+"""A readable list of the differences between two releases."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ _LISTS = ("fields", "commonStructs")
 
 
 def read_folder(folder: Path) -> dict[str, Definition]:
-    """The definitions of a folder ``kafka-x.y.z`` by ``module/file name``; empty where there is no such folder."""
+    """The definitions in a ``kafka-x.y.z`` directory by ``module/file name``; empty if it does not exist."""
     return {
         path.relative_to(folder).as_posix(): load_object(path.read_text(encoding="utf-8"), path.name)
         for path in sorted(folder.glob("*/*.json"))
@@ -75,9 +75,9 @@ def abouts(definition: Definition) -> Abouts:
 
 
 def with_abouts(definition: Definition, texts: Mapping[str, str], path: str = "") -> Definition:
-    """A copy that has the texts of those paths that it has; other texts are left out, and its own go.
+    """A copy whose ``about`` texts are replaced by the given ones.
 
-    A text stands last but for the lists, which begin lines of their own.
+    ``about`` comes last, except for lists, which start their own lines.
     """
     texted: Definition = {}
     pending = {"about": texts[path]} if path in texts else {}
@@ -96,7 +96,7 @@ def _joined(path: str, part: Definition) -> str:
 
 
 def render(definition: Definition) -> str:
-    """The text of a definition's file: a line a key and a line a field; one line where there are no fields."""
+    """Render a definition with one line per key and field, or on one line if it has no fields."""
     if not any(key in definition for key in _LISTS):
         return _inline(definition) + "\n"
     lines = [

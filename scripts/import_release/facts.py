@@ -1,4 +1,4 @@
-"""The facts of a release: what its own classes answer, and the form of ``schemas/releases/kafka-x.y.z.json``.
+"""Release facts, as reported by the release's classes and stored in ``schemas/releases/kafka-x.y.z.json``.
 
 A file is one JSON object: ``release``; and four lists of objects, each object on a line of its own: ``apis`` (by
 key), ``metadata_versions`` (by level), ``features`` (in Kafka's order) and ``errors`` (by code).
@@ -18,7 +18,7 @@ _PROGRAM = Path(__file__).with_name("ReleaseFacts.java")
 
 
 class Api(TypedDict):
-    """One api key.  ``max`` leaves unstable versions out and is less than ``min`` where that leaves none."""
+    """One API key.  ``max`` leaves unstable versions out and is less than ``min`` where that leaves none."""
 
     key: int
     name: str
@@ -78,7 +78,7 @@ class ReleaseFacts(TypedDict):
 
 
 def ask(distribution: KafkaDistribution) -> ReleaseFacts:
-    """Have the release's own classes answer, in a Java process of their own.
+    """Query the release's classes in a Java process.
 
     Raises ``KafkaUnavailable`` without Java, ``ImportReleaseError`` without a compiler (a JDK has one, a JRE has
     not), or where a class is not as this program expects it.
@@ -90,8 +90,8 @@ def ask(distribution: KafkaDistribution) -> ReleaseFacts:
     if done.returncode:
         heading = f"Kafka {distribution.version} did not tell its facts (is this a JDK?):"
         raise ImportReleaseError("\n".join([heading, *done.stderr.strip().splitlines()[:5]]))
-    answer: ReleaseFacts = json.loads(done.stdout)
-    return answer
+    response: ReleaseFacts = json.loads(done.stdout)
+    return response
 
 
 def read(file: Path) -> ReleaseFacts | None:

@@ -1,7 +1,6 @@
 """One import, from jars to files: read, compare, write.
 
-``Import.prepare`` works everything out and touches nothing; ``Import.write`` makes the folder and the facts file equal
-to the release.  So a dry run is an import that is not written.
+``Import.prepare`` computes the changes and ``Import.write`` applies them. A dry run only prepares.
 """
 
 from __future__ import annotations
@@ -56,14 +55,14 @@ class Import:
         return self.schemas / "releases" / f"kafka-{self.release}.json"
 
     def changes(self) -> Iterator[str]:
-        """What differs from what is present, by headings that say from what; nothing where nothing is present."""
+        """The differences from each existing baseline, by heading."""
         if self.base is not None:
             before = definitions.read_folder(self.schemas / f"kafka-{self.base}")
-            yield from _told("Definitions", self.base, list(changes.in_definitions(before, self.definitions)))
+            yield from _reported("Definitions", self.base, list(changes.in_definitions(before, self.definitions)))
         for release in dict.fromkeys([self.release, self.base]):
             known = facts.read(self.schemas / "releases" / f"kafka-{release}.json")
             if known is not None:
-                yield from _told("Facts", known["release"], list(changes.in_facts(known, self.facts)))
+                yield from _reported("Facts", known["release"], list(changes.in_facts(known, self.facts)))
 
     def write(self) -> None:
         """Make the files equal to the release; definitions that it has no more are deleted."""
@@ -77,7 +76,7 @@ class Import:
         self.facts_file.write_text(facts.render(self.facts), encoding="utf-8")
 
 
-def _told(what: str, base: str, lines: list[str]) -> Iterator[str]:
+def _reported(what: str, base: str, lines: list[str]) -> Iterator[str]:
     yield f"{what}, against those of {base} in schemas: {'as below' if lines else 'no changes'}"
     yield from (f"  {line}" for line in lines)
 

@@ -1,4 +1,4 @@
-"""The command that compiles the codec in C.  It stands only here, and needs nothing but Python itself."""
+"""The compile command for the C codec. It needs only the standard library."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ def compile_native(binary: Path, *flags: str) -> None:
         command += _MACOS_FLAGS
     binary.parent.mkdir(parents=True, exist_ok=True)
     # It is moved to its place when it is whole, since a program may start meanwhile.
-    with tempfile.TemporaryDirectory(dir=binary.parent) as folder:
-        whole = Path(folder, binary.name)
+    with tempfile.TemporaryDirectory(dir=binary.parent) as directory:
+        whole = Path(directory, binary.name)
         subprocess.run([*command, "-o", str(whole)], check=True)
         whole.replace(binary)
 
 
 def compiler() -> list[str]:
-    """What ``CC`` names, else Python's own, else ``cc``."""
+    """The compiler: ``CC``, else Python's, else ``cc``."""
     named = os.environ.get("CC")
     commands = [named] if named else [sysconfig.get_config_var("CC") or "cc", "cc"]
     for command in map(shlex.split, commands):
@@ -60,7 +60,7 @@ def _compiles(command: list[str]) -> bool:
 def _headers() -> str:
     if sys.implementation.name != "cpython" or os.name != "posix" or sysconfig.get_config_var("Py_GIL_DISABLED"):
         raise CannotBuildError("the codec in C needs CPython with its global lock, and not Windows")
-    folder = sysconfig.get_path("include")
-    if not Path(folder, "Python.h").exists():
-        raise CannotBuildError(f"{folder} has no Python.h ({_ON_DEBIAN})")
-    return folder
+    directory = sysconfig.get_path("include")
+    if not Path(directory, "Python.h").exists():
+        raise CannotBuildError(f"{directory} has no Python.h ({_ON_DEBIAN})")
+    return directory

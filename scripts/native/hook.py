@@ -1,4 +1,4 @@
-"""What pip and uv call to build a wheel: one with the codec in C where that can be built, else the pure one."""
+"""The build hook: includes the C codec if it compiles, else builds a pure wheel."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
-# Builders don't have the folder of the project on their path.
+# Build backends don't have the project directory on their path.
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
 from kafkaproto.native import is_unwanted

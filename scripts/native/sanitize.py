@@ -14,8 +14,7 @@ from pathlib import Path
 
 from scripts.native.compiling import ROOT, CannotBuildError, compile_native, compiler
 
-# Only the address sanitizer can write its reports to files here.  So whatever is undefined leads to an instruction that
-# the processor refuses, and the address sanitizer reports that.
+# Only the address sanitizer can write reports to files here, so undefined behavior traps and is reported by it.
 _FLAGS = ["-O1", "-g", "-fsanitize=address,undefined", "-fsanitize-undefined-trap-on-error", "-Werror"]
 
 
@@ -26,11 +25,11 @@ def main() -> int:
         compile_native(binary, *_FLAGS)
     except (CannotBuildError, subprocess.CalledProcessError) as error:
         sys.exit(f"make: the codec in C can't be built with the sanitizers: {error}")
-    asked = [*compiler(), "-print-file-name=libasan.so"]
-    runtime = subprocess.run(asked, check=True, capture_output=True, text=True).stdout.strip()
-    with tempfile.TemporaryDirectory() as folder:
+    requested = [*compiler(), "-print-file-name=libasan.so"]
+    runtime = subprocess.run(requested, check=True, capture_output=True, text=True).stdout.strip()
+    with tempfile.TemporaryDirectory() as directory:
         # The processes that tests start write reports too, whatever the tests make of their end.
-        reports = Path(folder)
+        reports = Path(directory)
         environment = {
             **os.environ,
             "LD_PRELOAD": runtime,
@@ -39,7 +38,7 @@ def main() -> int:
             "KAFKAPROTO_PURE": "0",
             # Only memory that comes from malloc is watched.
             "PYTHONMALLOC": "malloc",
-            # Python itself leaves memory behind at its end.
+            # Python itself leaks memory at exit.
             "ASAN_OPTIONS": f"detect_leaks=0:handle_sigill=1:log_path={reports}/report",
         }
         # Without this, one that can't be loaded would leave its tests to the Python code.

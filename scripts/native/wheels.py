@@ -39,8 +39,8 @@ _PYCONFIG = """\
 
 def main() -> None:
     """Writes all of them, or fails at the first that can't be built."""
-    folder = Path(sys.argv[1])
-    _build(folder, "none-any", {"KAFKAPROTO_PURE": "1"})
+    directory = Path(sys.argv[1])
+    _build(directory, "none-any", {"KAFKAPROTO_PURE": "1"})
     if is_unwanted():
         return
     with tempfile.TemporaryDirectory() as temporary:
@@ -49,14 +49,14 @@ def main() -> None:
         (headers / "pyconfig.h").write_text(_PYCONFIG, encoding="utf-8")
         for platform, target in _TARGETS.items():
             compiler = [sys.executable, "-m", "ziglang", "cc", "-target", target, "-s", f"-I{headers}"]
-            # By this variable Python is told that it builds for another platform than its own.
-            _build(folder, platform, {"CC": shlex.join(compiler), "_PYTHON_HOST_PLATFORM": platform})
+            # This variable tells Python that it is cross-compiling.
+            _build(directory, platform, {"CC": shlex.join(compiler), "_PYTHON_HOST_PLATFORM": platform})
 
 
-def _build(folder: Path, platform: str, environment: dict[str, str]) -> None:
-    command = [sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", str(folder.resolve())]
+def _build(directory: Path, platform: str, environment: dict[str, str]) -> None:
+    command = [sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", str(directory.resolve())]
     subprocess.run(command, cwd=ROOT, env={**os.environ, **environment}, check=True)
-    if not list(folder.glob(f"*-{platform}.whl")):
+    if not list(directory.glob(f"*-{platform}.whl")):
         sys.exit(f"make: the wheel for {platform} has not become one")
 
 

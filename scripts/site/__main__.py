@@ -82,7 +82,7 @@ def _reference() -> Iterator[str]:
             found = getattr(module, exported)
             kind = "class" if isclass(found) else "function" if callable(found) else "data"
             yield f".. auto{kind}:: {name}.{exported}"
-            # What every number or exception has is no news.
+            # Omit members inherited from int and Exception.
             yield "   :members:\n   :inherited-members: int, BaseException\n" if kind == "class" else ""
         yield "```"
 

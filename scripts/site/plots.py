@@ -23,7 +23,7 @@ _LEFT_OUT = "own reference path"
 def main() -> None:
     """Draw a bar for each library and message, in a panel for each operation."""
     rows = json.loads((DOCS / "bench.json").read_text("utf-8"))["rows"]
-    # Texts stay texts, so that the picture is small and can be searched. Its ids are the same each time.
+    # Text stays text, so the picture is small and searchable. Its ids are reproducible.
     mpl.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": OWN, "font.family": "sans-serif"})
     figure, panels = pyplot.subplots(1, len(OPERATIONS), sharey=True, figsize=(11, 6), layout="constrained")
     for panel, operation in zip(panels, OPERATIONS, strict=True):

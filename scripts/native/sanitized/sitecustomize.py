@@ -11,7 +11,7 @@ from types import ModuleType
 
 
 class _Sanitized:
-    """The first that is asked where a module is."""
+    """The first finder on the import path."""
 
     @staticmethod
     def find_spec(name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:

@@ -52,8 +52,8 @@ def test_no_text_makes_a_pattern_slow(pattern: str) -> None:
 @pytest.mark.parametrize(
     ("pattern", "says"),
     [
-        ("(", "'(' is no pattern: "),
-        ("(" * 5000 + ")" * 5000, "is no pattern: "),
+        ("(", "'(' is not a valid pattern: "),
+        ("(" * 5000 + ")" * 5000, "is not a valid pattern: "),
         ("(" * 300 + "a" + ")*" * 300, "has too many groups in each other"),
         (r"(a)\1", "refers to a group"),
         ("(a)?(?(1)b|c)", "refers to a group"),

@@ -46,7 +46,7 @@ def test_standard(validator: Validator, rule: str, accepted: list[ConfigValue], 
 def test_wrong_validators() -> None:
     with pytest.raises(ValueError, match="a range from 2 to 1 is empty"):
         v.range_of(2, 1)
-    with pytest.raises(ValueError, match=r"'\(' is no pattern"):
+    with pytest.raises(ValueError, match=r"'\(' is not a valid pattern"):
         v.regex("(")
 
 

@@ -79,8 +79,8 @@ def test_describe(make_mock_cluster: MakeMockCluster, tool: Run) -> None:
         (["describe", "--status", "--replication"], "only one"),
         (["describe", "--status", "--human-readable"], "requires --replication"),
         (["add-controller"], "--command-config"),
-        (["remove-controller", "-i", "1", "-d", "xx"], "'xx' is no uuid"),
-        (["remove-controller", "-i", "1", "-d", "x"], "'x' is no uuid"),
+        (["remove-controller", "-i", "1", "-d", "xx"], "'xx' is not a UUID"),
+        (["remove-controller", "-i", "1", "-d", "x"], "'x' is not a UUID"),
         (["remove-controller", "-i", "-1", "-d", uuid_to_text(A)], "negative"),
     ],
 )
@@ -245,11 +245,11 @@ def _files(folder: Path, node_id: int, listener: str, directory: uuid.UUID) -> N
         ("server.properties", "node.id=7", "", "node.id or broker.id is missing"),
         ("server.properties", "node.id=7", "node.id=x", "expected an integer"),
         ("server.properties", "process.roles=controller", "process.roles=broker", "no controller"),
-        ("server.properties", "listeners=CONTROLLER://a:1", "listeners=a:1", "is no listener"),
+        ("server.properties", "listeners=CONTROLLER://a:1", "listeners=a:1", "is not a valid listener"),
         ("server.properties", "listeners=CONTROLLER://a:1", "listeners=OTHER://a:1", "not among listeners"),
         ("server.properties", "listeners=CONTROLLER://a:1", "listeners=CONTROLLER://a:0", "port 0"),
         ("data/meta.properties", f"directory.id={uuid_to_text(A)}", "", "directory.id is missing"),
-        ("data/meta.properties", f"directory.id={uuid_to_text(A)}", "directory.id=AAAA", "'AAAA' is no uuid"),
+        ("data/meta.properties", f"directory.id={uuid_to_text(A)}", "directory.id=AAAA", "'AAAA' is not a UUID"),
     ],
 )
 def test_files_of_no_controller(
