@@ -13,6 +13,7 @@ A killed mock leaves its registration in the log. The next one recognizes the in
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
+from itertools import islice
 
 from kafkaproto.messages import PartitionChangeRecord, UnregisterBrokerRecord
 from kafkaproto.messages.base import Message
@@ -20,7 +21,6 @@ from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.broker_records import UNFENCED, data_batch, fencing_record
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 from mockcontroller.decisions.partitions.events import (
-    BATCH_SIZE,
     TopicPartitionState,
     choose_directory,
     handle_broker_fenced,
@@ -31,6 +31,9 @@ from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint, FeatureRange
 from mockcontroller.state.node import NodeState
+
+_MOVES_PER_BATCH = 5000
+"""More partitions are moved in several batches, so that other clients are served in between."""
 
 
 def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
@@ -63,10 +66,12 @@ def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -
             yield from handle_broker_fenced(node, broker_id)
         yield _registration(node, broker_id, endpoints).record(node.pending.features.metadata_version or 0)
     elif before.fenced and node.is_own(before):
-        yield fencing_record(before, UNFENCED)
-        yield from handle_broker_unfenced(node, broker_id)
         # Topics that the log began with have no replicas, as there was no broker yet.
-        for found in iter_partitions(node, lambda partition: not partition.replicas):
+        unassigned = list(islice(iter_partitions(node, lambda partition: not partition.replicas), _MOVES_PER_BATCH))
+        if len(unassigned) < _MOVES_PER_BATCH:
+            yield fencing_record(before, UNFENCED)
+            yield from handle_broker_unfenced(node, broker_id)
+        for found in unassigned:
             yield _moved(node, found, [broker_id], [broker_id])
 
 
@@ -90,7 +95,7 @@ def _handed_over(node: NodeState, own: set[int], real: Sequence[int]) -> Iterato
     """Move the replicas of mock nodes to real brokers."""
     owned = iter_partitions(node, lambda partition: not own.isdisjoint(partition.replicas))
     for number, found in enumerate(owned):
-        if number == 5 * BATCH_SIZE:
+        if number == _MOVES_PER_BATCH:
             # The next batch continues, after other clients had their turn.
             return
         replicas = [replica for replica in found.partition.replicas if replica not in own] or [real[number % len(real)]]

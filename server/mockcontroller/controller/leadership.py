@@ -11,7 +11,7 @@ then unregister it still find it active (kafka-behaviour, §6).
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -26,6 +26,7 @@ from mockcontroller.metadata import bootstrap
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.options.configs import InitialTopic
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER, NotLeaderError
 
@@ -50,6 +51,9 @@ UNKNOWN_ADDRESS = ("127.0.0.1", 1)
 """The address reported for configured voters that neither run nor are registered."""
 
 logger = logging.getLogger("mockcontroller.controller")
+
+
+_PARTITIONS_PER_BATCH = 1000
 
 
 class Leadership:
@@ -294,12 +298,25 @@ class Leadership:
 
             while drafts := build_next_batch(node):
                 self._pipeline.append(drafts)
-        topics = [topic for topic in node.config.configs.topics if node.pending.topics.id_of(topic.name) is None]
+        self._create_topics(iter(node.config.configs.topics), node.epoch)
+
+    def _create_topics(self, remaining: Iterator[InitialTopic], epoch: int) -> None:
+        """Write the missing ``--topic`` topics, a limited batch at a time, and then report this node as active."""
+        node, topics, partitions = self._state, [], 0
+        if node.epoch != epoch or not node.is_active:
+            return
+        while partitions < _PARTITIONS_PER_BATCH and (topic := next(remaining, None)):
+            if node.pending.topics.id_of(topic.name) is None:
+                topics.append(topic)
+                partitions += topic.partitions
         if topics:
             from mockcontroller.controller.initial_topics import topic_batch
 
             self._pipeline.append([topic_batch(node, topics)])
-        self._pipeline.commit(self._keep_promises)
+        if partitions < _PARTITIONS_PER_BATCH:
+            self._pipeline.commit(self._keep_promises)
+        else:
+            self._pipeline.commit(lambda: self._task.put(partial(self._create_topics, remaining, epoch)))
 
     def _voters_where_they_are(self) -> tuple[Voter, ...]:
         """The voters of the log, with the addresses of those that run here now.

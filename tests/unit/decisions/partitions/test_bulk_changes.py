@@ -65,3 +65,11 @@ async def test_a_state_relative_to_a_clone_holds_only_the_difference(mock):
     difference = capture_state(mock._cluster, base)
     assert len(difference) == 13
     assert before + difference == capture_state(mock._cluster)
+
+
+async def test_many_initial_partitions_all_have_a_leader_when_the_mock_is_ready():
+    async with arunning(topic=[f"t{number}:900" for number in range(12)], broker_listen="127.0.0.1:0") as mock:
+        peer = Peer(mock._node.controller)
+        assert len(peer.controller.state.committed.topics) == 12
+        assert list_leaders(peer) == {(3000, 3000)}
+        assert max(len(batch.records) for batch in peer.controller.log) <= 5000
