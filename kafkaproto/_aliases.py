@@ -97,7 +97,6 @@ NAMES = {
     },
     "kafkaproto.message_codec": {"MessageSet": "MessageCodec"},
     "kafkaproto.protocol.frames": {"answered_version": "detect_response_version"},
-    "kafkaproto.records.batch_builder": {"encode_records": "kafkaproto.records.record_encoder:encode_records"},
     "kafkaproto.records.files": {
         "make_folder": "make_directory",
         "sync_folder": "sync_directory",

@@ -1,9 +1,8 @@
 """``python -m scripts.generate_mock [--check]``: what is derived from the mock's tables.
 
-From the table of options come the types for checkers (``server/mockcontroller/options/typed.py``), the lists in the
-docstrings of ``running`` and ``running_cluster``, and the page ``docs/options.md``.  From the handlers comes the page
-``docs/requests.md``, and from the words of faults a table in ``docs/faults.md``.  The exit code is 1 where ``--check``
-finds that something drifted, else 0.
+The option table generates ``server/mockcontroller/options/typed.py``, the docstrings of ``running`` and
+``running_cluster``, and ``docs/options.md``. The handlers generate ``docs/requests.md``, and the fault table part of
+``docs/faults.md``. ``--check`` exits with 1 if a file is outdated.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from mockcontroller.broker_role.forwarding import FORWARDED, forward_to_leader
 from mockcontroller.handlers import data_plane
 from mockcontroller.handlers.registry import Handler, handler_of
 from mockcontroller.options.faults import PARAMETERS
-from mockcontroller.options.listeners import ListenerKind
+from mockcontroller.options.listener_config import ListenerKind
 from mockcontroller.options.table import NUMBER, OF_ONE_NODE, OPTIONS, Option, Scope
 from scripts.cli_page import CLI_PAGE, render_cli_page
 from scripts.drift import write_or_check
@@ -130,7 +129,7 @@ def typed() -> str:
 
 
 def typed_faults() -> str:
-    """The module of the typed dict of a fault's words. The api is an argument without a name."""
+    """The module with the TypedDict of fault options. The API is a positional argument."""
     words = [parameter for parameter in PARAMETERS.values() if parameter.name != "api"]
     lines = [f"    {word.name}: {word.annotation}" for word in words]
     head = ["class FaultOptions(TypedDict, total=False):", '    """``docs/faults.md`` says what each does."""', ""]
@@ -183,7 +182,7 @@ def _class(name: str, base: str, says: str, options: Iterable[Option]) -> str:
 def requests_page() -> str:
     """The page of all requests that have a handler."""
     at_brokers = dict(_served("broker"))
-    refused = {
+    rejected = {
         key: handler for key, handler in at_brokers.items() if handler.function.__module__ == data_plane.__name__
     }
     return "".join(
@@ -192,12 +191,12 @@ def requests_page() -> str:
             *(f"| {_api(key)} | {handler.left_out} |\n" for key, handler in _served("controller")),
             _AT_BROKERS_HEAD,
             *(
-                f"| {_api(key)} | {_who_answers(key, handler)} | {handler.left_out} |\n"
+                f"| {_api(key)} | {_who_responses(key, handler)} | {handler.left_out} |\n"
                 for key, handler in at_brokers.items()
-                if key not in refused
+                if key not in rejected
             ),
             _WITHOUT_MESSAGES_HEAD,
-            textwrap.fill(", ".join(f"{_APIS[key].name} ({key})" for key in refused) + ".", 130),
+            textwrap.fill(", ".join(f"{_APIS[key].name} ({key})" for key in rejected) + ".", 130),
             "\n",
         ]
     )
@@ -215,14 +214,14 @@ def _api(key: ApiKey) -> str:
     return f"{api.name} | {key} | {api.min if api.min == api.max else f'{api.min} to {api.max}'}"
 
 
-def _who_answers(key: ApiKey, handler: Handler[Any]) -> str:
+def _who_responses(key: ApiKey, handler: Handler[Any]) -> str:
     if handler.function is forward_to_leader:
         return "the active controller"
     return "the active controller, after the broker's own checks" if key in FORWARDED else "the broker"
 
 
 def faults_page() -> str:
-    """The page of faults, with the table of their words."""
+    """The faults page with its option table."""
     page = FAULTS_PAGE.read_text("utf-8")
     start = page.index(_WORDS_BEGIN) + len(_WORDS_BEGIN)
     rows = (_cells(f"`{parameter.form}`", parameter.otherwise, parameter.help) for parameter in PARAMETERS.values())

@@ -329,7 +329,12 @@ NAMES = {
         "log_in": "authenticate",
     },
     "mockcontroller.listener.response_queue": {"Answers": "ResponseQueue"},
-    "mockcontroller.listener.session": {"Conversation": "ClientSession"},
+    "mockcontroller.listener.session": {
+        "Conversation": "ClientSession",
+        "RequestHandler": "mockcontroller.listener.interfaces:RequestHandler",
+        "AnswerFunction": "mockcontroller.listener.interfaces:AnswerFunction",
+        "RequestObserver": "mockcontroller.listener.interfaces:RequestObserver",
+    },
     "mockcontroller.listener.sockets": {"Watched": "WatchedSocket"},
     "mockcontroller.logs": {
         "JsonFormatter": "mockcontroller.logs.formatters:JsonFormatter",
@@ -363,6 +368,10 @@ NAMES = {
     "mockcontroller.node.notifier": {"Changes": "Notifier"},
     "mockcontroller.node.overlay_adapter": {"Proposal": "OverlayAdapter"},
     "mockcontroller.node.peer_client": {"ask": "send_request", "dial": "probe_api_versions"},
+    "mockcontroller.node.plan": {
+        "Security": "mockcontroller.node.node:Security",
+        "OPEN_TO_ALL": "mockcontroller.node.node:OPEN_TO_ALL",
+    },
     "mockcontroller.options.configs": {"FirstTopic": "InitialTopic", "topic_name_fault": "check_topic_name"},
     "mockcontroller.options.faults": {
         "Word": "FaultParameter",
@@ -372,10 +381,18 @@ NAMES = {
         "help_on_words": "format_parameter_help",
         "words_of_text": "split_parameters",
         "nearest": "suggest_name",
+        "suggest_name": "mockcontroller.options.table:suggest_name",
     },
     "mockcontroller.options.listeners": {
         "Place": "ListenerAddresses",
         "Address": "kafkaproto.protocol.addresses:Address",
+        "ListenerKind": "mockcontroller.options.listener_config:ListenerKind",
+        "LISTENER_KINDS": "mockcontroller.options.listener_config:LISTENER_KINDS",
+        "ListenerConfig": "mockcontroller.options.listener_config:ListenerConfig",
+        "ListenerAddresses": "mockcontroller.options.listener_config:ListenerAddresses",
+        "is_wildcard": "mockcontroller.options.listener_config:is_wildcard",
+        "loopback_of": "mockcontroller.options.listener_config:loopback_of",
+        "for_lookup": "mockcontroller.options.listener_config:for_lookup",
     },
     "mockcontroller.options.node": {
         "Behaviour": "mockcontroller.options.behaviour:Behaviour",

@@ -19,7 +19,9 @@ SURFACES = {path.stem: json.loads(path.read_text()) for path in Path(__file__).w
 
 
 def accepts_same_calls(released, current):
-    old, new = released.split(), current.split()
+    old, new = (
+        [name for name in names.split() if not name.lstrip("*").startswith("_")] for names in (released, current)
+    )
     positional = [[name.rstrip("=") for name in names if name[0] != "*"] for names in (old, new)]
     required = [{name.strip("*") for name in names if name[-1] != "="} for names in (old, new)]
     return (

@@ -31,7 +31,7 @@ from mockcontroller.controller.controller import Controller
 from mockcontroller.listener.server import Server
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint
-from mockcontroller.options.listeners import ListenerConfig
+from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.raft import Raft
 from tests.golden.sessions.states import NO_CONTROLLER, State, state_of

@@ -93,7 +93,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         command: Callable[[Sequence[str]], int] = import_module(COMMANDS[arguments[0]]).main
         return command(arguments[1:])
     if arguments and not arguments[0].startswith("-"):
-        from mockcontroller.options.faults import suggest_name
+        from mockcontroller.options.table import suggest_name
 
         build_parser().error(f"unknown command{suggest_name(arguments[0], COMMANDS)}")
     # Until the ready line there is hardly any garbage, and to look for it would take a twelfth of the start.

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import os
 from collections.abc import Awaitable, Callable, Mapping, MutableMapping
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_type_hints
@@ -24,9 +24,8 @@ from kafkaproto.text_files import decode_text, parse_json
 from mockcontroller.control.auth import Guard
 from mockcontroller.control.json_stream import JsonStreamResponse
 from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
-from mockcontroller.node.cluster import ListenError, listen_for
-from mockcontroller.options.faults import PARAMETERS
-from mockcontroller.options.listeners import ListenerConfig, loopback_of
+from mockcontroller.node.cluster import ClusterStateError, ListenError, listen_for
+from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 from mockcontroller.options.table import OptionError
 from mockcontroller.storage.errors import DirectoryError
 
@@ -48,19 +47,18 @@ _PAGE_MAY = (
 _BODY_MAX = 4 * 1024 * 1024
 
 _STATUS: Mapping[type[Exception], int] = {
-    OptionError: 400,
     NotFoundError: 404,
     TimeoutError: 408,
     # Conflicts with the current state: an address or directory in use, a node that already runs.
     ListenError: 409,
     DirectoryError: 409,
     ClientError: 409,
-    ValueError: 409,
+    ClusterStateError: 409,
+    ValueError: 400,
 }
 """The first matching class applies."""
 
-_READ: Mapping[object, Callable[[str], Any]] = {int: PARAMETERS["skip"].read, float: PARAMETERS["delay"].read}
-"""Parsers for path and query parameters that are not strings."""
+_NUMBERS: Mapping[object, str] = {int: "an integer", float: "a number"}
 
 _log = logging.getLogger("mockcontroller.control")
 
@@ -155,20 +153,20 @@ async def _arguments(run: Callable[..., object], request: Request) -> dict[str, 
     given: dict[str, Any] = {**request.path_params}
     for name, value in request.query_params.multi_items():
         if name not in types or name == "body" or name in given:
-            known = ", ".join(
-                annotation for annotation in types if annotation != "body" and annotation not in request.path_params
-            )
+            known = ", ".join(key for key in types if key != "body" and key not in request.path_params)
             raise OptionError(f"{name}: unknown or repeated query parameter; expected {known or 'none'}")
         given[name] = value
     found = {name: _read(name, value, types[name]) for name, value in given.items()}
     return {**found, "body": await _body(request)} if "body" in types else found
 
 
-def _read(name: str, text: str, type_: object) -> Any:
-    try:
-        return _READ.get(type_, str)(text)
-    except ValueError as error:
-        raise OptionError(f"{name}={text}: {error}") from None
+def _read(name: str, text: str, type_: Any) -> Any:
+    if type_ not in _NUMBERS:
+        return text
+    with suppress(ValueError):
+        if 0 <= type_(text) < 2**63:
+            return type_(text)
+    raise OptionError(f"{name}={text}: expected {_NUMBERS[type_]} of at least 0")
 
 
 async def _body(request: Request) -> dict[str, Any]:

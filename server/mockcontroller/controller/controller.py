@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from mockcontroller.controller.dispatcher import RequestDispatcher
     from mockcontroller.exchange.requests import Reply, RequestCheck, RequestContext
     from mockcontroller.metadata.registrations import Endpoint
-    from mockcontroller.options.listeners import ListenerKind
+    from mockcontroller.options.listener_config import ListenerKind
     from mockcontroller.security import Authorizer
     from mockcontroller.state.committer import Committer
 

@@ -94,7 +94,8 @@ class _Handle:
         """A function that finds it, and one that builds the timeout message."""
         if callable(what):
             return what, lambda: "the condition did not become true"
-        from mockcontroller.options.faults import PARAMETERS, api_keys, suggest_name
+        from mockcontroller.options.faults import PARAMETERS, api_keys
+        from mockcontroller.options.table import suggest_name
 
         keys = api_keys()
         if what in keys or not isinstance(what, str):

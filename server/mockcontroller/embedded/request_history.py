@@ -9,6 +9,7 @@ from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import with_length
 from mockcontroller.exchange.received import ReceivedRequest
+from mockcontroller.exchange.requests import POLLING_APIS
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -58,11 +59,8 @@ class ReceivedRequests(list[ReceivedRequest]):
 
 def _is_polling(body: Message, node: NodeState) -> bool:
     """Whether it is a fetch, or a heartbeat that changes nothing."""
-    match body.NAME:
-        case "FetchRequest" | "FetchSnapshotRequest":
-            return True
-        case "BrokerHeartbeatRequest":
-            broker = node.pending.brokers.get(body.broker_id)  # type: ignore[attr-defined]
-            wants_change = body.want_fence or body.want_shut_down  # type: ignore[attr-defined]
-            return broker is not None and not broker.fenced and not wants_change
-    return False
+    if body.NAME != "BrokerHeartbeatRequest":
+        return body.schema().api_key in POLLING_APIS
+    broker = node.pending.brokers.get(body.broker_id)  # type: ignore[attr-defined]
+    wants_change = body.want_fence or body.want_shut_down  # type: ignore[attr-defined]
+    return broker is not None and not broker.fenced and not wants_change

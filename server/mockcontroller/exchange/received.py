@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
     from kafkaproto.protocol.frames import Request
     from mockcontroller.exchange.requests import Client
-    from mockcontroller.options.listeners import ListenerKind
+    from mockcontroller.options.listener_config import ListenerKind
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,13 +16,13 @@ from mockcontroller.exchange.errors import summarize_errors
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
     from kafkaproto.protocol.frames import Request
-    from mockcontroller.options.listeners import ListenerKind
+    from mockcontroller.options.listener_config import ListenerKind
 
 
 ANONYMOUS = "User:ANONYMOUS"
 """The principal of every PLAINTEXT client."""
 
-_POLLING = frozenset({ApiKey.FETCH, ApiKey.FETCH_SNAPSHOT, ApiKey.BROKER_HEARTBEAT})
+POLLING_APIS = frozenset({ApiKey.FETCH, ApiKey.FETCH_SNAPSHOT, ApiKey.BROKER_HEARTBEAT})
 
 RequestCheck = Callable[[Any], str | None]
 """Gets the body of a request. Returns the reason why it must not be handled, as one line for a log, or ``None``."""
@@ -87,7 +87,7 @@ class Reply:
 
     def is_polling(self, api_key: int) -> bool:
         """Whether this responds to a routine fetch or heartbeat that changed nothing."""
-        return api_key in _POLLING and not self.records and self.outcome == "NONE"
+        return api_key in POLLING_APIS and not self.records and self.outcome == "NONE"
 
     @property
     def outcome(self) -> str:

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.options.faults import ACTIONS, api_keys, parse_fault, split_parameters, suggest_name
-from mockcontroller.options.table import OptionError
+from mockcontroller.options.faults import ACTIONS, api_keys, parse_fault, split_parameters
+from mockcontroller.options.table import OptionError, suggest_name
 
 DEFAULT_FAULTS = "elect,kill,drop=before,drop=after,error=NOT_CONTROLLER"
 

@@ -16,6 +16,7 @@ from kafkaproto.messages.find_coordinator_response import Coordinator
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.metadata_cache import MetadataCache
+from mockcontroller.decisions.java_hash import hash_string
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.data_plane import point_to_real_brokers
@@ -68,8 +69,5 @@ def _nobody(key: str, code: ErrorCode, text: str) -> Coordinator:
 
 def _java_hash(text: str) -> int:
     """The absolute value of Java's ``String.hashCode``, and 0 for the lowest number, which has none."""
-    found = 0
-    units = text.encode("utf-16-be", "surrogatepass")
-    for high, low in zip(units[::2], units[1::2], strict=True):
-        found = (31 * found + (high << 8 | low)) & 0xFFFFFFFF
+    found = hash_string(text)
     return min(found, 2**32 - found) % 2**31

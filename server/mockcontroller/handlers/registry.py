@@ -48,7 +48,7 @@ from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller.broker_role.forwarding import FORWARDED, forward_to_leader
 from mockcontroller.decisions.results import ControllerResult, DeferredResult, ForwardedRequest, ReadResult
 from mockcontroller.exchange.requests import RequestCheck, RequestContext
-from mockcontroller.options.listeners import ListenerKind
+from mockcontroller.options.listener_config import ListenerKind
 from mockcontroller.state.node import NodeState
 
 F = TypeVar("F", bound=Callable[[NodeState, RequestContext], Any])

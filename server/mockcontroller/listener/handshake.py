@@ -26,7 +26,7 @@ from mockcontroller.security.sasl_server import AuthenticationFailedError, NotAu
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.frames import Request
-    from mockcontroller.listener.session import AnswerFunction, RequestHandler
+    from mockcontroller.listener.interfaces import AnswerFunction, RequestHandler
     from mockcontroller.security.listener_security import ListenerSecurity
 
 _RECEIVE_BYTES = 65_536

@@ -19,12 +19,13 @@ import trio
 
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.listener.limits import Limits, is_reserved
-from mockcontroller.options.listeners import for_lookup
+from mockcontroller.options.listener_config import for_lookup
 
 if TYPE_CHECKING:
-    from mockcontroller.listener.session import AnswerFunction, ClientSession, RequestHandler, RequestObserver
+    from mockcontroller.listener.interfaces import AnswerFunction, RequestHandler, RequestObserver
+    from mockcontroller.listener.session import ClientSession
     from mockcontroller.listener.sockets import SocketWatch
-    from mockcontroller.options.listeners import ListenerConfig, ListenerKind
+    from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
     from mockcontroller.security.listener_security import ListenerSecurity
 
 logger = logging.getLogger("mockcontroller.server")

@@ -27,15 +27,16 @@ from __future__ import annotations
 import enum
 import logging
 import os
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable
 from functools import partial
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final
 
 import trio
 
 from kafkaproto.protocol.frames import Request
-from mockcontroller.exchange.requests import ANONYMOUS, Client, FaultyResponse, Reply, RequestCheck, RequestContext
+from mockcontroller.exchange.requests import ANONYMOUS, Client, FaultyResponse, Reply, RequestContext
 from mockcontroller.listener.connection import NEED_DATA, Closed, Connection
+from mockcontroller.listener.interfaces import AnswerFunction, RequestHandler, RequestObserver
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.response_queue import PeerGoneError, ResponseQueue, close_stream
 from mockcontroller.listener.sockets import TURN_S
@@ -43,11 +44,9 @@ from mockcontroller.logs.formatters import request_log
 from mockcontroller.security.hosts import client_host
 
 if TYPE_CHECKING:
-    from kafkaproto.protocol.scram import ScramKeys
-    from kafkaproto.sets import SchemaSet
     from mockcontroller.listener.handshake import LimitedSession
     from mockcontroller.listener.sockets import SocketWatch
-    from mockcontroller.options.listeners import ListenerConfig, ListenerKind
+    from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
     from mockcontroller.security.listener_security import ListenerSecurity
 
 logger = logging.getLogger("mockcontroller.server")
@@ -61,24 +60,6 @@ _BYTES_BETWEEN_LOOKS = 4096
 """The clock is checked only after this many requests or response bytes, since a check per request costs too much and
 slow requests mostly have large responses. Cheap requests have a turn of 64.
 """
-
-
-class RequestHandler(Protocol):
-    """A controller, as the server sees it."""
-
-    @property
-    def schema_set(self) -> SchemaSet: ...
-    @property
-    def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]: ...
-    def check_of(self, api_key: int, listener: ListenerKind, /) -> RequestCheck | None: ...
-    def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]: ...
-    def scram_keys(self, user: str, mechanism: int, /) -> ScramKeys | None: ...
-
-
-AnswerFunction = Callable[[RequestContext], Reply | Awaitable[Reply]]
-
-RequestObserver = Callable[[RequestContext], None]
-"""Called with each request before the controller gets it."""
 
 
 class _Turn(enum.Enum):

@@ -19,14 +19,14 @@ from kafkaproto.protocol.addresses import PORT_MAX, Address
 from kafkaproto.uuids import random_uuid, uuid_to_text
 from mockcontroller.listener.server import OpenListener, open_listeners
 from mockcontroller.node.node import Node, endpoint_of
-from mockcontroller.options.listeners import ListenerConfig, loopback_of
+from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.faults.registry import FaultRegistry
     from mockcontroller.node.notifier import Notifier
     from mockcontroller.node.plan import Plan
-    from mockcontroller.options.listeners import ListenerKind
+    from mockcontroller.options.listener_config import ListenerKind
     from mockcontroller.options.node import NodeConfig
     from mockcontroller.state.committer import Committer, HeldCommitter
     from mockcontroller.state.node import NodeState
@@ -41,6 +41,10 @@ class ListenError(OSError):
 
     def __init__(self, address: Address, error: OSError) -> None:
         super().__init__(f"can't listen on {address}: {_reason(error)}")
+
+
+class ClusterStateError(ValueError):
+    """The operation is impossible in the cluster's current state."""
 
 
 class _Running(NamedTuple):
@@ -251,7 +255,7 @@ class Cluster:
         controller = self._find(node_id).node.controller
         if not controller.state.may_lead:
             why = "has no majority of the voters" if node_id in controller.state.voter_ids else "is not a voter"
-            raise ValueError(f"node {node_id} {why}, so it can't lead")
+            raise ClusterStateError(f"node {node_id} {why}, so it can't lead")
         await controller.lead()
 
     async def resign(self) -> int:
@@ -279,7 +283,7 @@ class Cluster:
         async with self._changing:
             config = next((node for node in self.plan.nodes if node.node_id == node_id), None)
             if config is None or node_id in self._running:
-                raise ValueError(f"node {node_id} {'runs' if config else 'is not one of the cluster'}")
+                raise ClusterStateError(f"node {node_id} {'runs' if config else 'is not one of the cluster'}")
             opened = await listen_for([node_id], self.listeners[node_id])
             await self._start_node(config, opened[node_id])
 
@@ -289,7 +293,7 @@ class Cluster:
         Nodes that were killed are there again. Connections are closed. ``ValueError`` if the log is on a disk.
         """
         if self.plan.store is not None and self.plan.store.disk_log is not None:
-            raise ValueError("a log in a --data-dir can't be reset")
+            raise ClusterStateError("a log in a --data-dir can't be reset")
         async with self._changing:
             # The sockets stay open, so that no other program gets the port, and no client is refused.
             opened = {
@@ -350,7 +354,7 @@ class Cluster:
 
     def _find(self, node_id: int) -> _Running:
         if node_id not in self.raft.members:
-            raise ValueError(f"node {node_id} does not run here")
+            raise ClusterStateError(f"node {node_id} does not run here")
         return self._running[node_id]
 
     async def _settle(self) -> int:

@@ -14,13 +14,13 @@ from typing import TYPE_CHECKING, Any
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.jaas import build_sasl_properties, jaas_from_environment
-from mockcontroller.node.plan import Security
+from mockcontroller.node.node import Security
 from mockcontroller.options.node_settings import CLIENT_AUTH, ENABLED_MECHANISMS, Settings
 from mockcontroller.options.table import OptionError
 from mockcontroller.security.listener_security import ListenerSecurity
 
 if TYPE_CHECKING:
-    from mockcontroller.options.listeners import ListenerConfig
+    from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.security.auto_tls import CertificateAuthority, ClientFiles
 
 

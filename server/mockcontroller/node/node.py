@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import random
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from types import MappingProxyType
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import trio
 
@@ -18,21 +19,36 @@ from kafkaproto.constants import SecurityProtocol
 from mockcontroller.controller.controller import Controller
 from mockcontroller.listener.server import Server
 from mockcontroller.metadata.registrations import Endpoint
-from mockcontroller.node.plan import OPEN_TO_ALL, Security
 
 if TYPE_CHECKING:
     from kafkaproto.messages import ApiVersionsResponse
     from kafkaproto.messages.base import Message
+    from mockcontroller.listener.interfaces import RequestObserver
     from mockcontroller.listener.limits import Limits
     from mockcontroller.listener.server import OpenListener
-    from mockcontroller.listener.session import RequestObserver
     from mockcontroller.node.overlay_adapter import OverlayAdapter
-    from mockcontroller.options.listeners import ListenerConfig
+    from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.options.node import NodeConfig
+    from mockcontroller.security.auto_tls import ClientFiles
+    from mockcontroller.security.listener_security import ListenerSecurity
     from mockcontroller.state.committer import Committer
     from mockcontroller.state.raft import Raft
 
 M = TypeVar("M", bound="Message")
+
+
+class Security(NamedTuple):
+    """The security of the listeners. One that ``access`` does not name is open.
+
+    ``client_files`` are generated files for clients. ``to_others`` are client settings for remote controllers.
+    """
+
+    access: Mapping[str, ListenerSecurity] = MappingProxyType({})
+    client_files: ClientFiles | None = None
+    to_others: Mapping[str, str] = MappingProxyType({})
+
+
+OPEN_TO_ALL = Security()
 
 
 class Node:

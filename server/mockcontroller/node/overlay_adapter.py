@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from kafkaproto.protocol.scram import ScramKeys
     from kafkaproto.sets import SchemaSet
     from mockcontroller.controller.controller import Controller
-    from mockcontroller.options.listeners import ListenerKind
+    from mockcontroller.options.listener_config import ListenerKind
 
 M = TypeVar("M", bound=Message)
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Mapping, Sequence
-from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.protocol.addresses import parse_addresses
 from mockcontroller.listener.limits import Limits
+from mockcontroller.node.node import OPEN_TO_ALL, Security
 from mockcontroller.options.listeners import OF_SECURITY, listeners_of
 from mockcontroller.options.node import NodeConfig, ids_of
 from mockcontroller.options.scenario import with_scenario
@@ -20,28 +20,12 @@ from mockcontroller.options.table import OF_ONE_NODE, OptionError, check, defaul
 from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
-    from mockcontroller.options.listeners import ListenerConfig
-    from mockcontroller.security.auto_tls import ClientFiles
-    from mockcontroller.security.listener_security import ListenerSecurity
+    from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.storage.startup import StorageOptions
     from mockcontroller.storage.store import Store
 
 STORED = frozenset({"data_dir", "from_", "from_controller"})
 """The options that load or persist a log."""
-
-
-class Security(NamedTuple):
-    """The security of the listeners. One that ``access`` does not name is open.
-
-    ``client_files`` are generated files for clients. ``to_others`` are client settings for remote controllers.
-    """
-
-    access: Mapping[str, ListenerSecurity] = MappingProxyType({})
-    client_files: ClientFiles | None = None
-    to_others: Mapping[str, str] = MappingProxyType({})
-
-
-OPEN_TO_ALL = Security()
 
 
 class Plan(NamedTuple):

@@ -13,12 +13,12 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from functools import cache
 from typing import Any, NamedTuple
 
 from kafkaproto.text_files import parse_json
-from mockcontroller.options.table import OptionError
+from mockcontroller.options.table import OptionError, suggest_name
 
 
 class FaultParameter(NamedTuple):
@@ -348,13 +348,3 @@ def api_keys() -> Mapping[str, int]:
         if entry.kind is MessageKind.REQUEST and entry.api_key is not None:
             names[entry.name.removesuffix("Request")] = entry.api_key
     return names
-
-
-def suggest_name(given: object, known: Iterable[str]) -> str:
-    """The suffix of an error about an unknown name, which suggests the closest known one."""
-    from difflib import get_close_matches
-
-    # Match regardless of case.
-    plain = {candidate.lower().replace("_", ""): candidate for candidate in known}
-    found = get_close_matches(str(given).lower().replace("_", ""), plain, n=1, cutoff=0.6)
-    return f" (did you mean {plain[found[0]]}?)" if found else ""

@@ -25,11 +25,11 @@ from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError as WrongSetting
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.schema.config_facts import config_facts, listener_suffix
-from mockcontroller.options.listeners import ListenerAddresses, ListenerConfig, is_wildcard, loopback_of
+from mockcontroller.options.listener_config import ListenerAddresses, ListenerConfig, is_wildcard, loopback_of
 from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
-    from mockcontroller.options.listeners import ListenerKind
+    from mockcontroller.options.listener_config import ListenerKind
 
 ENABLED_MECHANISMS = "sasl.enabled.mechanisms"
 CLIENT_AUTH = "ssl.client.auth"

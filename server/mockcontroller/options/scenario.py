@@ -43,7 +43,7 @@ def read_scenario(name: str) -> dict[str, Any]:
     try:
         found = _read(path)
     except FileNotFoundError:
-        from mockcontroller.options.faults import suggest_name
+        from mockcontroller.options.table import suggest_name
 
         known = [path.stem for path in sorted(FOLDER.glob("*.toml"))]
         hint = suggest_name(name, known) or f"; expected a file or one of {', '.join(known)}"

@@ -546,6 +546,14 @@ def check_names(said: Iterable[str], known: Iterable[str]) -> None:
         if meant is not None:
             raise UnknownOptionError(f"unknown option {name!r}; here {flag(meant)} is spelled {meant!r}")
     if unknown:
-        from mockcontroller.options.faults import suggest_name
-
         raise UnknownOptionError(f"unknown option {unknown[0]!r}{suggest_name(unknown[0], known)}")
+
+
+def suggest_name(given: object, known: Iterable[str]) -> str:
+    """The suffix of an error about an unknown name, which suggests the closest known one."""
+    from difflib import get_close_matches
+
+    # Match regardless of case.
+    plain = {candidate.lower().replace("_", ""): candidate for candidate in known}
+    found = get_close_matches(str(given).lower().replace("_", ""), plain, n=1, cutoff=0.6)
+    return f" (did you mean {plain[found[0]]}?)" if found else ""

@@ -27,7 +27,7 @@ from mockcontroller.security.sasl_server import Mechanism
 if TYPE_CHECKING:
     from ssl import SSLContext
 
-    from mockcontroller.options.listeners import ListenerConfig
+    from mockcontroller.options.listener_config import ListenerConfig
 
 PLAIN, OAUTHBEARER = "PLAIN", "OAUTHBEARER"
 

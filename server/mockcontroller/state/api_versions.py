@@ -8,7 +8,7 @@ from pathlib import Path
 from kafkaproto.protocol.releases import ReleaseFacts, is_since, release_facts
 from kafkaproto.schema.definitions import overlay_entries
 from kafkaproto.schema.model import MessageKind
-from mockcontroller.options.listeners import ListenerKind
+from mockcontroller.options.listener_config import ListenerKind
 
 _WITH_TELEMETRY = frozenset({71, 72})
 """A broker advertises these APIs only with a client telemetry plugin."""

@@ -14,7 +14,7 @@ from kafkaproto.protocol.releases import ReleaseFacts
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
 from mockcontroller.metadata.image import Image
-from mockcontroller.options.listeners import LISTENER_KINDS, ListenerKind
+from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerKind
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.broker_sessions import BrokerSessions
 from mockcontroller.state.raft import NO_LEADER, Raft

@@ -58,7 +58,7 @@ def test_requests_are_waited_for(port: Port) -> None:
     assert port.ask("GET", path).body == []
     assert port.ask("GET", f"{path}?api=DescribeCluster&wait=0.01") == (
         408,
-        {"error": "no DescribeCluster came in 0.01 s"},
+        {"error": "no DescribeCluster arrived within 0.01 s"},
     )
 
 

@@ -19,7 +19,7 @@ from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from mockcontroller import AsyncMockCluster, arunning_cluster
 from mockcontroller.embedded.handle import AsyncMockFault
 from mockcontroller.options.faults import ACTIONS
-from mockcontroller.options.listeners import LISTENER_KINDS, ListenerKind
+from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerKind
 from tests.unit.controller.harness import NOW_S, Peer
 from tests.unit.controller.large_messages import Plausible, large_message
 from tests.unit.controller.test_work import plausible

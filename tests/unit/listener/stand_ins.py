@@ -25,7 +25,7 @@ from mockcontroller.exchange.requests import Reply, RequestCheck, RequestContext
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import OpenListener, Server
 from mockcontroller.logs import formatters
-from mockcontroller.options.listeners import ListenerConfig, ListenerKind
+from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
 from tests.unit.listener.inputs import GATE, SCHEMA_SET, frame, unregister
 
 DESCRIBE_CLUSTER = frame("003c 0002 00000008 0003 726177 00  00 02 00 00")

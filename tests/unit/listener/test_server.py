@@ -14,7 +14,7 @@ import trio.testing
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import Server, bound_port, open_listeners, peer_name
-from mockcontroller.options.listeners import is_wildcard, loopback_of
+from mockcontroller.options.listener_config import is_wildcard, loopback_of
 from tests.unit.listener.inputs import unregister
 from tests.unit.listener.stand_ins import (
     DESCRIBE_CLUSTER,

@@ -8,7 +8,8 @@ from typing import Any
 
 import pytest
 
-from mockcontroller.options.listeners import ListenerConfig, listeners_of
+from mockcontroller.options.listener_config import ListenerConfig
+from mockcontroller.options.listeners import listeners_of
 
 COMBINED = """\
 process.roles=broker,controller
@@ -90,7 +91,7 @@ def test_options_go_before_a_file(tmp_path: Path) -> None:
     [
         ({"config": "/none/there"}, "--config: /none/there: No such file"),
         ({"override": "x"}, "--override: expected NAME=VALUE"),
-        ({"override": "listeners=x"}, "listeners: 'x' is no listener, as CONTROLLER://host:9093"),
+        ({"override": "listeners=x"}, "listeners: 'x' is not a valid listener: expected NAME://HOST:PORT"),
         ({"override": "listeners=X://h"}, "listeners: 'h' has no port"),
         (
             {"override": ["listeners=SSL://h:1", "advertised.listeners=SSL://0.0.0.0:1"]},

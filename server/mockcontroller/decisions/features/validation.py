@@ -26,6 +26,7 @@ from typing import NamedTuple
 from kafkaproto.constants import UpgradeType
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL, FEATURE_RECORDS_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, ReleaseFacts, is_since
+from mockcontroller.decisions.java_hash import hash_string
 from mockcontroller.decisions.release_changes import ATOMIC_FEATURE_UPDATES, KRAFT_ONLY, KRAFT_VERSION_UPGRADE
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.registrations import FeatureRange
@@ -213,10 +214,7 @@ def sort_updates(updates: Iterable[Update]) -> list[Update]:
 
 
 def _spread(text: str) -> int:
-    value = 0
-    raw = text.encode("utf-16-be", "surrogatepass")
-    for at in range(0, len(raw), 2):
-        value = (value * 31 + int.from_bytes(raw[at : at + 2], "big")) & 0xFFFFFFFF
+    value = hash_string(text)
     return value ^ (value >> 16)
 
 
