@@ -7,6 +7,7 @@ these check is written in this module.
 
 from __future__ import annotations
 
+import json
 import re
 import warnings
 from collections.abc import Mapping
@@ -17,22 +18,48 @@ from kafkaproto.config import validators
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigDef, Importance
 from kafkaproto.config.validators import Validator
 from kafkaproto.config.values import TRIMMED, ConfigType, ConfigValue
+from kafkaproto.protocol.releases import is_since
 from kafkaproto.schema.config_facts import FILE, config_facts
+from kafkaproto.schema.directories import data_directory
+
+HISTORY_FILE = "releases/config-history.jsonl"
+"""How the definitions of earlier releases differ. Functions with a ``release`` argument apply it."""
 
 LOG_LEVELS = ("FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE")
 """The levels that a logger can have (KIP-412)."""
 
 
 @cache
-def definitions(part: str) -> ConfigDef:
+def _facts_of(part: str, release: str | None) -> Mapping[str, Mapping[str, Any]]:
+    facts = dict(config_facts(part))
+    if release is not None:
+        for line in data_directory().joinpath(HISTORY_FILE).read_text("utf-8").splitlines():
+            until, of_part, name, changed = json.loads(line)
+            if not is_since(until, release):
+                break
+            if of_part == part and changed is None:
+                facts.pop(name, None)
+            elif of_part == part:
+                facts[name] = {"importance": "LOW", **facts.get(name, {}), **changed}
+    return facts
+
+
+@cache
+def definitions(part: str, release: str | None = None) -> ConfigDef:
     """The definitions of ``broker``, ``topic``, ``group`` or ``client_metrics``.
 
     They are shared, so nothing may be added.
     """
     configs = ConfigDef(listener_overrides=part == "broker")
-    for name, fact in config_facts(part).items():
+    for name, fact in _facts_of(part, release).items():
         kind = ConfigType(fact["type"])
         validator = _validator(kind, fact["valid"], null=_may_be_null(fact), empty=name not in _NEVER_EMPTY)
+        if kind is ConfigType.LIST and release is not None and not is_since(release, "4.2"):
+            # Lists could repeat an entry until KIP-1161.
+            if name == "match":
+                validator = validators.list_of(_MATCH, duplicates=True)
+            elif found := isinstance(validator, validators.DistinctEntries) and _OF.fullmatch(fact["valid"]):
+                validator = validators.list_of(validators.in_list(found[2].split(", ")), duplicates=True)
         if part == "group" and isinstance(validator, validators.DistinctEntries):
             # Kafka validates a group's list before it drops entries that are there twice. So this must not be a
             # DistinctEntries.
@@ -58,28 +85,15 @@ def topic_configs() -> ConfigDef:
     return definitions("topic").copy()
 
 
-NEW_TOPIC_CONFIGS: Mapping[str, frozenset[str]] = {
-    "4.4": frozenset(
-        {
-            "errors.deadletterqueue.group.enable",
-            "max.decompressed.message.bytes",
-            "remote.copy.lag.bytes",
-            "remote.copy.lag.ms",
-        }
-    )
-}
-"""The topic configs that each release after 4.0 added, without internal ones."""
-
-
-def update_mode(name: str) -> str:
+def update_mode(name: str, release: str | None = None) -> str:
     """How a broker config can be changed while the broker runs: ``read-only``, ``per-broker`` or ``cluster-wide``."""
-    fact = config_facts("broker").get(name)
+    fact = _facts_of("broker", release).get(name)
     return str(fact.get("update_mode", "read-only")) if fact else "read-only"
 
 
-def broker_synonym(config: str, part: str = "topic") -> str | None:
+def broker_synonym(config: str, part: str = "topic", release: str | None = None) -> str | None:
     """The broker config that gives the default for this config of a topic, or of a group."""
-    fact = config_facts(part).get(config)
+    fact = _facts_of(part, release).get(config)
     return fact.get("broker_config") if fact else None
 
 
@@ -211,6 +225,8 @@ The replacement need not mean the same, since it only matters whether the patter
 """
 
 
+_MATCH = validators.Check("must be PARAMETER=PATTERN, the parameter one of a client", _is_match)
+
 _SPECIAL = {
     "non-null string": validators.non_null(),
     "non-empty string": validators.non_empty(),
@@ -225,9 +241,7 @@ _SPECIAL = {
     "not a topic of Kafka's own": validators.Check(
         "must not begin with __", lambda value: not str(value).startswith("__")
     ),
-    "PARAMETER=PATTERN,PARAMETER=PATTERN,...": validators.list_of(
-        validators.Check("must be PARAMETER=PATTERN, the parameter one of a client", _is_match)
-    ),
+    "PARAMETER=PATTERN,PARAMETER=PATTERN,...": validators.list_of(_MATCH),
 }
 
 

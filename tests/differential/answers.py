@@ -47,7 +47,7 @@ def _plain(value: Any, ports: Sequence[int], epochs: Mapping[str, int], name: st
         return "unknown" if value < 0 else "known"
     if name in ("replicaDirectoryId", "topicId"):
         return "none" if value == _NO_ID else "some"
-    if name == "documentation" and value:
+    if name == "documentation":
         return None
     if name == "value" and isinstance(value, str):
         return _PORT.sub(lambda found: _port(int(found[1]), ports), value)

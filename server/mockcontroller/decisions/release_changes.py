@@ -16,33 +16,38 @@ ATOMIC_FEATURE_UPDATES = "4.0"
 """Earlier releases decide on each feature of a request separately, and ignore dependencies."""
 KRAFT_VERSION_UPGRADE = "4.1"
 """Earlier releases store kraft.version like any other feature, and the quorum stays static."""
+FULL_BROKER_REGISTRATION = "3.9"
+"""A broker that registers at an earlier controller omits every feature but metadata.version (KAFKA-17492)."""
 STATIC_VOTER_EDITS = "3.8"
 """Earlier releases do not start if controller.quorum.voters differs from their quorum-state file."""
 IGNORES_REMOVED_CONFIGS = "4.2"
 """From 4.0 until this release, a topic that has a removed config rejects every other config change (4.2.1 does not)."""
+GROUP_CONFIGS = "4.0"
+CLIENT_METRICS_DEFAULTS = "4.1"
+"""Earlier releases describe only the values that a client metrics subscription sets."""
+GROUP_CONFIG_SYNONYMS = "4.3"
+REGISTERED_CONTROLLER_CONFIGS = "4.3"
+"""Earlier releases alter a controller's configs only if it is in controller.quorum.voters."""
 UNREGISTERS_CONTROLLERS = "4.4"
 TIMESTAMP_BOUNDS = "3.6"
 """Introduced the configs that replace message.timestamp.difference.max.ms."""
 
 
 class Bound(NamedTuple):
-    """A range that is enforced from ``release`` on. ``old_lowest`` is the minimum before that."""
+    """A minimum that is enforced from ``release`` on."""
 
     release: str
     lowest: int
-    highest: int = 2**63 - 1
-    old_lowest: int | None = None
     replacement: int | None = None
-    """What to use instead of an invalid value, if not the nearest valid one."""
+    """What to use instead of an invalid value, if not the minimum."""
 
 
 BOUNDS: Mapping[str, Bound] = {
     "log.segment.bytes": Bound("4.0", 1 << 20),
     "remote.log.manager.copier.thread.pool.size": Bound("4.0", 1, replacement=10),
     "remote.log.manager.expiration.thread.pool.size": Bound("4.0", 1, replacement=10),
-    "segment.bytes": Bound("4.1", 1 << 20, old_lowest=14),
+    "segment.bytes": Bound("4.1", 1 << 20),
     "num.replica.fetchers": Bound("4.2", 1),
-    "share.coordinator.snapshot.update.records.per.snapshot": Bound("4.3", 0, 500),
 }
 
 

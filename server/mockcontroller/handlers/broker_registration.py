@@ -38,10 +38,11 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
-from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
+from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, is_since
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.partitions.bulk_changes import decide_after, fence_brokers
 from mockcontroller.decisions.partitions.events import PartitionEvent
+from mockcontroller.decisions.release_changes import KRAFT_ONLY
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.controller_registration import endpoints_of, unrecordable_listener
@@ -143,7 +144,8 @@ def _faults(node: NodeState, request: BrokerRegistrationRequest) -> Iterator[Err
         if not feature.min_supported_version <= finalized.get(feature.name, 0) <= feature.max_supported_version:
             yield ErrorCode.UNSUPPORTED_VERSION
     named = {feature.name for feature in request.features}
-    if METADATA_VERSION not in named:
+    if METADATA_VERSION not in named and is_since(node.config.release, KRAFT_ONLY):
+        # Kafka 3.9 assumes level 1 instead, which the next check rejects.
         yield ErrorCode.INVALID_REGISTRATION
     if any(level > 0 and name not in named for name, level in finalized.items()):
         yield ErrorCode.UNSUPPORTED_VERSION

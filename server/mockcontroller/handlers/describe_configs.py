@@ -36,7 +36,7 @@ from kafkaproto.messages.describe_configs_response import (
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.configs.changes import KNOWN_TYPES, check_name, check_permission
+from mockcontroller.decisions.configs.changes import check_name, check_permission, is_known_type
 from mockcontroller.decisions.configs.loggers import describe_loggers
 from mockcontroller.decisions.configs.rules import rules_of
 from mockcontroller.decisions.configs.sources import Entry, NodeConfigs, metrics_entries
@@ -98,7 +98,7 @@ def _describe_resources(
     node: NodeState, context: RequestContext, request: DescribeConfigsRequest
 ) -> Iterator[DescribeConfigsResult]:
     resources = [Resource(resource.resource_type, resource.resource_name) for resource in request.resources]
-    odd = next((resource for resource in resources if resource.type not in KNOWN_TYPES), None)
+    odd = next((resource for resource in resources if not is_known_type(node, resource)), None)
     # A request may name thousands of resources, and most are alike.
     described: dict[tuple[Resource, Configured], list[DescribeConfigsResourceResult]] = {}
     for asked, resource in zip(request.resources, resources, strict=True):
@@ -192,7 +192,7 @@ def _entries(node: NodeState, resource: Resource, own: Mapping[str, str]) -> Ite
     if resource.type == ConfigResourceType.GROUP:
         return itself().group_entries(own)
     if resource.type == ConfigResourceType.CLIENT_METRICS:
-        return metrics_entries(own)
+        return metrics_entries(own, node.config.release)
     if not resource.name:
         return itself().default_entries()
     broker_id = whole_number(resource.name, 32)

@@ -13,7 +13,7 @@ this order:
 7. With the guard ``live``: INVALID_REQUEST (42) if the id is that of a live voter. Uncommitted changes count.
 
 Success has an empty message. Some nodes delete the registration with an UnregisterControllerRecord: vanilla ones, and
-patched ones with ``escalate``, at metadata.version 33 or above. All others write the registration anew with the marker,
+patched ones with ``escalate``, at metadata.version 33 or above. All others write the registration with the marker,
 or nothing if it has the marker already.
 """
 

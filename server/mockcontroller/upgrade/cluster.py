@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from kafkaproto.protocol.releases import (
+    KRAFT_VERSION,
     METADATA_VERSION,
     infer_release,
     is_since,
@@ -14,6 +15,7 @@ from kafkaproto.protocol.releases import (
     release_number,
 )
 from mockcontroller.decisions.features.validation import LACKS_IT, FeatureContext, Update, range_map
+from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE
 from mockcontroller.metadata.image import Image
 from mockcontroller.upgrade.blockers import Role, UpgradeContext
 
@@ -122,9 +124,23 @@ class Upgrade:
         ]
         return min(releases, key=release_number, default=self.target_release)
 
+    @property
+    def converts_quorum(self) -> bool:
+        """Whether finalizing makes a static quorum dynamic."""
+        return self.raises(KRAFT_VERSION) and is_since(self.final_release, KRAFT_VERSION_UPGRADE)
+
     def crosses(self, release: str) -> bool:
         """Whether the upgrade may take a node from before that release to it or beyond."""
-        return is_since(self.target_release, release) and any(member.predates(release) for member in self.outdated)
+        return is_since(self.target_release, release) and not is_since(self._oldest_release, release)
+
+    @cached_property
+    def _oldest_release(self) -> str:
+        releases = ("0" if member.ranges is None else member.release for member in self.outdated)
+        return min(filter(None, releases), key=release_number, default=self.target_release)
+
+    @cached_property
+    def has_fenced_broker(self) -> bool:
+        return any(member.role is Role.FENCED_BROKER for member in self.remaining)
 
     def _controllers(self) -> Iterator[Member]:
         features, context, registrations = self.features, self.context, self.image.registrations

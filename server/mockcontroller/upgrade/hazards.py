@@ -81,16 +81,14 @@ def _check(upgrade: Upgrade, resource: Resource, configs: Properties, *, static:
         fix: Mapping[str, str | None]
         if isinstance(change, changes.Bound):
             number = whole_number(value, 64)
-            if number is None or (nearest := min(max(number, change.lowest), change.highest)) == number:
+            if number is None or number >= change.lowest:
                 continue
             stops = static or _is_topic(resource)
-            rule = (
-                f"Kafka {change.release} and later need at {'least' if number < nearest else 'most'} {nearest}, and "
-                + ("fail to start otherwise" if stops else "ignore this value")
+            rule = f"Kafka {change.release} and later need at least {change.lowest}, and " + (
+                "fail to start otherwise" if stops else "ignore this value"
             )
-            is_down = any(member.is_broker and not member.running for member in upgrade.remaining)
-            fatal = stops and (static or is_down or upgrade.crosses(change.release))
-            fix = {name: str(change.replacement or nearest)}
+            fatal = stops and (static or upgrade.has_fenced_broker or upgrade.crosses(change.release))
+            fix = {name: str(change.replacement or change.lowest)}
         elif name in removed:
             # Some of the removed configs hold secrets.
             value = "[hidden]" if raw is None or name.endswith(".key") else value

@@ -1,9 +1,9 @@
-"""Checks all configs before metadata.version changes (C5): is every value allowed at the new level?
+"""Checks all configs before metadata.version changes: is every value allowed at the new level?
 
-Static configs are those that brokers told when they registered. Fenced brokers count too. Dynamic configs are those in
+Static configs are those that brokers reported at registration. Fenced brokers count too. Dynamic configs are those in
 ConfigRecords. Each value is looked at by itself, even if another one overrides it.
 
-What can't be looked at is named too: brokers that told no configs, and values that were not told.
+What can't be looked at is named too: brokers that reported no configs, and values that were not reported.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from mockcontroller.metadata.image import Image
 class Finding(NamedTuple):
     """A value that is not allowed.
 
-    ``resource`` says what it belongs to, and ``static`` whether a broker told it when it registered.
+    ``resource`` says what it belongs to, and ``static`` whether a broker reported it when it registered.
     """
 
     resource: Resource
@@ -39,7 +39,7 @@ class Finding(NamedTuple):
 
     @property
     def owner(self) -> str:
-        """What the value belongs to, in words."""
+        """What the value belongs to, as text."""
         kind, name = self.resource
         if kind == ConfigResourceType.TOPIC:
             return f"topic {name}"
@@ -47,7 +47,7 @@ class Finding(NamedTuple):
 
     @property
     def reason(self) -> str:
-        """One line with the node or topic, the config, its value as it may be shown (C8), and the rule."""
+        """One line with the node or topic, the config, its value as it may be shown, and the rule."""
         return f"{self.owner}, {'static' if self.static else 'dynamic'} {self.violation}"
 
     def as_json(self) -> dict[str, object]:
@@ -61,7 +61,7 @@ class Finding(NamedTuple):
 class Omission(NamedTuple):
     """Configs of a broker that can't be checked.
 
-    ``names`` are those whose values the broker did not tell, as they are sensitive. If there are none, the broker told
+    ``names`` are those whose values the broker withheld as sensitive. If there are none, the broker reported
     no configs at all.
     """
 
@@ -85,14 +85,14 @@ class Omission(NamedTuple):
 
 
 class Audit(NamedTuple):
-    """Everything that stands against a change of metadata.version, and what could not be looked at."""
+    """Everything that blocks a change of metadata.version, and what could not be looked at."""
 
     findings: tuple[Finding, ...]
     omissions: tuple[Omission, ...]
 
 
 def audit(image: Image, rules: ConfigRules, level: int) -> Audit:
-    """Look at every config: first what each broker told, in the order of their ids, and then what is in the log."""
+    """Check every config: first those of each broker, in the order of their ids, and then what is in the log."""
     findings: list[Finding] = []
     omissions: list[Omission] = []
 

@@ -4,9 +4,9 @@ These are the checks of one resource, in the order that was measured on real 4.4
 
 1. UNSUPPORTED_VERSION (35) for a type of resources that doesn't exist.
 2. INVALID_REQUEST (42) for a resource that the request names twice.
-3. CLUSTER_AUTHORIZATION_FAILED (31), or the same for a topic (29) or group (30), without the right to ALTER_CONFIGS.
+3. CLUSTER_AUTHORIZATION_FAILED (31), or the same for a topic (29) or group (30), without ALTER_CONFIGS permission.
 4. NOT_CONTROLLER (41) for the whole request, if the node is not active and a resource has passed the checks so far.
-5. What the operation itself refuses.
+5. What the operation itself rejects.
 6. INVALID_CONFIG (40) while eligible leader replicas are finalized, if min.insync.replicas is altered for one broker,
    or taken away from the cluster.
 7. INVALID_REQUEST (42) for a broker's id that is no number from 0 on, and for a topic, a group or a subscription to
@@ -18,7 +18,7 @@ These are the checks of one resource, in the order that was measured on real 4.4
 10. BROKER_ID_NOT_REGISTERED (102) or UNKNOWN_TOPIC_OR_PARTITION (3) for a broker or topic that doesn't exist.
 11. POLICY_VIOLATION (44) for the whole request, if it would write more than 10,000 records.
 
-With validation on, the values of brokers are checked as well, and only values that change are checked (C4).
+With validation on, the values of brokers are checked as well, and only values that change are checked.
 """
 
 from __future__ import annotations
@@ -35,7 +35,12 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, is_since
 from kafkaproto.schema.config_facts import PARTS
 from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
-from mockcontroller.decisions.release_changes import IGNORES_REMOVED_CONFIGS, REMOVED_TOPIC_CONFIGS
+from mockcontroller.decisions.release_changes import (
+    GROUP_CONFIGS,
+    IGNORES_REMOVED_CONFIGS,
+    REGISTERED_CONTROLLER_CONFIGS,
+    REMOVED_TOPIC_CONFIGS,
+)
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError, Refusal
 from mockcontroller.exchange.requests import RequestContext
@@ -80,7 +85,7 @@ Result = tuple[Resource, int, str | None]
 def build_result(
     node: NodeState, resources: Sequence[Resource], decision: Decision, respond: Callable[[Iterable[Result]], Message]
 ) -> ControllerResult:
-    """The outcome of either request. If the commit fails, every resource is answered with 41."""
+    """The outcome of either request. If the commit fails, every resource gets NOT_CONTROLLER."""
     lost = Decision([node.not_controller()] * len(resources))
     waits = None in decision.refusals
     return ControllerResult(
@@ -156,12 +161,19 @@ def build_clear_elr_records(node: NodeState, records: Iterable[ConfigRecord]) ->
     return [ClearElrRecord(topic_name=name) for name in changed]
 
 
+def is_known_type(node: NodeState, resource: Resource) -> bool:
+    """Whether the node's release has resources of this type."""
+    if resource.type == ConfigResourceType.GROUP:
+        return is_since(node.config.release, GROUP_CONFIGS)
+    return resource.type in KNOWN_TYPES
+
+
 def _refusal_at_once(node: NodeState, context: RequestContext, resource: Resource, count: int) -> Refusal | None:
     """Make the checks that come before the one whether the node is active."""
-    if resource.type not in KNOWN_TYPES:
+    if not is_known_type(node, resource):
         return ErrorCode.UNSUPPORTED_VERSION, f"there is no resource type {resource.type}"
     if count > 1:
-        return ErrorCode.INVALID_REQUEST, "the resource stands twice in the request"
+        return ErrorCode.INVALID_REQUEST, "the resource appears twice in the request"
     refusal = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
     if refusal is None and resource.type == ConfigResourceType.BROKER_LOGGER:
         return ErrorCode.INVALID_REQUEST, "levels of loggers are not altered by this request"
@@ -171,7 +183,7 @@ def _refusal_at_once(node: NodeState, context: RequestContext, resource: Resourc
 def check_permission(
     node: NodeState, context: RequestContext, resource: Resource, operation: AclOperation
 ) -> Refusal | None:
-    """The refusal (29, 30 or 31) if the client may not do the operation with the configs of the resource."""
+    """The error (29, 30 or 31) if the client may not do the operation with the configs of the resource."""
     code, what, protected = _AUTHORIZED_BY.get(resource.type, _BY_CLUSTER)
     pattern = CLUSTER if protected == AclResourceType.CLUSTER else AclPattern(protected, resource.name)
     if node.permits(context, operation, pattern):
@@ -233,7 +245,9 @@ def check_name(resource: Resource) -> None:
     elif resource.name:
         broker_id = whole_number(resource.name, 32)
         if broker_id is None or broker_id < 0:
-            raise ApiError(ErrorCode.INVALID_REQUEST, f"{resource.name!r} is no id of a broker")
+            raise ApiError(
+                ErrorCode.INVALID_REQUEST, f"invalid broker id {resource.name!r}: expected an integer from 0 on"
+            )
 
 
 def check_values(node: NodeState, resource: Resource, result: Mapping[str, str], changed: Mapping[str, str]) -> None:
@@ -252,7 +266,7 @@ def check_values(node: NodeState, resource: Resource, result: Mapping[str, str],
 
     part = PARTS[resource.type]
     own = {"broker": rules_of(settings).broker, "topic": rules_of(settings).topic}
-    known = own.get(part) or definitions(part)
+    known = own.get(part) or definitions(part, settings.release)
     metrics = resource.type == ConfigResourceType.CLIENT_METRICS
     unknown = [] if broker else [name for name in looked_at if known.key_of(name) is None]
     if unknown:
@@ -309,5 +323,6 @@ def _check_exists(node: NodeState, resource: Resource) -> None:
             raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {resource.name}")
     elif resource.type == ConfigResourceType.BROKER and resource.name:
         number = int(resource.name)
-        if number not in image.brokers and number not in image.registrations:
+        by_registration = is_since(node.config.release, REGISTERED_CONTROLLER_CONFIGS) and number in image.registrations
+        if not (by_registration or number in image.brokers or number in node.config.static_voters):
             raise ApiError(ErrorCode.BROKER_ID_NOT_REGISTERED, f"no node {number} is registered")

@@ -3,7 +3,7 @@
 They are the loggers of Python's ``logging`` below ``mockcontroller``, which itself stands for Kafka's ``root``. Levels
 have Kafka's names. They belong to the process, so the log of the cluster has nothing about them.
 
-A resource whose name is not the node's own id is refused with INVALID_REQUEST (42). Then each change is checked:
+A resource whose name is not the node's own id is rejected with INVALID_REQUEST (42). Then each change is checked:
 
 * INVALID_CONFIG (40) for a logger or a level that doesn't exist.
 * INVALID_REQUEST (42) if the level of ``root`` is deleted, or if the operation is neither to set nor to delete.
@@ -60,7 +60,7 @@ def describe_loggers(node: NodeState, resource: Resource) -> Iterator[DescribeCo
 def alter_loggers(
     node: NodeState, context: RequestContext, resource: Resource, changes: Sequence[AlterableConfig], *, dry_run: bool
 ) -> Refusal | None:
-    """Make all changes or none. Returns the refusal, if there is one."""
+    """Make all changes or none. Returns the error, if there is one."""
     refusal = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
     if refusal is not None:
         return refusal
@@ -95,7 +95,7 @@ def _check_change(change: AlterableConfig, found: Mapping[str, logging.Logger]) 
     elif change.value is None:
         raise ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, f"no level for {change.name}")
     elif change.value not in LEVELS:
-        # The refused text isn't repeated, since it may be a secret that came here by mistake (C8).
+        # The rejected text isn't repeated, since it may be a secret that came here by mistake.
         text = f"{change.name}: the level must be one of {', '.join(sorted(LEVELS))}"
         raise ApiError(ErrorCode.INVALID_CONFIG, text)
 

@@ -5,19 +5,26 @@ The module is imported when the first value is checked.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import lru_cache
 from typing import NamedTuple
 
-from kafkaproto.config.builtin import NEW_TOPIC_CONFIGS, broker_configs, topic_configs
+from kafkaproto.config.builtin import definitions
 from kafkaproto.config.constraints import Constraints
 from kafkaproto.config.definitions import ConfigDef, ConfigKey, Violation
-from kafkaproto.config.validators import at_least, regex
 from kafkaproto.config.values import ConfigType
 from kafkaproto.constants import ConfigResourceType
-from kafkaproto.protocol.releases import is_since
-from mockcontroller.decisions.release_changes import BOUNDS, KRAFT_ONLY
+from kafkaproto.protocol.releases import RELEASES
 from mockcontroller.options.configs import ConfigSettings
+
+
+class ReleaseConfigDef(ConfigDef):
+    """The definitions of one release."""
+
+    release: str
+
+
+def release_of_definitions(configs: ConfigDef) -> str:
+    return configs.release if isinstance(configs, ReleaseConfigDef) else RELEASES[-1]
 
 
 class ConfigRules(NamedTuple):
@@ -54,23 +61,17 @@ def rules_of(settings: ConfigSettings) -> ConfigRules:
 # In one process, few nodes at a time have rules of their own.
 @lru_cache(maxsize=16)
 def _rules(constraints: Constraints | None, release: str) -> ConfigRules:
-    broker, topic = broker_configs(), _topic_configs(release)
+    return ConfigRules(*(_definitions(part, constraints, release) for part in ("broker", "topic")))
+
+
+def _definitions(part: str, constraints: Constraints | None, release: str) -> ConfigDef:
+    keys, is_broker = definitions(part, release).keys, part == "broker"
     if constraints is not None:
-        broker, topic = constraints.broker(broker), constraints.topic(topic)
-    later = {name for since, names in NEW_TOPIC_CONFIGS.items() if not is_since(release, since) for name in names}
-    topic = ConfigDef({name: key for name, key in topic.keys.items() if name not in later})
-    return ConfigRules(broker, topic)
-
-
-def _topic_configs(release: str) -> ConfigDef:
-    """The newest definitions, with the bounds and the since removed configs of that release."""
-    keys = dict(topic_configs().keys)
-    for name, bound in BOUNDS.items():
-        if bound.old_lowest is not None and not is_since(release, bound.release):
-            keys[name] = replace(keys[name], validator=at_least(bound.old_lowest))
-    configs = ConfigDef(keys)
-    if not is_since(release, KRAFT_ONLY):
-        configs.define("message.format.version", ConfigType.STRING, "3.0-IV1", regex(r"\d\.\d+(\.\d+)*(-IV\d)?"))
-        configs.define("message.downconversion.enable", ConfigType.BOOLEAN, "true")
-        configs.define("message.timestamp.difference.max.ms", ConfigType.LONG, 2**63 - 1, at_least(0))
+        # A constraint may name a config that only a later release has. Brokers of that release may report it.
+        later = {name: key for name, key in definitions(part).keys.items() if name not in keys}
+        constrain = constraints.broker if is_broker else constraints.topic
+        keys = constrain(ConfigDef({**keys, **later}, listener_overrides=is_broker)).keys
+        keys = {name: key for name, key in keys.items() if name not in later or (is_broker and key is not later[name])}
+    configs = ReleaseConfigDef(keys, listener_overrides=is_broker)
+    configs.release = release
     return configs

@@ -1,4 +1,4 @@
-"""Finds the value of each config and where it comes from, as a real 4.4.0 node tells it.
+"""Finds the value of each config and where it comes from, as a real node reports it.
 
 A value was set, or the node was started with it, or it is the default. What was set for brokers counts only if a
 running node would take it. These don't count:
@@ -32,7 +32,10 @@ from kafkaproto.config.builtin import (
 from kafkaproto.config.definitions import ConfigDef, ConfigError, ConfigKey, text_of
 from kafkaproto.config.values import ConfigType, parse_value
 from kafkaproto.constants import ConfigSource
+from kafkaproto.protocol.releases import RELEASES, is_since
 from kafkaproto.schema.config_facts import listener_suffix
+from mockcontroller.decisions.configs.rules import release_of_definitions
+from mockcontroller.decisions.release_changes import CLIENT_METRICS_DEFAULTS, GROUP_CONFIG_SYNONYMS
 
 READ_ONLY, PER_BROKER = "read-only", "per-broker"
 _AT_LISTENER = re.compile(r"listener\.name\.[^.]*\.(.*)")
@@ -76,6 +79,13 @@ class Entry(NamedTuple):
         return 0 if self.key is None else list(ConfigType).index(self.key.type) + 1
 
 
+class _RawEntry(Entry):
+    """A subscription's config as Kafka 4.0 and earlier describe it: without a type or synonyms."""
+
+    source = ConfigSource.DYNAMIC_CLIENT_METRICS_CONFIG
+    sensitive = False
+
+
 class NodeConfigs:
     """The configs of one node. ``own`` are those set for this node, and ``defaults`` those set for all brokers.
 
@@ -86,6 +96,7 @@ class NodeConfigs:
         self, broker: ConfigDef, own: Mapping[str, str], defaults: Mapping[str, str], static: Mapping[str, str]
     ) -> None:
         self._broker = broker
+        self._release = release_of_definitions(broker)
         self._set = own, defaults
         self._defaults = dict(_taken(broker, defaults, for_all=True))
         self._values = (
@@ -112,13 +123,13 @@ class NodeConfigs:
             if name in own or not key.internal_config:
                 mine = _parsed(topic, key, own[name]) if name in own else None
                 found = [] if mine is None else [Candidate(name, mine, ConfigSource.DYNAMIC_TOPIC_CONFIG)]
-                synonym = broker_synonym(name)
+                synonym = broker_synonym(name, release=self._release)
                 found += self.candidates(synonym) if synonym else []
                 yield Entry(name, key, self._of_topic(key) if mine is None else mine, found)
 
     def group_entries(self, own: Mapping[str, str]) -> Iterator[Entry]:
         """The configs of a group that has ``own``. Internal configs are left out, unless they were set."""
-        groups = definitions("group")
+        groups = definitions("group", self._release)
         for name, key in sorted(groups.keys.items()):
             if name in own or not key.internal_config:
                 synonym = broker_synonym(name, "group")
@@ -126,14 +137,18 @@ class NodeConfigs:
                 if synonym and self._broker.keys[synonym].type is ConfigType.LIST and key.type is not ConfigType.LIST:
                     # The node has several to choose from. A group that names none gets the first.
                     value = (value or "").partition(",")[0]
-                found = self.candidates(synonym) if synonym else [Candidate(name, value, ConfigSource.DEFAULT_CONFIG)]
+                found = [Candidate(name, value, ConfigSource.DEFAULT_CONFIG)]
+                if not is_since(self._release, GROUP_CONFIG_SYNONYMS):
+                    found = [] if name in own else found
+                elif synonym:
+                    found = self.candidates(synonym)
                 if name in own:
                     value = _parsed(groups, key, own[name])
                     found.insert(0, Candidate(name, value, ConfigSource.DYNAMIC_GROUP_CONFIG))
                 yield Entry(name, key, value, found)
 
     def new_topic_entries(self, topic: ConfigDef, own: Mapping[str, str]) -> Iterator[Entry]:
-        """The same for the answer to the topic's creation, for which Kafka finds values in another way.
+        """The same for the response to the topic's creation, for which Kafka finds values in another way.
 
         Everything counts that was set for brokers, and the default is that of the topic's own config.
         """
@@ -144,7 +159,7 @@ class NodeConfigs:
         )
         for name, key in sorted(topic.keys.items()):
             if name in own or not key.internal_config:
-                synonym = broker_synonym(name)
+                synonym = broker_synonym(name, release=self._release)
                 names = {synonym: 1, **broker_fallbacks(name)} if synonym else {}
                 found = [Candidate(name, own[name], ConfigSource.DYNAMIC_TOPIC_CONFIG)] if name in own else []
                 found += [
@@ -181,11 +196,11 @@ class NodeConfigs:
         return None if key is None else key.default_text
 
     def _entry(self, name: str, value: str | None, candidates: list[Candidate]) -> Entry:
-        read_only = update_mode(name) == READ_ONLY and not _is_users(self._broker, name)
+        read_only = update_mode(name, self._release) == READ_ONLY and not _is_users(self._broker, name)
         return Entry(name, self._broker.key_of(name), value, candidates, read_only)
 
     def _of_topic(self, key: ConfigKey) -> str | None:
-        synonym = broker_synonym(key.name)
+        synonym = broker_synonym(key.name, release=self._release)
         if synonym is None:
             return key.default_text
         for name, unit in {synonym: 1, **broker_fallbacks(key.name)}.items():
@@ -197,9 +212,13 @@ class NodeConfigs:
         return key.default_text
 
 
-def metrics_entries(own: Mapping[str, str]) -> Iterator[Entry]:
+def metrics_entries(own: Mapping[str, str], release: str = RELEASES[-1]) -> Iterator[Entry]:
     """The configs of a subscription to client metrics that has ``own``."""
-    metrics = definitions("client_metrics")
+    if not is_since(release, CLIENT_METRICS_DEFAULTS):
+        for name, text in sorted(own.items()):
+            yield _RawEntry(name, None, text, [])
+        return
+    metrics = definitions("client_metrics", release)
     for name, key in sorted(metrics.keys.items()):
         value = _parsed(metrics, key, own[name]) if name in own else key.default_text
         found = [Candidate(name, value, ConfigSource.DYNAMIC_CLIENT_METRICS_CONFIG)] if name in own else []
@@ -217,17 +236,18 @@ def _taken(broker: ConfigDef, values: Mapping[str, str], *, for_all: bool = Fals
 
 def check_dynamic_value(broker: ConfigDef, name: str, value: str, *, for_all: bool = False) -> str | None:
     """Why a running node doesn't take the value, if it was set for that node, or ``for_all`` brokers."""
+    mode = update_mode(name, release_of_definitions(broker))
     if name in broker.keys and not _is_users(broker, name):
-        if update_mode(name) == READ_ONLY:
+        if mode == READ_ONLY:
             return "can't be changed while a broker runs"
         if only_at_listeners(name):
             return "can be changed only for one listener, with the prefix listener.name.NAME."
-    if for_all and (update_mode(name) == PER_BROKER or _is_a_listeners_own(name)):
+    if for_all and (mode == PER_BROKER or _is_a_listeners_own(name)):
         return "each broker has its own"
     violations = broker.violations(name, value, None)
     if violations:
         return "; ".join(str(violation) for violation in violations)
-    return "an entry stands twice" if _has_repeats(broker, name, value) else None
+    return "an entry appears twice" if _has_repeats(broker, name, value) else None
 
 
 def _has_repeats(broker: ConfigDef, name: str, value: str) -> bool:
@@ -238,7 +258,7 @@ def _has_repeats(broker: ConfigDef, name: str, value: str) -> bool:
 
 def _is_users(broker: ConfigDef, name: str) -> bool:
     """Whether the config was defined by the user, not by Kafka. Such configs may always be altered."""
-    return name in broker.keys and name not in definitions("broker").keys
+    return name in broker.keys and name not in definitions("broker", release_of_definitions(broker)).keys
 
 
 def _is_a_listeners_own(name: str) -> bool:
