@@ -12,7 +12,7 @@ from tests.certificates import Certificates
 from tests.interop.real_kafka import free_port
 from tests.interop.secured import jaas, password
 
-from .cluster import BOOTSTRAP_SERVERS, BROKER, COMBINED, CONTROLLER, MIN_ISR, VOTERS, eventually, shared_classes
+from .cluster import BROKER, COMBINED, CONTROLLER, MIN_ISR, VOTERS, eventually, shared_classes
 from .execution import explain, features, follow_plan
 
 CASES = {}
@@ -77,6 +77,12 @@ def from_3_7(cluster):
     cluster.boot("3.7", THREE_VOTERS)
     follower = cluster.nodes[cluster.leader_id() % 3 + 1]
     cluster.options = ["--bootstrap-controller", follower.bootstrap]
+
+
+@case("4.4")
+def combined_3_8(cluster):
+    """3.8, three combined nodes"""
+    cluster.boot("3.8", [COMBINED] * 3)
 
 
 @case("3.9", omitted=[KRAFT])
@@ -333,20 +339,32 @@ def _start_zookeeper(cluster):
         f"dataDir={cluster.directory}/zookeeper\nclientPort={port}\nclientPortAddress=127.0.0.1\n"
         "admin.enableServer=false\n"
     )
-    command = shared_classes("3.9").command("org.apache.zookeeper.server.ZooKeeperServerMain", str(config))
-    process = cluster.enter_context(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+    main, log = "org.apache.zookeeper.server.ZooKeeperServerMain", cluster.directory / "zookeeper.log"
+    command = shared_classes("3.9").command(main, str(config), log_level="info")
+    process = cluster.enter_context(subprocess.Popen(command, stderr=cluster.enter_context(log.open("w"))))
     cluster.callback(process.kill)
+    eventually(lambda: "ContainerManager" in log.read_text(), "ZooKeeper has started")
     return f"127.0.0.1:{port}"
 
 
-@case("3.9", [], [KRAFT])
+@case("4.0", [])
 def stand_in(cluster):
-    """3.9 at 3.7-IV4, static; a stale registration was replaced with Kafka's own software"""
-    cluster.boot("3.9", level="3.7")
+    """4.0 at 3.9-IV0, dynamic; a stale registration was replaced with Kafka's own software"""
+    cluster.boot("4.0", level="3.9", dynamic=True)
+    _replace_registration(cluster, cluster.add(11, "4.0", CONTROLLER))
+
+
+@case("3.9", [], [KRAFT])
+def static_stand_in(cluster):
+    """the same on 3.9 at 3.7-IV4, with three static voters"""
+    cluster.boot("3.9", THREE_VOTERS, level="3.7")
+    node = cluster.add(11, "3.9", CONTROLLER)
+    node.settings[VOTERS] += f",11@{node.bootstrap}"
+    _replace_registration(cluster, node)
+
+
+def _replace_registration(cluster, node):
     cluster.register(11, "3.7")
-    node = cluster.add(11, "3.9", CONTROLLER, {BOOTSTRAP_SERVERS: cluster.controllers})
-    del node.settings[VOTERS]
-    node.storage_options = ["--no-initial-controllers"]
     cluster.start(node)
     eventually(lambda: len(cluster.read().loaded.image.registrations[11].features) > 1, "it has registered")
     cluster.destroy(11)

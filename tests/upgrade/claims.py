@@ -35,9 +35,10 @@ def _check_fatal(cluster, release, logged):
 
 def bound(name, cluster):
     rule = changes.BOUNDS[name]
-    value = str(-1 if rule.replacement else rule.lowest - 1 if rule.lowest else rule.highest + 1)
-    cluster.boot(_previous(rule.release), settings={1: {} if rule.old_lowest else {name: value}})
-    if rule.old_lowest:
+    of_topic = name == "segment.bytes"
+    value = str(-1 if rule.replacement else rule.lowest - 1)
+    cluster.boot(_previous(rule.release), settings={1: {} if of_topic else {name: value}})
+    if of_topic:
         cluster.create_topic("orders", {name: value})
     _check_fatal(cluster, rule.release, f"Invalid value {value} for configuration {name}")
 
@@ -68,8 +69,9 @@ def oauth(release, package, logged, cluster, *, allow_url=True):
         _check_fatal(cluster, release, logged)
         return
     assert any(logged in warning for warning in explain(cluster, release)["warnings"])
-    with pytest.raises(NodeFailedError, match=logged):
+    with pytest.raises(NodeFailedError):
         cluster.restart(1, release)
+    assert logged in node.log()
 
 
 def static_voter_edit(cluster):

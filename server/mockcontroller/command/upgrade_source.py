@@ -105,10 +105,14 @@ class UpgradeSource:
             # The file is what the node starts with next. The running node knows what its placeholders resolve to.
             running = properties.get(node_id, {})
             properties[node_id] = {name: running.get(name) if text is None else text for name, text in values.items()}
-            if MIN_INSYNC_REPLICAS in running:
-                properties[node_id] = {**properties[node_id], MIN_INSYNC_REPLICAS: running[MIN_INSYNC_REPLICAS]}
+            if running and running.get(MIN_INSYNC_REPLICAS, "1") != properties[node_id].get(MIN_INSYNC_REPLICAS, "1"):
+                # The value depends on whether the node restarts.
+                properties[node_id] = {**properties[node_id], MIN_INSYNC_REPLICAS: None}
         if static is not None:
             listed = {}
+        elif not voters:
+            voters = tuple(image.registrations)
+            unchecked.append("Which controllers are voters: pass --static-voters. Until then, all count as voters.")
         if image.quorum.kraft_version == 0:
             voters = static = voters if static is None else static
         elif static is None:
@@ -273,4 +277,4 @@ def _read_files(arguments: Iterable[str]) -> Iterator[tuple[int, Properties]]:
             reason = "no valid node.id; give the id as ID=FILE" if node_id is None else f"node {node_id} is given twice"
             raise ToolError(f"--server-properties {path}: {reason}")
         seen.add(node_id)
-        yield node_id, {name: None if "${" in value else value for name, value in values.items()}
+        yield node_id, {name: None if "${" in value else value.strip() for name, value in values.items()}

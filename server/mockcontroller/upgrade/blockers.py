@@ -36,7 +36,7 @@ class Role(StrEnum):
     OBSERVER = "observer"
     STALE = "stale registration"
     NO_VOTER = "registration without a voter"
-    """An observer, or a stale registration. The log alone doesn't tell whether the process runs."""
+    """An observer, or a stale registration. The log alone does not show whether the process runs."""
     STATIC = "static-list id"
     BROKER = "broker"
     FENCED_BROKER = "fenced broker"

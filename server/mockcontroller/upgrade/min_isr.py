@@ -57,7 +57,9 @@ def check_min_isr(upgrade: Upgrade) -> MinIsr:
         warning += f" It deletes the dynamic value of {format_names('broker', deleted)}."
     if uniform is not None:
         return MinIsr(pin=uniform, warning=f"{warning} The plan first sets {uniform} cluster-wide.")
-    remedy = "pass --server-properties for those brokers" if None in before else "give all brokers the same value"
+    remedy = "give all brokers the same value"
+    if None in before:
+        remedy = "set it cluster-wide, or pass the --server-properties that those brokers run with"
     return MinIsr(safe=False, warning=f"{warning} The plan leaves this feature out; to include it, {remedy}.")
 
 

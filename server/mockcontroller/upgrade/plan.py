@@ -18,10 +18,9 @@ from kafkaproto.protocol.releases import (
     KRAFT_VERSION,
     METADATA_VERSION,
     format_level,
-    is_since,
 )
 from mockcontroller.decisions.features.validation import FeatureContext, Update, can_downgrade
-from mockcontroller.decisions.release_changes import FEATURE_EFFECTS, KRAFT_VERSION_UPGRADE, MINIMUM_LEVEL
+from mockcontroller.decisions.release_changes import FEATURE_EFFECTS, MINIMUM_LEVEL
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.brokers import Brokers
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
@@ -32,7 +31,7 @@ from mockcontroller.upgrade.cluster import Upgrade, format_names
 from mockcontroller.upgrade.document import render_markdown, render_text
 from mockcontroller.upgrade.hazards import Hazard, find_hazards, needs_floor, needs_migration
 from mockcontroller.upgrade.min_isr import check_min_isr
-from mockcontroller.upgrade.restarts import plan_migration, plan_rolling_restart, plan_snapshots
+from mockcontroller.upgrade.restarts import plan_migration, plan_rolling_restart, plan_second_restart, plan_snapshots
 from mockcontroller.upgrade.steps import Phase, Step, format_steps
 
 _MAX_SEPARATE_TOPICS = 3
@@ -115,7 +114,7 @@ class Planner:
         yield from self._prepare()
         if self._manual and (restart := plan_rolling_restart(upgrade, self._hazards)):
             self._restart(restart)
-            yield restart
+            yield from filter(None, (restart, plan_second_restart(upgrade, restart)))
         yield from self._remove_brokers()
         yield from self._remove_controllers()
         yield from self._finalize()
@@ -211,7 +210,7 @@ class Planner:
     def _finalize(self) -> Iterator[Step]:
         upgrade, level = self._upgrade, self._features.level
         omitted = {update.feature for update in upgrade.updates if update.level < level(update.feature)}
-        if upgrade.raises(KRAFT_VERSION) and not is_since(upgrade.final_release, KRAFT_VERSION_UPGRADE):
+        if upgrade.raises(KRAFT_VERSION) and not upgrade.converts_quorum:
             omitted.add(KRAFT_VERSION)
         min_isr = check_min_isr(upgrade)
         if not min_isr.safe:

@@ -7,10 +7,10 @@ from dataclasses import replace
 from typing import Any
 
 from kafkaproto.constants import ConfigResourceType
-from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, format_level, is_since
+from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, format_level
 from mockcontroller.decisions.configs.audit import Finding
 from mockcontroller.decisions.features.validation import LACKS_IT, Cause, Rejection, Update
-from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE, MINIMUM_LEVEL
+from mockcontroller.decisions.release_changes import MINIMUM_LEVEL
 from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.blockers import Blocker, Role, find_blockers
 from mockcontroller.upgrade.cluster import Member, Upgrade, format_names
@@ -148,6 +148,10 @@ class UpgradeReport:
             support = f"no level of {feature}" if found.supported == LACKS_IT else f"only {feature} {limits}"
             nodes = format_names("Broker" if found.cause is Cause.BROKER else "Controller", ids)
             text = f"{nodes} support{'s' * (len(ids) == 1)} {support}."
+        if first.role is Role.BROKER and found.supported == LACKS_IT and feature != METADATA_VERSION:
+            return Item(
+                f"{text} A broker registers it only at a controller of 3.9 or later: restart after the controllers."
+            )
         if first.role in (Role.STALE, Role.NO_VOTER):
             state = "Stale registration: not a voter, and not fetching. Decommission"
             if first.role is Role.NO_VOTER:
@@ -174,7 +178,7 @@ class UpgradeReport:
         if upgrade.image.features.is_migrating and not needs_migration(upgrade):
             yield "The ZooKeeper migration was never finalized. Kafka 4.x ignores that; ZooKeeper is out of date."
         if upgrade.raises(KRAFT_VERSION):
-            if not is_since(upgrade.final_release, KRAFT_VERSION_UPGRADE):
+            if not upgrade.converts_quorum:
                 yield (
                     f"Kafka {upgrade.final_release} accepts kraft.version=1, but the quorum stays static, so the plan "
                     "leaves it out. Keep controller.quorum.voters: without it the quorum elects no leader."
@@ -212,8 +216,7 @@ class UpgradeReport:
             yield f"The release of {nodes}: there is no registration (none exist below 3.7-IV0) and no response."
         if unread := [member.node_id for member in upgrade.outdated if member.node_id not in upgrade.properties]:
             yield f"The static configs of {format_names('node', sorted(unread))}: pass --server-properties."
-        converts = upgrade.raises(KRAFT_VERSION) and is_since(upgrade.final_release, KRAFT_VERSION_UPGRADE)
-        if converts and upgrade.context.is_connected is None and len(upgrade.context.voters) > 1:
+        if upgrade.converts_quorum and upgrade.context.is_connected is None and len(upgrade.context.voters) > 1:
             yield "Whether every voter is running, which raising kraft.version requires."
         yield from (omission.text for omission in self._whole.omissions)
 

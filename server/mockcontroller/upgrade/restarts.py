@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, is_since
-from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE, STATIC_VOTER_EDITS
+from kafkaproto.protocol.releases import METADATA_VERSION, is_since
+from mockcontroller.decisions.release_changes import FULL_BROKER_REGISTRATION, STATIC_VOTER_EDITS
 from mockcontroller.metadata.features import PRE_MIGRATION
 from mockcontroller.upgrade.cluster import Member, Upgrade, format_names
 from mockcontroller.upgrade.hazards import Hazard, needs_floor
@@ -46,27 +46,46 @@ def plan_snapshots(upgrade: Upgrade) -> Step:
 def plan_rolling_restart(upgrade: Upgrade, hazards: Sequence[Hazard]) -> Step | None:
     """Restart each node at most once, with all the changes that it needs."""
     outdated = {member.node_id for member in upgrade.outdated}
+    old_binaries = {member.node_id for member in upgrade.outdated if member.predates(upgrade.target_release)}
     leaving = {member.node_id for member in upgrade.members if not member.is_broker}
     leaving -= {member.node_id for member in upgrade.remaining if not member.is_broker}
+    static = [hazard for hazard in hazards if hazard.finding.static]
     restarts = []
     for node_id in _order(upgrade, upgrade.remaining):
-        own = (hazard for hazard in hazards if hazard.finding.static and hazard.finding.broker_id == node_id)
+        own = (hazard for hazard in static if hazard.finding.broker_id == node_id)
         properties = {name: value for hazard in own for name, value in hazard.fix.items()}
         if node_id in outdated and needs_floor(upgrade):
             properties[_SNAPSHOT_BYTES] = upgrade.properties.get(node_id, {}).get(_SNAPSHOT_BYTES)
         dropped = leaving.intersection(upgrade.listed_voters.get(node_id, upgrade.features.static_voters))
-        release = upgrade.target_release if node_id in outdated else None
+        release = upgrade.target_release if node_id in old_binaries else None
         restarts.append(Restart(node_id, release, properties, tuple(sorted(dropped))))
-    needed = {restart.node_id for restart in restarts if restart != Restart(restart.node_id)}
+    needed = outdated | {restart.node_id for restart in restarts if restart != Restart(restart.node_id)}
     down = [member for member in upgrade.remaining if member.running is False]
     if needed:
         needed |= {member.node_id for member in down}
-    elif upgrade.raises(KRAFT_VERSION) and is_since(upgrade.final_release, KRAFT_VERSION_UPGRADE):
+    elif upgrade.converts_quorum:
         needed = {member.node_id for member in down if member.is_voter}
     if not (restarts := [restart for restart in restarts if restart.node_id in needed]):
         return None
-    about = " ".join([_describe(restarts), *_cautions(upgrade, restarts)])
+    about = " ".join([_describe(restarts), *_cautions(upgrade, restarts), *_settling(upgrade)])
     return Step("", about, phase=Phase.RESTART, restarts=tuple(restarts))
+
+
+def plan_second_restart(upgrade: Upgrade, first: Step) -> Step | None:
+    """Restart the brokers again that ``first`` starts while an old controller may still be active."""
+    old = {
+        member.node_id for member in upgrade.remaining if member.is_voter and member.predates(FULL_BROKER_REGISTRATION)
+    }
+    brokers = {member.node_id for member in upgrade.remaining if member.is_broker}
+    last = max((index for index, restart in enumerate(first.restarts) if restart.node_id in old), default=0)
+    restarts = tuple(Restart(restart.node_id) for restart in first.restarts[:last] if restart.node_id in brokers)
+    if not restarts or not is_since(upgrade.target_release, FULL_BROKER_REGISTRATION):
+        return None
+    reason = (
+        f"A broker that started under a controller before {FULL_BROKER_REGISTRATION} must register its features again."
+    )
+    about = " ".join([reason, _describe(restarts), *_settling(upgrade)])
+    return Step("", about, phase=Phase.RESTART, restarts=restarts)
 
 
 def _order(upgrade: Upgrade, members: Iterable[Member]) -> list[int]:
@@ -93,7 +112,7 @@ def _describe(restarts: Sequence[Restart]) -> str:
         text += f": {next(iter(changes))}"
     else:
         text += "".join(f". On {format_names('node', ids, count)}: {edits}" for edits, ids in changes.items())
-    return f"{text}. After a restart, wait until the node has caught up and its partitions are in sync."
+    return f"{text}. Before stopping a node, wait until the others have caught up and are in sync."
 
 
 def _cautions(upgrade: Upgrade, restarts: Sequence[Restart]) -> Iterator[str]:
@@ -107,7 +126,10 @@ def _cautions(upgrade: Upgrade, restarts: Sequence[Restart]) -> Iterator[str]:
     restarts_voter = any(member.is_voter and member.running is not False for member in members)
     if restarts_voter and 2 * (voters - 1) <= len(upgrade.context.voters):
         yield "The quorum has no leader while a voter restarts."
-    if voters > 1 and upgrade.raises(KRAFT_VERSION) and is_since(upgrade.final_release, KRAFT_VERSION_UPGRADE):
-        yield "Finally, allow the voters 10 s to report to the leader."
     if any(restart.drop_voters for restart in restarts) and not is_since(upgrade.final_release, STATIC_VOTER_EDITS):
         yield f"Use Kafka {STATIC_VOTER_EDITS} or later: earlier releases do not start after the voters have changed."
+
+
+def _settling(upgrade: Upgrade) -> Iterator[str]:
+    if upgrade.converts_quorum and len(upgrade.context.voters) > 1:
+        yield "Finally, allow the voters 10 s to report to the leader."

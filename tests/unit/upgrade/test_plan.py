@@ -99,6 +99,12 @@ def test_thousands_of_topics_are_one_step(version, steps):
     assert len(list(result.lines())) < 50
 
 
+def test_a_broker_that_registered_at_an_old_controller_restarts_again():
+    old = registered_features("3.8")
+    records = controller(3001, old), broker(1, old), broker(2, old, fenced=False)
+    assert actions(report(*records, voters=(3000, 3001)))[:2] == [[1, 3001, 2], [1]]
+
+
 def test_static_hazards_are_fixed_with_the_restart_and_secrets_stay_hidden():
     values = {"num.replica.fetchers": "0", "delegation.token.master.key": "12345"}
     result = report(broker(1, OF_3_9, fenced=False), properties={1: values})
