@@ -60,6 +60,13 @@ def test_a_vendors_record_is_skipped_or_decoded(clusters, capsys, tmp_path):
     assert "VendorRecord was decoded" in note
 
 
+def test_a_rehearsal_skips_a_vendors_record_and_can_be_restarted(clusters, tmp_path, caplog):
+    for source in ({"from_": clusters / "vendor-record"}, {}):
+        with running(data_dir=tmp_path, **source) as mock:
+            assert mock.registrations.keys() == {3, 4, 5}
+    assert caplog.text.count("skipped 1 record") == 1
+
+
 @pytest.mark.parametrize(("release", "alter", "upgrade"), [("3.9", 0, 1), ("4.0", 1, 0), ("4.1", 1, 0), ("4.2", 0, 0)])
 def test_the_mock_handles_removed_configs_and_migrations_by_release(clusters, release, alter, upgrade):
     with running(from_=clusters / "unfinished-migration", release=release, behaviour="vanilla") as mock:

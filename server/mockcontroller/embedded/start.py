@@ -74,6 +74,7 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``data_dir`` DIR: keep the log in this directory, in Kafka's format
     * ``from_`` DIR: start with a copy of a cluster's metadata
     * ``from_controller`` HOST:PORT,...: start with a copy of a running cluster's metadata
+    * ``schemas`` DIR|JAR: a vendor's record definitions, for --from or --from-controller
     * ``metadata_log_segment_bytes`` N: maximum size of a log segment
     * ``metadata_log_max_record_bytes_between_snapshots`` N: bytes of log after which a snapshot is written
     * ``metadata_log_max_snapshot_interval_ms`` N: time after which a snapshot is written if the log has grown

@@ -48,7 +48,7 @@ USABLE = {
     for name, option in OPTIONS.items()
     if name not in _OF_EACH_CASE
     and option.scope is not Scope.PROCESS
-    and (option.scope is not Scope.STORAGE or name in ("from_", "from_controller"))
+    and (option.scope is not Scope.STORAGE or name in ("from_", "from_controller", "schemas"))
 }
 """The mock's options that make sense here: each case has clusters of its own, in memory, and faults of its own."""
 

@@ -207,4 +207,5 @@ def _storage_options(given: Mapping[str, Any]) -> StorageOptions:
             value("metadata_log_max_snapshot_interval_ms"),
             value("metadata_max_retention_bytes"),
         ),
+        Path(given["schemas"]) if "schemas" in given else None,
     )

@@ -270,6 +270,11 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             scope=D, otherwise="an empty log",
         ),
         Option(
+            "schemas", "DIR|JAR",
+            "a vendor's record definitions, for --from or --from-controller",
+            PATH, scope=D, otherwise="unknown records are counted and skipped",
+        ),
+        Option(
             "metadata_log_segment_bytes", "N",
             "maximum size of a log segment",
             NUMBER, scope=D, default=1024 * MIB, lowest=1024,
@@ -526,6 +531,8 @@ def check(said: Mapping[str, Any]) -> None:
         option = OPTIONS[name]
         if option.scope is Scope.NODE and "nodes" in said:
             raise OptionError(f"{option.flag}: with --nodes, set it for each node, as in 3000=4.2/patched")
+        if name == "schemas" and not {"from_", "from_controller"} & said.keys():
+            raise OptionError("--schemas needs --from or --from-controller")
         if option.scope is Scope.STORAGE and option.type is NUMBER and "data_dir" not in said:
             raise OptionError(f"{option.flag} requires --data-dir")
         misfit = option.type.misfit(value)

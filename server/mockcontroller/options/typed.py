@@ -72,6 +72,7 @@ class MockOptions(ServerOptions, NodeOptions, total=False):
     data_dir: str | PathLike[str]
     from_: str | PathLike[str]
     from_controller: str
+    schemas: str | PathLike[str]
     metadata_log_segment_bytes: int
     metadata_log_max_record_bytes_between_snapshots: int
     metadata_log_max_snapshot_interval_ms: int

@@ -49,7 +49,7 @@ class BatchReader:
             if control := batch.is_control:
                 records = tuple(self._control(batch, where))
             else:
-                # Nearly all batches are read in one call. If anything is new or wrong, the records are read one by one.
+                # Nearly all batches are read in one call. If anything is new or invalid, records are read one by one.
                 at_once = batch.metadata(self._programs, Record) if self._programs else None
                 records = tuple(self._metadata(batch, where)) if at_once is None else at_once
         except BatchError as error:
@@ -66,7 +66,7 @@ class BatchReader:
                 continue
             kind = known.get(value[:_PREFIX])
             if kind is not None:
-                # This is the fast way. If anything is wrong, `_first` decodes the record again and says what.
+                # This is the fast way. If anything is invalid, `_first` decodes the record again and says what.
                 try:
                     message, size = decode(kind[0], kind[1], value, _PREFIX)
                 except DecodeError:

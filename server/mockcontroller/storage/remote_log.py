@@ -85,9 +85,9 @@ def read_cluster(
     say: Callable[[str], object] = lambda _: None,
     unknown: UnknownRecords | None = None,
 ) -> LiveCluster:
-    """Read everything from the leader, which any of the ``bootstrap`` addresses tells.
+    """Read everything from the leader, which any of the ``bootstrap`` addresses reports.
 
-    These are controllers, or ``brokers``, which know the controllers. ``say`` is told why something is tried again.
+    These are controllers, or ``brokers``, which know the controllers. ``say`` gets the reason for each retry.
     This blocks, and must not be called in a trio run. Raises ``ClientError`` if the cluster can't be read, and
     ``LoadError`` if a record can't be replayed.
     """
@@ -104,7 +104,7 @@ def read_cluster(
 
 
 async def _controllers(brokers: str, options: dict[str, Any]) -> str:
-    """The addresses of the controllers, as a broker tells them."""
+    """The addresses of the controllers, as a broker reports them."""
     async with QuorumAdmin(bootstrap_servers=brokers, **options) as admin:
         try:
             quorum = await admin.describe_metadata_quorum()
@@ -121,7 +121,7 @@ async def _controllers(brokers: str, options: dict[str, Any]) -> str:
                     return ",".join(map(str, voters.values()))
     listeners = [",".join(map(str, addresses)) for addresses in quorum.listeners().values()]
     if not listeners:
-        reason = "it doesn't tell the addresses of the controllers; give one as a bootstrap controller"
+        reason = "it doesn't report the addresses of the controllers; give one as a bootstrap controller"
         raise NotReadyError(parse_addresses(brokers)[0], reason)
     for addresses in listeners[:-1]:
         if await _takes_client(addresses, options):

@@ -128,7 +128,7 @@ class Replay:
         """
         path, image = self._snapshot_path, self._image
         if self._snapshot_ended or found.base_offset != image.end_offset:
-            reason = "a batch behind the footer" if self._snapshot_ended else f"offset {image.end_offset} is missing"
+            reason = "a batch after the footer" if self._snapshot_ended else f"offset {image.end_offset} is missing"
             raise LoadError(path, f"at byte {position}: {reason}")
         batch = self._reader.read(found, path)
         kinds = [record.message.NAME for record in batch.records] if batch.control else []

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from kafkaproto.constants import METADATA_PARTITION, METADATA_TOPIC_ID
+from kafkaproto.errors import SchemaError
 from kafkaproto.records.files import make_directory, sync_directory
 from kafkaproto.records.state_files import (
     META_PROPERTIES_FILE,
@@ -51,6 +52,7 @@ from mockcontroller.storage.recovery import align, cut_command, remove_leftovers
 from mockcontroller.storage.replay import LoadResult, Progress
 from mockcontroller.storage.snapshot_generator import SnapshotLimits
 from mockcontroller.storage.store import Store
+from mockcontroller.storage.unknown_records import UnknownRecords
 
 logger = logging.getLogger("mockcontroller.storage")
 
@@ -66,6 +68,7 @@ class StorageOptions:
     controllers: str | None = None
     segment_bytes: int = default_of("metadata_log_segment_bytes")
     snapshots: SnapshotLimits = field(default_factory=SnapshotLimits)
+    schemas: Path | None = None
 
 
 def open_store(
@@ -110,6 +113,7 @@ class _Opening:
         self._random = source
         self._report = report
         self._lock: DirectoryLock | None = None
+        self._unknown: UnknownRecords | None = None
         self._codec = SchemaSet.bundled(*(("static-configs",) if given.get("static_configs") else ()))
 
     def give_up(self) -> None:
@@ -124,7 +128,13 @@ class _Opening:
             # Voters may be given, since the log doesn't have those of a static quorum.
             if option in self._given and option != "voters":
                 raise self._given_by_copy(option)
+        try:
+            self._unknown = UnknownRecords(SchemaSet.from_path(path) if (path := self._options.schemas) else None)
+        except SchemaError as error:
+            raise OptionError(f"--schemas: {error}") from None
         source, loaded = self._copied_cluster() if self._options.source is None else self._copied_directory()
+        for line in self._unknown.lines():
+            logger.warning("%s", line)
         if loaded.end_offset == 0:
             raise DirectoryError(source.root, "was formatted, but no node has run on it: its log is empty")
         if loaded.image.in_transaction:
@@ -177,7 +187,9 @@ class _Opening:
         assert self._options.controllers is not None
         if self._options.data_dir is not None:
             self._lock = lock_data_directory(self._options.data_dir, copying=True)
-        live = read_cluster(self._options.controllers, codec=self._codec, report=self._report, say=logger.warning)
+        live = read_cluster(
+            self._options.controllers, codec=self._codec, report=self._report, say=logger.warning, unknown=self._unknown
+        )
         return live.directory, live.loaded
 
     def _take_target(self, source: MetadataDirectory, target: Path) -> None:
@@ -287,7 +299,7 @@ class _Opening:
     def _load(self, directory: MetadataDirectory) -> LoadResult:
         """Load the directory. If its log is damaged, the error explains how to continue without the rest."""
         try:
-            return load(directory, codec=self._codec, report=self._report)
+            return load(directory, codec=self._codec, report=self._report, unknown=self._unknown)
         except DamagedLogError as error:
             if self._options.source is None:
                 way_on = f"keep a copy of the directory, and run: {cut_command(error)}"

@@ -133,8 +133,11 @@ NO_OP = bytes.fromhex("01140000")
 @pytest.mark.parametrize(
     ("value", "reason"),
     [
-        ("013200", "no metadata record has the key 50, which a release after 4.4 must have written"),
-        ("011b0500", "RegisterControllerRecord has the versions 0, not 5, which a release after 4.4 must have written"),
+        ("013200", "no metadata record has the key 50, which a vendor or a release after 4.4 must have written"),
+        (
+            "011b0500",
+            "RegisterControllerRecord has the versions 0, not 5, which a vendor or a release after 4.4 must have written",
+        ),
         ("021400", "frame version 2"),
         ("0114", "the data ends inside a varint"),
         ("", "the data ends inside a varint"),
@@ -151,7 +154,9 @@ def test_a_record_that_can_not_be_read_is_named(tmp_path: Path, value: str, reas
 
 
 def test_a_control_record_of_a_later_release(tmp_path: Path) -> None:
-    with pytest.raises(LoadError, match=r"at offset 9: a control record of type 9, which a release after 4\.4 must"):
+    with pytest.raises(
+        LoadError, match=r"at offset 9: a control record of type 9, which a vendor or a release after 4\.4 must"
+    ):
         loaded(broken(tmp_path, b"\0\0", control=True, key=b"\0\0\0\x09"))
 
 

@@ -136,7 +136,7 @@ def test_a_broker_names_the_controllers() -> None:
         broker = ScriptedNode(apis={**BROKER_APIS, 55: (0, 2)}, handlers={55: list(answers)})
         with tcp_nodes(broker) as [address]:
             assert read_cluster(str(address), brokers=True).directory.meta == MetaProperties(mock.cluster_id, 3000)
-            with pytest.raises(NotReadyError, match="doesn't tell the addresses of the controllers"):
+            with pytest.raises(NotReadyError, match="doesn't report the addresses of the controllers"):
                 read_cluster(str(address), brokers=True)
             with pytest.raises(AdminError, match="the right DESCRIBE on the cluster"):
                 read_cluster(str(address), brokers=True)
@@ -174,7 +174,7 @@ def test_a_cluster_that_doesnt_tell_its_id() -> None:
 
 def test_what_is_told_of_a_cluster_that_cant_be_read() -> None:
     with running(authorizer="standard") as mock:
-        with pytest.raises(AdminError, match="the right CLUSTER_ACTION on the cluster"):
+        with pytest.raises(AdminError, match="the permission CLUSTER_ACTION on the cluster"):
             read_cluster(mock.bootstrap)
         with pytest.raises(UnsupportedByServerError, match="it is a controller"):
             read_cluster(mock.bootstrap, brokers=True)
