@@ -129,7 +129,7 @@ class ReleaseFacts(NamedTuple):
 
 
 def load_facts(path: Path) -> ReleaseFacts:
-    """Read the facts of one release. Raises ``SchemaError`` if the file is wrong."""
+    """Read the facts of one release. Raises ``SchemaError`` if the file is invalid."""
     try:
         raw: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
         facts = _facts(raw)

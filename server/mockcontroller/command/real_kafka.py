@@ -34,7 +34,7 @@ _LEFT_OUT = re.compile(
 """What is not taken from a file of a real node, besides what is replaced: what loads classes.
 
 They may be missing here, or work on what belongs to the real cluster, as those of a remote storage do.  An authorizer
-would refuse everything to the clients here, since the listener knows no users.
+would deny everything to the clients here, since the listener knows no users.
 """
 
 _DESCRIPTION = """\
@@ -48,7 +48,7 @@ A node joins the quorum of that controller, mock or real, and listens on 127.0.0
 unfenced, or a controller registered, one line of JSON is printed on stdout, and nothing else ever is:
   {"event": "ready", "role": "broker", "node_id": 1, "bootstrap_server": "127.0.0.1:40123", "log": "..."}
 It ends on SIGTERM or SIGINT. Exit codes: 0 ended by a signal; 1 it could not start, or ended by itself;
-2 wrong options.
+2 invalid options.
 """
 
 
@@ -57,24 +57,24 @@ def build_parser() -> argparse.ArgumentParser:
     parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
     parser.add_argument("version", metavar="VERSION", help="a release of Kafka, from 3.7.0 on")
     parser.add_argument("role", metavar="broker|controller|TOOL",
-                        help="what to run; everything behind the name of a tool is for the tool")  # fmt: skip
+                        help="what to run; everything after the name of a tool is for the tool")  # fmt: skip
     parser.add_argument("--bootstrap-controller", "-C", metavar="HOST:PORT,...", help="controllers to join")
     parser.add_argument("--node-id", metavar="ID", type=int, default=None,
                         help="default: that of --data-dir or --config, else 1 for a broker and 3001 for a "
                         "controller")  # fmt: skip
     parser.add_argument("--port", metavar="PORT", type=int, default=0, help="port to listen on; default: any free one")
     parser.add_argument("--data-dir", metavar="DIR", type=Path, action="append", default=[],
-                        help="keep the data there, and go on with what is there, such as a copy of a broker's folder; "
-                        "once for each folder of a broker that has several; default: a new one, which is removed at "
+                        help="keep the data there and reuse it, such as a copy of a broker's directory; "
+                        "once for each directory of a broker that has several; default: a new one, removed at "
                         "the end")  # fmt: skip
     parser.add_argument("--config", metavar="FILE", type=Path,
                         help="a server.properties; its roles, listeners, quorum and log.dirs are replaced, the "
-                        "folders that it names are never opened, and classes that it names are not loaded")  # fmt: skip
+                        "directories that it names are never opened, and its classes are not loaded")  # fmt: skip
     return parser
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run the command, and return its exit code. Raises SystemExit for --help and wrong options."""
+    """Run the command, and return its exit code. Raises SystemExit for --help and invalid options."""
     from kafkaproto.tools.runner import print_error
     from mockcontroller.real_kafka.process import NodeFailedError
     from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable, main_class
@@ -106,7 +106,7 @@ def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> Joini
 
     parse_version(options.version)
     if options.role not in NODES:
-        parser.error(f"{options.role}: the name of a tool comes right behind the version, and its options after that")
+        parser.error(f"{options.role}: the name of a tool comes right after the version, and its options after that")
     if options.bootstrap_controller is None:
         parser.error("--bootstrap-controller must be given: the controllers that --config names are not used")
     found = {} if options.config is None else read_properties(options.config)

@@ -1,4 +1,4 @@
-"""One process of a real Kafka node, on 127.0.0.1: formatting, starting, waiting until it is of use, ending."""
+"""One process of a real Kafka node, on 127.0.0.1: formatting, starting, waiting until it is ready, stopping."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def wait_until(condition: Callable[[], bool], what: str) -> None:
 
 
 def free_port() -> int:
-    """A port of 127.0.0.1 that nobody listens on now. It may be taken a moment later."""
+    """A port of 127.0.0.1 that is free now. It may be taken a moment later."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port: int = probe.getsockname()[1]
@@ -86,7 +86,7 @@ class RealNode:
         self._process: subprocess.Popen[bytes] | None = None
         self._launched = 0.0
         self.ready_after_s = 0.0
-        """How long the last start took, from the process to the moment at which the node was of use."""
+        """How long the last start took, from the process to the moment at which the node was ready."""
 
     @property
     def bootstrap(self) -> str:
@@ -127,7 +127,7 @@ class RealNode:
         raise NotImplementedError
 
     def start(self) -> Self:
-        """Format, start, and wait until the node is of use.
+        """Format, start, and wait until the node is ready.
 
         NodeFailedError if the process ends, or isn't ready after READY_TIMEOUT_S.
         """
@@ -156,20 +156,22 @@ class RealNode:
         config.write_text("".join(f"{join_key_value(key, value)}\n" for key, value in self.properties().items()))
 
     def format(self) -> None:
-        """`configure`, and begin with a new data folder."""
+        """`configure`, and begin with a new data directory."""
         self.configure()
         shutil.rmtree(self.data_folder, ignore_errors=True)
         self.format_data()
 
     def format_data(self) -> None:
-        """Let the real storage tool format the data folder."""
+        """Let the real storage tool format the data directory."""
         config = str(self.folder / "server.properties")
-        done = self.tools.storage("format", "--cluster-id", self.cluster_id, "--config", config, *self.format_options())
+        done = self.tools.storage(
+            "format", f"--cluster-id={self.cluster_id}", "--config", config, *self.format_options()
+        )
         if done.returncode:
             raise NodeFailedError(f"kafka-storage format ended with {done.returncode}:\n{done.stdout}{done.stderr}")
 
     def launch(self) -> None:
-        """Start the process on the formatted folder, and return at once."""
+        """Start the process on the formatted directory, and return at once."""
         command = self.tools.command(
             main_class("kafka-server-start", self.version), str(self.folder / "server.properties"),
             heap_mb=self.heap_mb, log_level="info", log_times=True,
@@ -183,7 +185,7 @@ class RealNode:
 
     def wait_until_ready(self) -> None:
         deadline = time.monotonic() + READY_TIMEOUT_S
-        state = "no answer yet"
+        state = "no response yet"
         while time.monotonic() < deadline:
             if not self.alive:
                 self._forget()
@@ -200,7 +202,7 @@ class RealNode:
         raise NodeFailedError(f"{self} wasn't ready after {READY_TIMEOUT_S:.0f} s ({state}):\n{self.log_tail(60)}")
 
     def readiness(self) -> str:
-        """Why the node is of no use yet; empty when it is. ``OSError`` and ``EOFError`` count as a reason too."""
+        """Why the node is not ready yet; empty when it is. ``OSError`` and ``EOFError`` count as a reason too."""
         raise NotImplementedError
 
     def terminate(self) -> None:
@@ -215,7 +217,7 @@ class RealNode:
             self._process.wait()
 
     def stop(self, timeout: float = STOP_TIMEOUT_S) -> None:
-        """End the process: SIGTERM, and SIGKILL after `timeout` seconds. Its folder stays."""
+        """End the process: SIGTERM, and SIGKILL after `timeout` seconds. Its directory stays."""
         self.terminate()
         if self._process is not None:
             with contextlib.suppress(subprocess.TimeoutExpired):
@@ -223,14 +225,14 @@ class RealNode:
         self.kill()
 
     def kill(self) -> None:
-        """End the process at once, as a crash would. Its folder stays."""
+        """End the process at once, as a crash would. Its directory stays."""
         if self._process is not None:
             self._process.kill()
             self._process.wait()
             self._forget()
 
     def restart(self) -> None:
-        """Start again on the same folder and port, after `stop` or `kill`, and wait until ready."""
+        """Start again on the same directory and port, after `stop` or `kill`, and wait until ready."""
         assert not self.alive, "stop it first"
         self.launch()
         self.wait_until_ready()
@@ -248,11 +250,11 @@ class RealNode:
         if kind is None:
             self.end()
         else:
-            # After a failure the log is worth more than the room on the disk.
+            # After a failure the log is worth more than the disk space.
             self.stop()
 
     def end(self, timeout: float | None = None) -> None:
-        """`stop`, and remove the folder unless it was given."""
+        """`stop`, and remove the directory unless it was given."""
         self.stop(STOP_TIMEOUT_S if timeout is None else timeout)
         if self._own_folder:
             shutil.rmtree(self.folder, ignore_errors=True)

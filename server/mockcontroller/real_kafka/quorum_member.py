@@ -3,7 +3,7 @@
     with JoiningNode("4.4.0", "broker", find_quorum("127.0.0.1:9093")) as broker:
         broker.bootstrap
 
-Only the address of a controller has to be known.  It tells how nodes find the quorum: those of a static one need the
+Only the address of a controller has to be known.  It reports how nodes find the quorum: those of a static one need the
 list of its voters.  All calls block, so trio code makes them in a worker thread.
 """
 
@@ -56,7 +56,7 @@ OF_ONE_BROKER: Mapping[str, str] = {
     "share.coordinator.state.topic.min.isr": "1",
     "group.initial.rebalance.delay.ms": "0",
 }
-"""So that one broker is enough, and nobody waits for more members of a group."""
+"""So that one broker is enough, and a group does not wait for more members."""
 
 _REPLACED = re.compile(
     r"process\.roles|node\.id|broker\.id|.*listeners?(\..*)?|security\.inter\.broker\.protocol|controller\.quorum\.(voters|"
@@ -85,7 +85,7 @@ class Quorum(NamedTuple):
 def find_quorum(bootstrap_controller: str) -> Quorum:
     """Ask a controller at ``HOST:PORT``, or one of several with commas between.
 
-    Raises ``NodeFailedError`` if none answers, if nobody leads, or if it may not be asked.
+    Raises ``NodeFailedError`` if none responds, if there is no leader, or if it may not be asked.
     """
     addresses = [Address.parse(entry) for entry in bootstrap_controller.split(",")]
     for at, address in enumerate(addresses):
@@ -93,7 +93,7 @@ def find_quorum(bootstrap_controller: str) -> Quorum:
             return _quorum_at(address, bootstrap_controller)
         except (OSError, EOFError) as error:
             if at == len(addresses) - 1:
-                raise NodeFailedError(f"{address} doesn't answer: {error}") from None
+                raise NodeFailedError(f"{address} does not respond: {error}") from None
     raise AssertionError("unreachable")
 
 
@@ -129,7 +129,7 @@ def _quorum_at(address: Address, bootstrap: str) -> Quorum:
 
 
 def send_request(address: Address, request: Message, version: int, answer: type[M]) -> M:
-    """Send one request on a connection of its own. Raises ``OSError`` or ``EOFError`` if no answer comes."""
+    """Send one request on a connection of its own. Raises ``OSError`` or ``EOFError`` if no response comes."""
     key = request.schema().api_key
     assert key is not None
     with socket.create_connection((address.host, address.port), timeout=ANSWER_TIMEOUT_S) as connection:
@@ -153,7 +153,7 @@ def join_mock(
 ) -> JoiningNode:
     """A node that is not started yet. The names of properties have ``_`` for ``.``, and values are texts or numbers.
 
-    A broker sends heartbeats often enough for the mock's time-out of sessions.
+    A broker sends heartbeats often enough for the mock's session timeout.
     """
     properties = {name.replace("_", "."): _text(value) for name, value in server_properties.items()}
     if role == "broker":
@@ -171,12 +171,12 @@ class JoiningNode(RealNode):
     """A broker that is ready once it is unfenced, or a controller that is ready once it is registered.
 
     ``properties`` are further lines of server.properties. Those that would say who the node is, where it listens and
-    whom it joins have no effect, and neither do folders that they name. With ``data_dirs`` the node goes on with what
+    whom it joins have no effect, and neither do directories that they name. With ``data_dirs`` the node reuses what
     is there, and leaves it at its end.
 
-    The metadata that the node fetches have a folder of their own.  Those in ``data_dirs`` may have come with a copy.  A
+    The fetched metadata has its own directory. What is in ``data_dirs`` may have come with a copy.  A
     node that started on them would join the controllers that they name (§8), and take the real one's place there.  So a
-    broker fetches them anew whenever it is made, and a controller goes on with its own.
+    broker fetches them again whenever it is made, and a controller goes on with its own.
     """
 
     def __init__(
@@ -231,7 +231,7 @@ class JoiningNode(RealNode):
             if (folder / METADATA_PARTITION).exists():
                 raise NodeFailedError(
                     f"{folder / METADATA_PARTITION} names the controllers of the cluster that it comes from, and the "
-                    f"{self.role} would join them. If this is a copy, remove that folder from it"
+                    f"{self.role} would join them. If this is a copy, remove that directory from it"
                 )
         if self.role == "controller":
             if not (self._metadata_folder / META_PROPERTIES_FILE).exists():
@@ -246,10 +246,10 @@ class JoiningNode(RealNode):
     def readiness(self) -> str:
         own = Address(self.host, self.port)
         if self.role == "controller":
-            # Until it has read the log, it would answer DescribeCluster with an error, and log that as its own.
+            # Until it has read the log, it would respond to DescribeCluster with an error, and log that as its own.
             send_request(own, ApiVersionsRequest(), 0, ApiVersionsResponse)
         at, endpoint_type = (own, 1) if self.role == "broker" else (self.quorum.active, 2)
         answer = send_request(at, DescribeClusterRequest(endpoint_type=endpoint_type), 1, DescribeClusterResponse)
         if answer.error_code:
-            return f"DescribeCluster answers {_name(answer.error_code)}"
+            return f"DescribeCluster returns {_name(answer.error_code)}"
         return "" if self.node_id in [broker.broker_id for broker in answer.brokers] else "it is not listed yet"

@@ -4,7 +4,7 @@
     done = tools.cluster("cluster-id", "--bootstrap-controller", "127.0.0.1:9093")
     done.returncode, done.stdout, done.stderr
 
-The jars of a release are downloaded once per cache folder, even if several processes ask at the same time. After that
+The jars of a release are fetched once per cache directory, even if several processes ask at the same time. After that
 neither Maven nor a network is needed. If the machine lacks something, `KafkaUnavailable` is raised.
 
 No node is started here, and the caller judges what a tool prints and its exit code. Calls block, so trio code makes
@@ -153,9 +153,9 @@ def main_class(tool: str, version: str) -> str:
 
 
 def default_cache(env: Mapping[str, str] | None = None) -> Path:
-    """The folder that holds one `kafka-<version>` folder per release fetched.
+    """The directory that holds one `kafka-<version>` directory per release fetched.
 
-    `$KAFKAPROTO_CACHE`, else `kafkaproto` in the user's XDG cache folder.
+    `$KAFKAPROTO_CACHE`, else `kafkaproto` in the user's XDG cache directory.
     """
     env = os.environ if env is None else env
     own = env.get("KAFKAPROTO_CACHE")
@@ -217,7 +217,7 @@ def java_environment(extra: Mapping[str, str] | None = None) -> dict[str, str]:
 
 @dataclass(frozen=True, slots=True)
 class KafkaDistribution:
-    """The jars of one Kafka release with all that they need at run time, in one folder."""
+    """The jars of one Kafka release with all that they need at run time, in one directory."""
 
     version: str
     folder: Path
@@ -257,7 +257,7 @@ class KafkaDistribution:
         main = ("kafka_2.13", "kafka-tools", "kafka-clients")
         if not all((lib / f"{name}-{version}.jar").is_file() for name in main):
             return None
-        # Sorted: the order of a folder differs between file systems, and with it which class would win.
+        # Sorted: the order of a directory differs between file systems, and with it which class would win.
         # Kafka 3.x depends on a second logging binding, which would take precedence and print nothing.
         jars = sorted(jar for jar in lib.glob("*.jar") if not jar.name.startswith("slf4j-reload4j"))
         return cls(version, folder, tuple(jars))
@@ -278,7 +278,7 @@ def _locked(path: Path) -> Iterator[None]:
 
 
 def _fetch_by_maven(version: str, target: Path) -> None:
-    """Build `target` in a temporary folder beside it, then rename it into place."""
+    """Build `target` in a temporary directory beside it, then rename it into place."""
     maven = shutil.which("mvn")
     if maven is None:
         raise KafkaUnavailable("mvn", f"not on the PATH; it is needed once, to fetch Kafka {version}")
@@ -289,14 +289,14 @@ def _fetch_by_maven(version: str, target: Path) -> None:
         output = f"-DoutputDirectory={lib}"
         _maven(maven, version, work, "copy-dependencies", "-DincludeScope=runtime", output)
         # Kafka's jars bring the logging interface, but nothing that writes. The simple binding starts fastest; it has
-        # to be of the interface's own version, which only the resolved jars tell.
+        # to be of the interface's own version, which only the resolved jars reveal.
         interface = next(iter(lib.glob("slf4j-api-*.jar")), None)
         if interface is None:
             raise KafkaUnavailable(f"kafka {version}", "its dependencies hold no slf4j-api")
         binding = f"org.slf4j:slf4j-simple:{interface.stem.removeprefix('slf4j-api-')}"
         _maven(maven, version, work, "copy", f"-Dartifact={binding}", output)
         if target.exists():
-            # The folder lacks the main jars, so fetch() didn't make it like this. An interrupted removal has left it.
+            # The directory lacks the main jars, so an interrupted removal has left it.
             shutil.rmtree(target)
         lib.parent.rename(target)
 

@@ -212,6 +212,12 @@ def test_n6_interrupted_while_it_tries_again() -> None:
             assert (tool.wait(), tool.stderr.read()) == (130, "")
 
 
+@pytest.mark.parametrize(("options", "code"), [({}, 0), ({"guards": "live"}, 1)])
+def test_stock_kafka_after_4_4_does_not_unregister_a_voter(options, code):
+    with running(behaviour="vanilla", voters="3000,3001", register="3001=4.4", **options) as mock:
+        assert kafka_cluster.main(["unregister-controller", "-C", mock.bootstrap, "--id", "3001"]) == code
+
+
 def test_users_text_stays_text(tmp_path, capsys):
     name = "listener.name.a$(echo  hi);b.max.connections"
     root = directory(tmp_path, config(4, "", name, "[link](x) ![i](y.png) &amp; http://z\n# title"))

@@ -96,7 +96,7 @@ def test_the_metadata_of_a_copy_are_not_used(tmp_path: Path) -> None:
         assert node.properties()["log.dirs"] == f"{copies[0]},{copies[1]}"
         assert Path(node.properties()["metadata.log.dir"]) not in copies
         (copies[1] / "__cluster_metadata-0").mkdir()
-        with pytest.raises(NodeFailedError, match="If this is a copy, remove that folder from it"):
+        with pytest.raises(NodeFailedError, match="If this is a copy, remove that directory from it"):
             node.format()
         node.end()
 
@@ -131,7 +131,7 @@ def test_the_node_of_a_copy_is_known_by_its_folder(tmp_path: Path, monkeypatch: 
     [
         ("4.4.0 broker", "--bootstrap-controller must be given"),
         ("4.4.0 kafka-nothing", "unknown Kafka tool: 'kafka-nothing'"),
-        ("--port 1 4.4.0 kafka-cluster", "kafka-cluster: the name of a tool comes right behind the version"),
+        ("--port 1 4.4.0 kafka-cluster", "kafka-cluster: the name of a tool comes right after the version"),
         ("four broker -C 127.0.0.1:1", "not a Kafka version: 'four'"),
     ],
 )
@@ -146,7 +146,7 @@ def test_wrong_options(words: str, told: str, capsys: pytest.CaptureFixture[str]
 def test_a_controller_that_is_not_there(capsys: pytest.CaptureFixture[str]) -> None:
     address = f"127.0.0.1:{free_port()}"
     assert command.main(["4.4.0", "broker", "-C", address]) == 1
-    assert f"{address} doesn't answer: " in capsys.readouterr().err
+    assert f"{address} does not respond: " in capsys.readouterr().err
 
 
 @pytest.fixture

@@ -1,6 +1,6 @@
-"""The record that takes a controller's registration out of feature decisions (D2, D7, D12).
+"""The record that takes a controller's registration out of feature decisions.
 
-It deletes the registration, or writes it anew with the marker.
+It deletes the registration, or writes it again with the marker.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ def build_removal_record(
 def mark_decommissioned(
     registration: ControllerRegistration, encoding: str, facts: ReleaseFacts
 ) -> ControllerRegistration:
-    """The registration as a node of that release marks it (D12). Only its features change.
+    """The registration as a node of that release marks it. Only its features change.
 
     Real features stay in their order, and the marker comes last. With ``A+G``, every feature that the writing release
     has gets a permissive range, and those that are missing are added before the marker. Then unpatched nodes find
-    nothing that stands against an upgrade.
+    nothing that blocks an upgrade.
 
     No name is written twice. If the registration repeats a name, the last range counts, as on real nodes, which keep
     features in a map.

@@ -1,4 +1,4 @@
-"""What the apis between nodes of a quorum have in common: whom they refuse, and how they name who leads."""
+"""What the APIs between nodes of a quorum have in common: their checks, and how they name the leader."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ LAST_EPOCH_FROM_ELSEWHERE = 2**31 - 2**20
 
 
 class NodeEndpoint(Protocol):
-    """Each answer has a class of its own for this."""
+    """Each response has a class of its own for this."""
 
     def __init__(self, *, node_id: int, host: str, port: int) -> None: ...
 
 
 class Partition(Protocol):
-    """So is what each answer says of the log."""
+    """So is what each response says of the log."""
 
     leader_id: int
     leader_epoch: int
@@ -35,9 +35,9 @@ E = TypeVar("E", bound=NodeEndpoint)
 def respond_as_voter(
     node: NodeState, context: RequestContext, response_type: type[Message], decide: Callable[[Any], Partition]
 ) -> ControllerResult:
-    """Answer Vote, BeginQuorumEpoch or EndQuorumEpoch, whose messages are alike.
+    """Handle Vote, BeginQuorumEpoch or EndQuorumEpoch, whose messages are alike.
 
-    ``decide`` gets what the request says of the log, and returns what the answer does. Who leads after that is added.
+    ``decide`` gets what the request says of the log, and returns what the response does. The leader is added.
     """
     request: Any = context.request.body
     response: Any = response_type()
@@ -87,6 +87,6 @@ def check_leader(node: NodeState, epoch: int) -> ErrorCode | None:
 
 
 def leader_endpoints(node: NodeState, kind: type[E]) -> list[E]:
-    """Where the leader is: one entry, or none if nobody knows."""
+    """Where the leader is: one entry, or none if it is unknown."""
     address = node.leader_address
     return [] if address is None else [kind(node_id=node.leader_id, host=address[0], port=address[1])]

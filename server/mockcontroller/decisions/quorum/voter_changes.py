@@ -52,7 +52,7 @@ def check_no_pending_change(node: NodeState) -> Refusal | None:
     The same if the leader has not committed the start of its epoch.
     """
     if node.voter_change_epoch == node.epoch:
-        return ErrorCode.REQUEST_TIMED_OUT, "an earlier change of the voters waits for the new voter to answer"
+        return ErrorCode.REQUEST_TIMED_OUT, "an earlier change of the voters waits for the new voter to respond"
     if not node.is_active:
         return ErrorCode.REQUEST_TIMED_OUT, "the leader has not committed the start of its epoch yet"
     return None
@@ -86,7 +86,7 @@ def report_no_majority(node: NodeState, voters: Sequence[Voter]) -> Refusal | No
 
 
 def find_first_error(*refusals: Refusal | None) -> Refusal | None:
-    """The first refusal, in the order of the checks. All checks were made, since they are cheap."""
+    """The first error, in the order of the checks. All checks were made, since they are cheap."""
     return next((refusal for refusal in refusals if refusal is not None), None)
 
 
