@@ -32,19 +32,24 @@ class Stream:
     """The position of the first byte, if the SYN was captured."""
     repeated: int = 0
     """The number of retransmitted packets."""
-    last: int | None = None
+    _last: int | None = None
     """The position of the latest segment."""
     is_finished: bool = False
     _taken: int | None = None
     _time: float = 0.0
 
+    @property
+    def is_used(self) -> bool:
+        """Whether anything followed the handshake."""
+        return self._last is not None
+
     def add(self, segment: Segment) -> None:
         if segment.flags & SYN:
             self.begin = segment.sequence + 1
         elif segment.size or segment.flags & FIN:  # a FIN shows where the last bytes ended
-            last = self.last or self.begin or segment.sequence
-            self.last = last + (segment.sequence - last + 2**31) % 2**32 - 2**31
-            self.parts.append((self.last, segment))
+            last = self._last or self.begin or segment.sequence
+            self._last = last + (segment.sequence - last + 2**31) % 2**32 - 2**31
+            self.parts.append((self._last, segment))
 
     def pieces(self) -> Iterator[Piece]:
         """The remaining bytes in order, without taking them."""
@@ -103,7 +108,7 @@ class ConnectionTable:
         entry, new = self._by_direction.get((source, target)), None
         if entry is not None and flags & (SYN | ACK) == SYN and entry[1].begin != sequence + 1:
             # The addresses are reused for another connection.
-            entry[0].is_closed |= any(stream.last is not None for stream in entry[0].streams.values())
+            entry[0].is_closed |= any(stream.is_used for stream in entry[0].streams.values())
             entry = None if entry[0].is_closed else entry
         if entry is None:
             new = Connection({source: Stream(), target: Stream()}, None, packet, time)
