@@ -47,7 +47,7 @@ _TYPED_FAULTS_HEAD = '''"""The types of the fault parameters, written by ``make 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TypedDict
+from typing import Any, TypedDict
 
 from mockcontroller.exchange.received import ReceivedRequest
 
@@ -74,7 +74,7 @@ and the pytest fixtures. In Python, `listen` defaults to a free port on 127.0.0.
 
 
 _WORDS_BEGIN = """\
-| word | without it | what it does |
+| parameter | default | description |
 | --- | --- | --- |
 """
 

@@ -117,7 +117,7 @@ MODULES = {
     "mockcontroller.self_registration": "mockcontroller.controller.self_registration",
     "mockcontroller.server": "mockcontroller.listener.server",
     "mockcontroller.sockets": "mockcontroller.listener.sockets",
-    "mockcontroller.state.gate": "mockcontroller.state.api_versions",
+    "mockcontroller.state.gate": "mockcontroller.options.api_versions",
     "mockcontroller.storage.committing": "mockcontroller.storage.disk_committer",
     "mockcontroller.storage.live": "mockcontroller.storage.remote_log",
     "mockcontroller.storage.loading": "mockcontroller.storage.loader",
@@ -316,7 +316,7 @@ NAMES = {
         "Later": "mockcontroller.decisions.results:DeferredResult",
         "Outcome": "mockcontroller.decisions.results:ControllerResult",
         "RequestContext": "mockcontroller.exchange.requests:RequestContext",
-        "gate_of": "mockcontroller.state.api_versions:list_api_versions",
+        "gate_of": "mockcontroller.options.api_versions:list_api_versions",
     },
     "mockcontroller.handlers.unregister_controller": {
         "marked": "mockcontroller.decisions.quorum.decommission:mark_decommissioned"
@@ -414,7 +414,7 @@ NAMES = {
         "LoginFailedError": "AuthenticationFailedError",
         "NotLoggedInError": "NotAuthenticatedError",
     },
-    "mockcontroller.state.api_versions": {"gate_of": "list_api_versions"},
+    "mockcontroller.options.api_versions": {"gate_of": "list_api_versions"},
     "mockcontroller.state.node": {"Dialer": "ApiVersionsProbe", "Asker": "RequestSender"},
     "mockcontroller.state.raft": {"Heard": "LeaderAndEpoch"},
     "mockcontroller.storage.data_directory": {"take": "lock_data_directory"},

@@ -61,7 +61,8 @@ def _serves(broker: BrokerRegistration) -> bool:
 def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Iterator[Message]:
     """The next records needed to make that node an unfenced broker with these endpoints."""
     before = node.pending.brokers.get(broker_id)
-    if before is None or before.is_copied or (node.is_own(before) and before.endpoints != endpoints):
+    location = endpoints, node.raft.racks.get(broker_id)
+    if before is None or before.is_copied or (node.is_own(before) and (before.endpoints, before.rack) != location):
         if before is not None:
             yield from handle_broker_fenced(node, broker_id)
         yield _registration(node, broker_id, endpoints).record(node.pending.features.metadata_version or 0)
@@ -83,6 +84,7 @@ def _registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ..
         incarnation_id,
         endpoints,
         tuple(FeatureRange(name, low, high) for name, (low, high) in node.facts.feature_ranges().items()),
+        rack=node.raft.racks.get(broker_id),
         log_dirs=(incarnation_id,),
     )
 

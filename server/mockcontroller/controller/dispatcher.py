@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from copy import copy
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -68,7 +69,7 @@ class RequestDispatcher:
 
         If the caller already has a ``promise``, that one is used.
         """
-        state = self._state
+        state = self._state if context.stale_image is None else self._build_state(context)
         try:
             key, kind = context.request.header.request_api_key, context.client.kind
             handler = HANDLERS[kind].get(key) or handler_of(key, kind) or unserved(key)
@@ -91,6 +92,14 @@ class RequestDispatcher:
             return self._complete(result, context, promise, needs_leader)
         except Exception as error:
             return self._crashed(context, error)
+
+    def _build_state(self, context: RequestContext) -> NodeState:
+        """The node as this request sees it."""
+        if context.stale_image is None:
+            return self._state
+        state = copy(self._state)
+        state.committed = context.stale_image
+        return state
 
     def _complete(
         self, result: HandlerResult, context: RequestContext, promise: Promise[Reply] | None, needs_leader: bool
@@ -179,7 +188,9 @@ class RequestDispatcher:
                 if needs_leader and not self._state.is_active:
                     response = self._not_controller(context)
                 else:
-                    response = self._complete(later.then(self._state, found.result), context, kept, needs_leader)
+                    response = self._complete(
+                        later.then(self._build_state(context), found.result), context, kept, needs_leader
+                    )
             except NotLeaderError:
                 response = self._not_controller(context)
             except Exception as error:

@@ -54,6 +54,8 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``advertise`` HOST:PORT: address advertised to clients
     * ``broker_listen`` HOST:PORT: address of a broker listener over the same state
     * ``broker_advertise`` HOST:PORT: advertised address of the broker listener
+    * ``broker_rack`` RACK: broker.rack of a node with a broker listener
+    * ``api_versions`` API=VERSIONS,...: serve only these versions of an API
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
     * ``tls`` auto: enable TLS with a generated certificate
@@ -141,6 +143,8 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``advertise`` HOST:PORT: address advertised to clients
     * ``broker_listen`` HOST:PORT: address of a broker listener over the same state
     * ``broker_advertise`` HOST:PORT: advertised address of the broker listener
+    * ``broker_rack`` RACK: broker.rack of a node with a broker listener
+    * ``api_versions`` API=VERSIONS,...: serve only these versions of an API
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
     * ``tls`` auto: enable TLS with a generated certificate

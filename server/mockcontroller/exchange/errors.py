@@ -18,17 +18,21 @@ from kafkaproto.sets import SchemaSet
 _ERROR_MESSAGE = "ErrorMessage"
 
 
-def error_response(schema_set: SchemaSet, request: Request, code: ErrorCode, message: str | None = None) -> Message:
+def error_response(
+    schema_set: SchemaSet, request: Request, code: ErrorCode, message: str | None = None, *, per_item: bool = False
+) -> Message:
     """The response that rejects ``request`` with ``code``.
 
     If the response has a top-level error code in that version, the code goes there. Otherwise there is one result for
     each item that the request names, with the fields copied that request and response have in common. A request that
-    names nothing gets no results. ``message`` is added if there is a field for it.
+    names nothing gets no results. ``message`` is added if there is a field for it. ``per_item`` ignores the top-level
+    error code.
     """
     response_type = schema_set.response(request.api_key)
     maker = _Maker(response_type, response_type.schema(), request.body.schema(), request.api_version, code, message)
     response = response_type()
-    maker.fill(response, response_type.NAME, request.body, request.body.NAME)
+    fill = maker.fill_items if per_item else maker.fill
+    fill(response, response_type.NAME, request.body, request.body.NAME)
     return response
 
 
@@ -84,8 +88,11 @@ class _Maker:
             if _ERROR_MESSAGE in by_name:
                 nullable = self.version in by_name[_ERROR_MESSAGE].nullable
                 made.error_message = self.message if nullable else self.message or ""  # type: ignore[attr-defined]
-            return
-        for field in fields:
+        else:
+            self.fill_items(made, struct, asked, asked_struct)
+
+    def fill_items(self, made: Struct, struct: str, asked: Struct, asked_struct: str) -> None:
+        for field in self._fields(self.schema, struct):
             child = self.schema.struct_of(field)
             if child is not None and isinstance(field.type, ArrayType) and leads_to_error(field, self.schema):
                 setattr(made, field.attribute, self._items(child, asked, asked_struct))

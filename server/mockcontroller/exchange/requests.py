@@ -64,6 +64,8 @@ class RequestContext:
     request: Request
     client: Client
     unsupported_version: bool = False
+    stale_image: Any = None
+    """The metadata image to read instead of the committed one, if a fault makes the node lag."""
 
     @property
     def api_name(self) -> str:

@@ -9,6 +9,8 @@ from typing import Any, Self
 import trio
 
 from mockcontroller.exchange.received import ReceivedRequest
+from mockcontroller.faults.patterns import find_batch, matches
+from mockcontroller.metadata.image import Image
 from mockcontroller.options.faults import PARAMETERS, api_keys, format_fault, parse_fault
 
 _ids = count(1)
@@ -28,6 +30,8 @@ class Fault:
         """The parameters that were given, parsed."""
         self.hits = 0
         """How often it has triggered."""
+        self.image: Image | None = None
+        """With ``lag``: the metadata that matching requests see."""
         self._fitted = 0
         self._api_key = api_keys().get(self["api"])
         self._released = trio.Event()
@@ -73,6 +77,7 @@ class Fault:
     def release(self) -> None:
         """Release the requests that it holds, and stop holding later ones."""
         self._released.set()
+        self.image = None
 
     def remove(self) -> None:
         """Remove the fault, and release the requests that it holds."""
@@ -88,17 +93,10 @@ class Fault:
             and wanted.get("principal", request.principal) == request.principal
             and wanted.get("node", request.node_id) == request.node_id
             and ("where" not in wanted or _has(request, wanted["where"]))
+            and ("item" not in wanted or find_batch(request.json, wanted["item"]) is not None)
+            and ("lag" not in wanted or (request.listener == "broker" and not self._released.is_set()))
         )
 
 
 def _has(request: ReceivedRequest, wanted: Mapping[str, object] | Callable[[ReceivedRequest], object]) -> bool:
-    return bool(wanted(request)) if callable(wanted) else _contains(request.json, wanted)
-
-
-def _contains(found: object, wanted: object) -> bool:
-    """Whether the value contains the pattern. List items may be in any order."""
-    if isinstance(wanted, Mapping):
-        return isinstance(found, Mapping) and all(key in found and _contains(found[key], wanted[key]) for key in wanted)
-    if isinstance(wanted, list):
-        return isinstance(found, list) and all(any(_contains(element, item) for element in found) for item in wanted)
-    return found == wanted
+    return bool(wanted(request)) if callable(wanted) else matches(request.json, wanted)

@@ -7,14 +7,18 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable
+from dataclasses import replace
 from typing import TYPE_CHECKING, Protocol
 
 import trio
 
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.exchange.requests import Reply, RequestContext
+from mockcontroller.faults.item_errors import ItemErrors
+from mockcontroller.faults.response_edits import edit_response
 from mockcontroller.faults.response_faults import apply_response_fault
 
 if TYPE_CHECKING:
@@ -22,8 +26,12 @@ if TYPE_CHECKING:
     from mockcontroller.faults.fault import Fault
     from mockcontroller.faults.registry import FaultRegistry
     from mockcontroller.state.committer import HeldCommitter
+    from mockcontroller.state.node import NodeState
 
 logger = logging.getLogger("mockcontroller.faults")
+
+
+_MESSAGE = "error injected by the mock"
 
 
 class Quorum(Protocol):
@@ -31,6 +39,8 @@ class Quorum(Protocol):
 
     @property
     def active_id(self) -> int: ...
+    @property
+    def state(self) -> NodeState: ...
     async def elect(self, node_id: int) -> None: ...
     async def resign(self) -> int: ...
     async def kill(self, node_id: int) -> int: ...
@@ -58,6 +68,11 @@ class FaultInjector:
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
         """Pass the request to the controller, unless it triggers a fault."""
         request = ReceivedRequest.of(context.request, context.client, self._controller.node_id)
+        if lag := self._faults.whose_turn(request, lag=True):
+            if lag.image is None:
+                lag.image = self._quorum.state.committed.clone()
+            context = replace(context, stale_image=lag.image)
+            lag.hit()
         fault = self._faults.whose_turn(request)
         if fault is None:
             return self._controller.answer(context)
@@ -72,7 +87,7 @@ class FaultInjector:
             await fault.until_released()
         await self._change_leader(fault)
         if fault["error"] is not None:
-            reply = self._reject(context, ErrorCode[fault["error"]])
+            reply = await self._inject_error(fault, context)
         elif fault["drop"] == "before":
             # This is the error by which clients know that they were cut off. It is only for the log.
             reply = self._reject(context, ErrorCode.NETWORK_EXCEPTION)
@@ -80,7 +95,30 @@ class FaultInjector:
             reply = await self._interfere_with_commit(fault, context)
         else:
             reply = await self._respond(context)
+        if fault["edit"] is not None:
+            reply = self._edit(fault, context, reply)
         return apply_response_fault(reply, fault)
+
+    async def _inject_error(self, fault: Fault, context: RequestContext) -> Reply:
+        code, message = ErrorCode[fault["error"]], fault.words.get("message", _MESSAGE)
+        if (context.request.api_key, code) == (ApiKey.API_VERSIONS, ErrorCode.UNSUPPORTED_VERSION):
+            # KIP-511 requires version 0 and the supported range, which the handler knows.
+            return await self._respond(replace(context, unsupported_version=True))
+        if fault["item"] is not None:
+            errors = ItemErrors(self._controller.schema_set, context.request, fault["item"], code, message)
+            if errors.results:
+                reply = await self._respond(replace(context, request=errors.remainder))
+                return replace(reply, body=errors.merge(reply.body))
+        return self._reject(context, code, message)
+
+    def _edit(self, fault: Fault, context: RequestContext, reply: Reply) -> Reply:
+        try:
+            body = edit_response(self._controller.schema_set, reply.body, reply.version, fault["edit"])
+        except Exception as error:
+            message = f"the fault's edit failed: {type(error).__name__}: {error}"
+            logger.exception("%s: %s", fault, message)
+            return self._reject(context, ErrorCode.UNKNOWN_SERVER_ERROR, message[:1000])
+        return replace(reply, body=body)
 
     async def _respond(self, context: RequestContext) -> Reply:
         response = self._controller.answer(context)
@@ -121,6 +159,6 @@ class FaultInjector:
         except ValueError as error:
             logger.warning("the fault %s changed nothing: %s", fault, error)
 
-    def _reject(self, context: RequestContext, code: ErrorCode) -> Reply:
-        body = error_response(self._controller.schema_set, context.request, code, "error injected by the mock")
-        return Reply(body, context.request.api_version)
+    def _reject(self, context: RequestContext, code: ErrorCode, message: str = _MESSAGE) -> Reply:
+        body = error_response(self._controller.schema_set, context.request, code, message)
+        return Reply(body, 0 if context.unsupported_version else context.request.api_version)

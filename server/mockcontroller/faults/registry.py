@@ -15,11 +15,20 @@ from mockcontroller.options.faults import check_nodes
 class FaultRegistry(Mapping[int, Fault]):
     """By their ids, the oldest first.
 
-    ``changed`` is called when a fault is added or removed, and ``hit`` when one triggers.
+    ``changed`` is called when a fault is added or removed, and ``hit`` when one triggers. ``prepare`` gets each new
+    fault, and may reject it.
     """
 
-    def __init__(self, node_ids: Collection[int], *, changed: Callable[[], None], hit: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        node_ids: Collection[int],
+        *,
+        changed: Callable[[], None],
+        hit: Callable[[], None],
+        prepare: Callable[[Fault], None] = lambda _: None,
+    ) -> None:
         self._node_ids = node_ids
+        self._prepare = prepare
         self._changed = changed
         self._hit = hit
         self._by_id: dict[int, Fault] = {}
@@ -36,6 +45,7 @@ class FaultRegistry(Mapping[int, Fault]):
     def add(self, fault: Fault) -> None:
         """Activate the fault. Raises `OptionError` if it names an unknown node."""
         check_nodes(fault.words, self._node_ids)
+        self._prepare(fault)
 
         def end() -> None:
             if self._by_id.pop(fault.id, None) is not None:
@@ -45,9 +55,9 @@ class FaultRegistry(Mapping[int, Fault]):
         self._by_id[fault.id] = fault
         self._changed()
 
-    def whose_turn(self, request: ReceivedRequest) -> Fault | None:
-        """The fault that this request triggers, if any."""
-        due = [fault for fault in self._by_id.values() if fault.count(request)]
+    def whose_turn(self, request: ReceivedRequest, *, lag: bool = False) -> Fault | None:
+        """The fault that this request triggers, if any. Faults with ``lag`` apply in addition to the others."""
+        due = [fault for fault in self._by_id.values() if fault["lag"] == lag and fault.count(request)]
         return due[0] if due else None
 
     def clear(self) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TypedDict
+from typing import Any, TypedDict
 
 from mockcontroller.exchange.received import ReceivedRequest
 
@@ -19,12 +19,16 @@ class FaultOptions(TypedDict, total=False):
     skip: int
     times: int | None
     optional: bool
+    lag: bool
     delay: float
     hold: bool
     elect: int | bool
     kill: int | bool
     commit: str
     error: str | int
+    message: str
+    item: str | Mapping[str, object]
+    edit: Mapping[str, object] | Callable[[Any], object]
     drop: str
     throttle_time_ms: int
     corrupt: int

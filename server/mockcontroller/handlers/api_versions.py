@@ -61,7 +61,7 @@ def api_versions(node: NodeState, context: RequestContext) -> ReadResult:
     return ReadResult(
         ApiVersionsResponse(
             api_keys=[
-                ApiVersion(api_key=key, min_version=0 if key == ApiKey.PRODUCE else low, max_version=high)
+                ApiVersion(api_key=key, min_version=0 if (key, low) == (ApiKey.PRODUCE, 3) else low, max_version=high)
                 for key, (low, high) in gate.items()
             ],
             supported_features=[

@@ -247,6 +247,8 @@ def _own_static_configs(node: NodeState) -> Mapping[str, str]:
     own = node.raft.brokers.get(node.node_id, ())
     if own:
         found["process.roles"] = "broker,controller"
+        if rack := node.config.values["broker_rack"]:
+            found["broker.rack"] = rack
     listeners = [*(() if endpoint is None else [endpoint]), *own]
     if listeners:
         found["listeners"] = ",".join(

@@ -23,6 +23,7 @@ from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
+    from mockcontroller.faults.fault import Fault
     from mockcontroller.faults.registry import FaultRegistry
     from mockcontroller.node.notifier import Notifier
     from mockcontroller.node.plan import Plan
@@ -160,9 +161,19 @@ class Cluster:
             from mockcontroller.faults.registry import FaultRegistry
 
             self._faults = FaultRegistry(
-                [node.node_id for node in self.plan.nodes], changed=self._route, hit=self._changed
+                [node.node_id for node in self.plan.nodes],
+                changed=self._route,
+                hit=self._changed,
+                prepare=self._prepare_fault,
             )
         return self._faults
+
+    def _prepare_fault(self, fault: Fault) -> None:
+        from mockcontroller.faults.validation import check_fault
+
+        check_fault(fault.words, self.plan.nodes)
+        if fault["lag"] and self.raft.members:
+            fault.image = self.state.committed.clone()
 
     def take_unmet_faults(self) -> list[str]:
         """Remove the required faults that never triggered, and return them as text."""
@@ -376,6 +387,7 @@ class Cluster:
         endpoints = tuple(endpoint_of(listener.config) for listener in listeners if listener.config.kind == "broker")
         if endpoints:
             self.raft.brokers[node_id] = endpoints
+            self.raft.racks[node_id] = config.values["broker_rack"]
         node = Node(
             config,
             limits=self.plan.limits,

@@ -95,7 +95,7 @@ class Plan(NamedTuple):
         nodes, store = _stored(given, first.name) if STORED & given.keys() else (_nodes(given, first.name), None)
         killed = ids_of(given.get("killed", ()), "--killed")
         try:
-            _check_nodes(faults, killed, [node.node_id for node in nodes])
+            _check_nodes(faults, killed, nodes)
         except OptionError:
             if store is not None:
                 store.close()
@@ -127,16 +127,17 @@ def _faults(given: Any) -> tuple[Mapping[str, Any], ...]:
     return tuple(map(parse_fault, [given] if isinstance(given, str | Mapping) else given))
 
 
-def _check_nodes(faults: Iterable[Mapping[str, Any]], killed: Iterable[int], node_ids: Sequence[int]) -> None:
-    """Raise `OptionError` if one of them names a node that isn't there."""
+def _check_nodes(faults: Iterable[Mapping[str, Any]], killed: Iterable[int], nodes: Sequence[NodeConfig]) -> None:
+    """Raise `OptionError` if a fault or ``--killed`` does not fit these nodes."""
+    node_ids = [node.node_id for node in nodes]
     for node_id in killed:
         if node_id not in node_ids:
             raise OptionError(f"--killed {node_id}: the nodes are {', '.join(map(str, node_ids))}")
     if faults:
-        from mockcontroller.options.faults import check_nodes
+        from mockcontroller.faults.validation import check_fault
 
         for words in faults:
-            check_nodes(words, node_ids)
+            check_fault(words, nodes)
 
 
 def _nodes(given: Mapping[str, Any], listener_name: str) -> tuple[NodeConfig, ...]:

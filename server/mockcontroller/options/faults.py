@@ -3,7 +3,7 @@
 A fault selects requests and an action. It is a string, or a mapping of the same parameters::
 
     UnregisterController error=NOT_CONTROLLER times=2
-    {"API": "UnregisterController", "error": "NOT_CONTROLLER", "times": 2}
+    {"api": "UnregisterController", "error": "NOT_CONTROLLER", "times": 2}
 
 The Python keywords and their types come from this table too. To add a parameter, write its entry, run ``make
 generate``, and implement it in the ``faults`` package.
@@ -128,6 +128,24 @@ def _where(given: object) -> object:
     raise ValueError('expected fields of the request\'s JSON form, such as {"controllerId": 9990}')
 
 
+def _item(given: object) -> object:
+    if isinstance(given, str | Mapping) and given:
+        return given
+    raise ValueError('expected a name, or fields of the item\'s JSON form such as {"name": "orders"}')
+
+
+def _edit(given: object) -> object:
+    if callable(given) or (isinstance(given, Mapping) and given):
+        return given
+    raise ValueError('expected fields of the response\'s JSON form, such as {"controllerId": -1}')
+
+
+def _message(given: object) -> str:
+    if not isinstance(given, str) or len(given.encode()) >= 2**15:
+        raise ValueError("expected a string of at most 32,767 bytes")
+    return given
+
+
 PARAMETERS: Mapping[str, FaultParameter] = {
     parameter.name: parameter
     for parameter in (
@@ -165,12 +183,21 @@ PARAMETERS: Mapping[str, FaultParameter] = {
             _times,
             "int | None",
             default=1,
-            otherwise="1",
+            otherwise="1; always with lag",
         ),
         FaultParameter(
             "optional",
             "",
             "the fault need not trigger; otherwise a fault that never triggers fails its test",
+            _yes,
+            "bool",
+            default=False,
+        ),
+        FaultParameter(
+            "lag",
+            "",
+            "until the fault's release(), broker listeners respond from the metadata they had when it was injected "
+            "(for --fault: at its first request); writes still reach the controller",
             _yes,
             "bool",
             default=False,
@@ -206,6 +233,23 @@ PARAMETERS: Mapping[str, FaultParameter] = {
             _error,
             "str | int",
         ),
+        FaultParameter("message", "TEXT", "the error's message, if the response has such a field", _message, "str"),
+        FaultParameter(
+            "item",
+            "NAME|JSON",
+            "only requests with such an item, by its name or fields; that item gets the error, and the others are "
+            "handled",
+            _item,
+            "str | Mapping[str, object]",
+        ),
+        FaultParameter(
+            "edit",
+            "JSON",
+            'set these fields of the response, such as {"controllerId": -1}; in Python also a function that modifies '
+            "the response or returns another",
+            _edit,
+            "Mapping[str, object] | Callable[[Any], object]",
+        ),
         FaultParameter(
             "drop",
             "before|after|within",
@@ -230,13 +274,17 @@ PARAMETERS: Mapping[str, FaultParameter] = {
 }
 """By name, in the order in which they take effect."""
 
-ACTIONS = frozenset(list(PARAMETERS)[list(PARAMETERS).index("optional") + 1 :])
+_REQUIRES = {"message": "error", "item": "error"}
+"""Parameters that only modify another one."""
+
+ACTIONS = frozenset(list(PARAMETERS)[list(PARAMETERS).index("optional") + 1 :] - _REQUIRES.keys())
 """The parameters that are actions."""
 
 _WORD = re.compile(r"\s*([^\s=]+)(?:(=)(\S*))?")
 
-_UNANSWERED = ("error", "throttle_time_ms", "corrupt", "truncate")
+_UNANSWERED = ("error", "edit", "throttle_time_ms", "corrupt", "truncate")
 _WITHOUT_EFFECT: Mapping[str, tuple[str, ...]] = {
+    "lag": tuple(sorted(ACTIONS - {"lag"})),
     "error": ("commit",),
     "drop=before": ("commit", *_UNANSWERED),
     "drop=after": _UNANSWERED,
@@ -263,8 +311,15 @@ def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
         try:
             words[name] = word.read(value)
         except ValueError as error:
-            shown = "" if name == "where" else f"={value}"
+            shown = "" if "JSON" in word.metavar or name == "message" else f"={value}"
             raise OptionError(f"fault: {name}{shown}: {error}") from None
+    for name, required in _REQUIRES.items():
+        if name in words and required not in words:
+            raise OptionError(f"fault: {name} requires {required}")
+    if "edit" in words and "api" not in words and not callable(words["edit"]):
+        raise OptionError("fault: edit requires an API")
+    if words.pop("lag", False):
+        words = {"times": None, "lag": True, **words}
     if not ACTIONS & words.keys():
         raise OptionError(f"a fault needs an action: {', '.join(key for key in PARAMETERS if key in ACTIONS)}")
     drop = f"drop={words.get('drop')}"

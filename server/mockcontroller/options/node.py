@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
 from kafkaproto.protocol.addresses import Address
@@ -21,6 +22,7 @@ from kafkaproto.protocol.releases import (
 )
 from mockcontroller.options.behaviour import Behaviour, behaviour_of
 from mockcontroller.options.configs import ConfigSettings
+from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerKind
 from mockcontroller.options.table import OptionError, node_values
 
 if TYPE_CHECKING:
@@ -119,6 +121,22 @@ class NodeConfig(NamedTuple):
         wanted = {"decommission": decommission, "static-configs": self.configs.static_configs}
         return tuple(name for name in wanted if wanted[name])
 
+    def list_api_versions(self) -> dict[ListenerKind, Mapping[int, tuple[int, int]]]:
+        """The served version range of each API key, by kind of listener. Raises ``OptionError``."""
+        from mockcontroller.options.api_versions import list_api_versions, parse_version_limits
+
+        overlays: Iterable[str | Path] = (
+            self.overlays if self.values["overlay"] is None else (*self.overlays, Path(self.values["overlay"]))
+        )
+        supported = {kind: list_api_versions(self.facts, overlays, kind) for kind in LISTENER_KINDS}
+        limits = parse_version_limits(
+            self.values["api_versions"] or (), {**supported["controller"], **supported["broker"]}
+        )
+        return {
+            kind: {key: narrowed for key, versions in apis.items() if (narrowed := limits.get(key, versions))}
+            for kind, apis in supported.items()
+        }
+
     @property
     def fetch_timeout_s(self) -> float:
         """How long followers wait for the leader before they start an election."""
@@ -181,6 +199,10 @@ class NodeConfig(NamedTuple):
             from mockcontroller.options.overlay import check_overlay
 
             check_overlay(found["overlay"], made.overlays)
+        if found["api_versions"]:
+            made.list_api_versions()
+        if len((found["broker_rack"] or "").encode()) >= 2**15:
+            raise OptionError("--broker-rack: may not be longer than 32767 bytes")
         return made
 
 

@@ -130,6 +130,16 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "advertised address of the broker listener; see --advertise",
             scope=S, otherwise="the address listened on",
         ),
+        Option(
+            "broker_rack", "RACK",
+            "broker.rack of a node with a broker listener; per node, as in --nodes 1=4.4/broker-rack=a",
+            otherwise="none", in_nodes=True,
+        ),
+        Option(
+            "api_versions", "API=VERSIONS,...",
+            "serve only these versions of an API; VERSIONS is MIN-MAX, one version, or none to withhold the API",
+            TEXTS, otherwise="those of the release", in_nodes=True,
+        ),
     ),
     "TLS and authentication": (
         Option(

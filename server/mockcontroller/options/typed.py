@@ -31,6 +31,8 @@ class ServerOptions(TypedDict, total=False):
 class SharedOptions(TypedDict, total=False):
     """What the nodes of a cluster have in common.  ``docs/options.md`` says what each does."""
 
+    broker_rack: str
+    api_versions: str | Iterable[str]
     cluster_id: str
     metadata_version: int | str
     register: str | Iterable[str]

@@ -6,7 +6,6 @@ import logging
 import uuid
 from collections.abc import Callable, Mapping
 from functools import cached_property
-from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
@@ -14,7 +13,7 @@ from kafkaproto.protocol.releases import ReleaseFacts
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
 from mockcontroller.metadata.image import Image
-from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerKind
+from mockcontroller.options.listener_config import ListenerKind
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.broker_sessions import BrokerSessions
 from mockcontroller.state.raft import NO_LEADER, Raft
@@ -128,13 +127,7 @@ class NodeState:
     @cached_property
     def gates(self) -> Mapping[ListenerKind, Mapping[int, tuple[int, int]]]:
         """The supported version range of each API key, by kind of listener."""
-        from mockcontroller.state.api_versions import list_api_versions
-
-        proposed = self.config.values["overlay"]
-        overlays: tuple[str | Path, ...] = self.config.overlays
-        if proposed is not None:
-            overlays += (Path(proposed),)
-        return {kind: list_api_versions(self.facts, overlays, kind) for kind in LISTENER_KINDS}
+        return self.config.list_api_versions()
 
     @property
     def node_id(self) -> int:

@@ -133,6 +133,8 @@ class Raft:
         """Each node's advertised address; for nodes that do not run, the registered one."""
         self.brokers: dict[int, tuple[Endpoint, ...]] = {}
         """The local nodes with the broker role, and their advertised endpoints."""
+        self.racks: dict[int, str | None] = {}
+        """The ``broker.rack`` of each of them."""
         self.dead: set[int] = set()
         """Nodes that neither lead nor acknowledge: killed ones, and absent voters that count as down."""
         self.background_changes = True

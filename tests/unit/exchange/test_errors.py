@@ -34,7 +34,7 @@ from kafkaproto.protocol.releases import RELEASES, release_facts
 from kafkaproto.schema.model import ArrayType, Primitive, StructType
 from kafkaproto.sets import SchemaSet
 from mockcontroller.exchange.errors import error_response, summarize_errors
-from mockcontroller.state.api_versions import list_api_versions
+from mockcontroller.options.api_versions import list_api_versions
 
 SET = SchemaSet.bundled()
 

@@ -226,7 +226,13 @@ async def shortened(one: Asked, client: Client) -> None:
     assert await client.answer() == with_length(one.answer[LENGTH_BYTES:-2])
 
 
+async def unchanged(one, client):
+    assert await client.answer() == one.answer
+    assert client.written == one.written
+
+
 SEEN: dict[str, Callable[[Asked, Client], Awaitable[None]]] = {
+    'edit={"where":{}}': unchanged,
     "delay=5": late,
     "hold": held,
     "elect": by_the_next_leader,
@@ -279,5 +285,22 @@ async def test_the_client_sees_what_is_meant(
     assert writers == {*LISTENER_KINDS}
 
 
+async def test_every_batched_api_fails_one_item_and_every_api_can_lag(autojump_clock):
+    options = {"nodes": "3000=4.4", "register": "9990=4.0", "broker_listen": "127.0.0.1:0", "seed": 1}
+    async with arunning_cluster(**options) as cluster, aclosing(answered(cluster)) as requests:
+        async for one in requests:
+            codec = SchemaSet.bundled()
+            form = codec.to_json(codec.decode_request(one.frame).body, one.version)
+            items = [value[0] for value in form.values() if isinstance(value, list) and value]
+            faults = [cluster.fault("lag optional")]
+            if items and not isinstance(items[0], int):
+                faults.append(cluster.fault(one.key, item=items[0], error=44))
+            async with client_of(cluster, one.listener) as client:
+                await client.send(one.frame)
+                errors = errors_of(one.body(await client.answer()))
+            assert 44 in errors if faults[1:] else errors == errors_of(one.body(one.answer)), ApiKey(one.key).name
+            await cluster.reset()
+
+
 def test_every_kind_is_tried() -> None:
-    assert {words.partition("=")[0] for words in SEEN} == ACTIONS
+    assert {words.partition("=")[0] for words in SEEN} == ACTIONS - {"lag"}

@@ -21,7 +21,7 @@ from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers import registry
 from mockcontroller.handlers.registry import HANDLERS, handler_of, reads
-from mockcontroller.state.api_versions import list_api_versions
+from mockcontroller.options.api_versions import list_api_versions
 from mockcontroller.state.node import NodeState
 from tests.unit.controller.harness import running
 

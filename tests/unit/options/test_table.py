@@ -39,7 +39,7 @@ def on_a_command_line(options: dict[str, Any], capsys: pytest.CaptureFixture[str
     [
         ({"behavior": "vanilla"}, "unrecognized arguments: --behavior (did you mean --behaviour?)"),
         ({"metadataversion": 15}, "unrecognized arguments: --metadataversion (did you mean --metadata-version?)"),
-        ({"nonsense": 1}, "unrecognized arguments: --nonsense"),
+        ({"xyzzy": 1}, "unrecognized arguments: --xyzzy"),
         ({**SEVERAL, "behavior": "vanilla"}, "unrecognized arguments: --behavior (did you mean --behaviour?)"),
         ({**SEVERAL, "behaviour": "vanilla"},
          "--behaviour: with --nodes, set it for each node, as in 3000=4.2/patched"),

@@ -1,0 +1,82 @@
+"""Fails some items of a batched request. They are removed before it is handled, so they change nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from mockcontroller.exchange.errors import error_response
+from mockcontroller.faults.patterns import find_batch, matches, matches_item
+
+if TYPE_CHECKING:
+    from kafkaproto.messages.base import Message
+    from kafkaproto.protocol.error_codes import ErrorCode
+    from kafkaproto.protocol.frames import Request
+    from kafkaproto.sets import SchemaSet
+
+
+class ItemErrors:
+    """A request, split into the results of its failed items and the ``remainder`` to handle.
+
+    ``results`` holds the response array, position and JSON form of each. It is empty if the response has no error per
+    item.
+    """
+
+    def __init__(self, codec: SchemaSet, request: Request, pattern: object, code: ErrorCode, message: str) -> None:
+        self._codec, self._version = codec, request.api_version
+        form: dict[str, Any] = codec.to_json(request.body, self._version)
+        batch = find_batch(form, pattern)
+        assert batch is not None
+        without_items = {name: [] if isinstance(value, list) else value for name, value in form.items()}
+
+        def rebuild(fields: Mapping[str, Any], items: list[Any]) -> Request:
+            return replace(request, body=codec.from_json(type(request.body), self._version, {**fields, batch: items}))
+
+        self.results: list[tuple[str, int, Any]] = []
+        kept = []
+        for position, item in enumerate(form[batch]):
+            if not matches_item(item, pattern):
+                kept.append(item)
+                continue
+            failed, rest = _split_nested(item, pattern)
+            response = error_response(codec, rebuild(without_items, [failed]), code, message, per_item=True)
+            for name, results in _list_arrays(codec.to_json(response, self._version)):
+                self.results += [(name, position, result) for result in results]
+                # An item with its own error code fails as a whole.
+                if rest is not None and results and "errorCode" not in results[0]:
+                    kept.append(rest)
+        self.remainder = rebuild(form, kept)
+        self._nothing_remains = not any(items for _, items in _list_arrays({**form, batch: kept}))
+
+    def merge(self, response: Message) -> Message:
+        """The response to the remainder, with the failed items at their positions in the request."""
+        form: dict[str, Any] = self._codec.to_json(response, self._version)
+        if self._nothing_remains:
+            # In some APIs an empty array means all items.
+            form.update({name: [] for name, _, _ in self.results})
+        for name, position, result in self.results:
+            form[name] = form[name] or []
+            key = {field: value for field, value in result.items() if not isinstance(value, list)}
+            parent = None if "errorCode" in key else next((item for item in form[name] if matches(item, key)), None)
+            if parent is None:
+                form[name].insert(position, result)
+            else:
+                for field, children in _list_arrays(result):
+                    parent[field] = parent[field] + children
+        return self._codec.from_json(type(response), self._version, form)
+
+
+def _list_arrays(form: Mapping[str, Any]) -> list[tuple[str, list[Any]]]:
+    return [(name, value) for name, value in form.items() if isinstance(value, list)]
+
+
+def _split_nested(item: Any, pattern: object) -> tuple[Any, Any]:
+    """The part of an item that the pattern selects, such as some partitions of a topic, and the rest or ``None``."""
+    for name, patterns in _list_arrays(pattern) if isinstance(pattern, Mapping) else ():
+        parts: dict[bool, list[Any]] = {True: [], False: []}
+        for child in item[name]:
+            parts[any(matches(child, wanted) for wanted in patterns)].append(child)
+        if all(parts.values()):
+            return {**item, name: parts[True]}, {**item, name: parts[False]}
+    return item, None

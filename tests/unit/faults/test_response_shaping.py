@@ -1,0 +1,136 @@
+"""Item errors, response edits, lagging metadata and narrowed API versions."""
+
+import pytest
+
+from kafkaproto import SchemaSet, messages
+from mockcontroller import arunning_cluster, running
+from mockcontroller.options.table import OptionError
+from tests.unit.faults.test_every_api import client_of
+
+CODEC = SchemaSet.bundled()
+
+
+@pytest.fixture
+async def cluster():
+    nodes = "3000=4.4/api-versions=Metadata=4-8+DescribeAcls=none,3001=4.4"
+    async with arunning_cluster(nodes=nodes, broker_listen="127.0.0.1:0", topic=["a:3", "b"]) as running_cluster:
+        yield running_cluster
+
+
+async def exchange(cluster, body, version):
+    async with client_of(cluster, "broker") as client:
+        await client.send(CODEC.encode_request(body, version))
+        return await client.answer()
+
+
+async def call(cluster, api, version, **form):
+    body = CODEC.from_json(f"{api}Request", version, form)
+    return CODEC.decode_response(await exchange(cluster, body, version), body.schema().api_key, version).body
+
+
+async def list_topics(cluster):
+    response = await call(cluster, "Metadata", 4, topics=None, allowAutoTopicCreation=False)
+    return {topic.name: len(topic.partitions) for topic in response.topics}
+
+
+async def test_a_failed_item_changes_nothing(cluster):
+    cluster.fault('DeleteTopics item=a error=POLICY_VIOLATION message="not that one"')
+    await call(cluster, "DeleteTopics", 5, topicNames=["other"], timeoutMs=1000)
+    response = await call(cluster, "DeleteTopics", 5, topicNames=["a", "b"], timeoutMs=1000)
+    results = [(result.name, result.error_code, result.error_message) for result in response.responses]
+    assert results == [("a", 44, "not that one"), ("b", 0, None)]
+    assert await list_topics(cluster) == {"a": 3}
+
+
+async def test_one_partition_fails_below_a_top_level_error_code(cluster):
+    cluster.fault("ElectLeaders", item={"topic": "a", "partitions": [1]}, error=44)
+    topics = [{"topic": "a", "partitions": [0, 1, 2]}]
+    response = await call(cluster, "ElectLeaders", 2, electionType=0, topicPartitions=topics, timeoutMs=1000)
+    [topic] = response.replica_election_results
+    assert response.error_code == 0
+    assert {result.partition_id: result.error_code for result in topic.partition_result} == {0: 84, 1: 44, 2: 84}
+
+
+async def test_results_without_names_keep_their_positions(cluster):
+    cluster.fault("CreateAcls", item="second", error=44)
+    acl = {"resourceType": 2, "resourcePatternType": 3, "principal": "User:a", "host": "*", "operation": 3}
+    creations = [{**acl, "permissionType": 3, "resourceName": name} for name in ("first", "second", "third")]
+    response = await call(cluster, "CreateAcls", 3, creations=creations)
+    assert [result.error_code for result in response.results] == [54, 44, 54]
+
+
+async def test_failing_the_only_item_does_not_describe_all_items(cluster):
+    cluster.fault("DescribeTopicPartitions", item="a", error=44)
+    fields = {"topics": [{"name": "a"}], "responsePartitionLimit": 10, "cursor": None}
+    response = await call(cluster, "DescribeTopicPartitions", 0, **fields)
+    assert [(topic.name, topic.error_code) for topic in response.topics] == [("a", 44)]
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        lambda response: response.topics[0].partitions.clear(),
+        {"errorCode": 1, "topics": {"where": {"name": "a"}, "partitions": []}},
+    ],
+)
+async def test_an_edit_affects_only_its_own_response(cluster, edit):
+    cluster.fault("Metadata", edit=edit)
+    assert await list_topics(cluster) == {"a": 0, "b": 1}
+    assert await list_topics(cluster) == {"a": 3, "b": 1}
+
+
+@pytest.mark.parametrize(
+    ("edit", "reason"),
+    [
+        ({"controllerId": "one"}, "controllerId"),
+        (lambda response: setattr(response, "controller_id", 2**40), "controller_id"),
+        (lambda response: 1 / 0, "ZeroDivisionError"),
+    ],
+)
+async def test_a_failing_edit_is_reported(cluster, edit, reason, caplog):
+    cluster.fault("DescribeCluster", edit=edit)
+    response = await call(cluster, "DescribeCluster", 0, includeClusterAuthorizedOperations=False)
+    assert response.error_code == -1
+    assert reason in response.error_message
+    assert reason in caplog.text
+
+
+async def test_only_the_named_node_lags_and_other_faults_still_apply(cluster):
+    cluster.fault("lag node=3001 optional")
+    await call(cluster, "DeleteTopics", 5, topicNames=["b"], timeoutMs=1000)
+    lag = cluster.fault("lag node=3000")
+    await call(cluster, "DeleteTopics", 5, topicNames=["a"], timeoutMs=1000)
+    cluster.fault("Metadata", edit={"topics": {"name": "edited"}})
+    assert [await list_topics(cluster) for _ in range(2)] == [{"edited": 3}, {"a": 3}]
+    lag.release()
+    assert await list_topics(cluster) == {}
+
+
+async def test_narrowed_versions_are_advertised_and_enforced(cluster):
+    apis = {api.api_key: (api.min_version, api.max_version) for api in (await call(cluster, "ApiVersions", 0)).api_keys}
+    assert (apis[3], apis.get(29)) == ((4, 8), None)
+    assert await exchange(cluster, messages.MetadataRequest(), 9) == b""
+    assert await exchange(cluster, messages.DescribeAclsRequest(), 3) == b""
+
+
+async def test_unsupported_version_uses_version_0(cluster):
+    cluster.fault("ApiVersions error=UNSUPPORTED_VERSION")
+    response = await exchange(cluster, messages.ApiVersionsRequest(), 3)
+    assert response == bytes.fromhex("00000010 00000000 0023 00000001 0012 0000 0005")
+
+
+@pytest.mark.parametrize(
+    ("options", "reason"),
+    [
+        ({"fault": "Metadata item=a delay=1"}, "item requires error"),
+        ({"fault": "lag error=1"}, "error: has no effect with lag"),
+        ({"fault": 'edit={"a": 1}'}, "edit requires an API"),
+        ({"fault": 'Metadata edit={"topics": {"nmae": ""}}'}, "MetadataResponseTopic has no field 'nmae'.*name"),
+        ({"api_versions": "Metdata=1"}, "unknown API.*Metadata"),
+        ({"api_versions": "Metadata=20-30"}, "no version remains; this node supports 0-13"),
+        ({"api_versions": "Metadata"}, "expected API=MIN-MAX"),
+    ],
+)
+def test_invalid_options(options, reason):
+    with pytest.raises(OptionError, match=reason), running(**options):
+        pass
