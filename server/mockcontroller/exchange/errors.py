@@ -83,6 +83,9 @@ class _Maker:
         """Put the code into ``made``, or into its items, one for each item of ``asked``."""
         fields = self._fields(self.schema, struct)
         by_name = {field.name: field for field in fields}
+        for field in fields:
+            if field.type is Primitive.RECORDS and self.version not in field.nullable:
+                setattr(made, field.attribute, b"")
         if ERROR_CODE in by_name:
             made.error_code = int(self.code)  # type: ignore[attr-defined]
             if _ERROR_MESSAGE in by_name:
