@@ -1,4 +1,7 @@
-"""The same seeded feature, quorum and config requests to a real controller and a vanilla mock of each release."""
+"""The same seeded feature, quorum and config requests to a real controller and a vanilla mock of each release.
+
+``make differential`` runs all releases, and CI the two oldest.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +57,7 @@ NO_MESSAGE = Differing(
 )
 FIRST_REJECTION = Differing(
     "which of several rejected features is named",
-    "the hash table of 4.0 has another size",
+    "4.0 may check them in another order",
     lambda difference: _codes(difference) == {95} and len({found.update for found in difference.obstacles}) > 1,
     (),
 )
@@ -85,7 +88,7 @@ def _steps(release, source):
 
 
 @pytest.mark.timeout(300 * ROUNDS)
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", RELEASES if ROUNDS > 1 else RELEASES[:2])
 def test_the_mock_responds_as_its_release_does(release, kafka_tools, tmp_path, caplog):
     caplog.set_level(logging.CRITICAL, "mockcontroller")
     facts, tally = release_facts(release), Tally()

@@ -115,7 +115,9 @@ async def _controllers(brokers: str, options: dict[str, Any]) -> str:
             raise AdminError(error.api, error.code, reason, error.address) from None
         if not quorum.listeners():
             # Before 3.9 the quorum is static, and only a broker's configuration has the addresses.
-            nodes = {node.id: [node.address] for node in (await admin.describe_cluster()).nodes[:3]}
+            nodes = {}
+            with suppress(AdminError):
+                nodes = {node.id: [node.address] for node in (await admin.describe_cluster()).nodes[:3]}
             for probe in (await probe_nodes(nodes, options["config"])).values():
                 if voters := parse_voters(probe.static):
                     return ",".join(map(str, voters.values()))

@@ -136,7 +136,7 @@ NO_OP = bytes.fromhex("01140000")
         ("013200", "no metadata record has the key 50, which a vendor or a release after 4.4 must have written"),
         (
             "011b0500",
-            "RegisterControllerRecord has the versions 0, not 5, which a vendor or a release after 4.4 must have written",
+            "RegisterControllerRecord has the versions 0, not 5, which a vendor or a release after 4.4",
         ),
         ("021400", "frame version 2"),
         ("0114", "the data ends inside a varint"),

@@ -18,7 +18,7 @@ from kafkaproto.client import (
     UnsupportedByServerError,
     observer,
 )
-from kafkaproto.messages import DescribeQuorumResponse
+from kafkaproto.messages import DescribeClusterResponse, DescribeQuorumResponse
 from kafkaproto.messages.describe_quorum_response import Listener, Node, PartitionData, TopicData
 from kafkaproto.records.state_files import MetaProperties
 from mockcontroller import MockController, arunning, running, running_cluster
@@ -133,12 +133,14 @@ def test_a_broker_names_the_controllers() -> None:
 
     with running() as mock:
         answers = [answer((2999, "nowhere.invalid", 1), (3000, mock.host, mock.port)), answer(), answer(code=31)]
-        broker = ScriptedNode(apis={**BROKER_APIS, 55: (0, 2)}, handlers={55: list(answers)})
+        broker = ScriptedNode(
+            apis={**BROKER_APIS, 55: (0, 2)}, handlers={55: list(answers), 60: [DescribeClusterResponse(error_code=31)]}
+        )
         with tcp_nodes(broker) as [address]:
             assert read_cluster(str(address), brokers=True).directory.meta == MetaProperties(mock.cluster_id, 3000)
             with pytest.raises(NotReadyError, match="doesn't report the addresses of the controllers"):
                 read_cluster(str(address), brokers=True)
-            with pytest.raises(AdminError, match="the right DESCRIBE on the cluster"):
+            with pytest.raises(AdminError, match="DESCRIBE permission on the cluster"):
                 read_cluster(str(address), brokers=True)
             with pytest.raises(UnsupportedByServerError, match="it is a broker"):
                 read_cluster(str(address))
