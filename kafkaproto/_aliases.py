@@ -70,7 +70,12 @@ NAMES = {
     "kafkaproto.captures.summary": {"Digester": "Summarizer"},
     "kafkaproto.captures.tcp_reassembly": {"connections": "reassemble"},
     "kafkaproto.client.admin": {"open_stream": "kafkaproto.client.connect:open_stream"},
-    "kafkaproto.client.cluster": {"telling": "report_retries"},
+    "kafkaproto.client.cluster": {
+        "telling": "kafkaproto.client.router:report_retries",
+        "check": "kafkaproto.client.router:check",
+        "R": "kafkaproto.client.router:R",
+        "T": "kafkaproto.client.router:T",
+    },
     "kafkaproto.client.configs": {
         "ConfigSource": "kafkaproto.constants:ConfigSource",
         "Operation": "kafkaproto.constants:ConfigOperation",

@@ -11,12 +11,12 @@ from __future__ import annotations
 import uuid
 from collections.abc import Collection, Mapping, Sequence
 
-from kafkaproto.client.cluster import R
 from kafkaproto.client.configs import ConfigChange, ConfigEntry, Resource
 from kafkaproto.client.errors import AdminError
 from kafkaproto.client.features import FeatureUpdate
 from kafkaproto.client.quorum import QuorumInfo, RaftEndpoint
 from kafkaproto.client.quotas import ClientQuota
+from kafkaproto.client.router import R
 from kafkaproto.client.thread_bridge import Asyncio
 from kafkaproto.client.views import ClusterDescription, Decommission, Node, NodeApiVersions
 from kafkaproto.constants import ConfigResourceType
@@ -28,6 +28,16 @@ class AdminClient(Asyncio):
 
     ``on_retry`` is called in that thread.
     """
+
+    async def request(self, message: Message, answer: type[R], *, final: Collection[int] = ()) -> R:
+        """Send any request to the active controller, or to a broker if the client has bootstrap servers.
+
+            await admin.request(CreateTopicsRequest(topics=[...]), CreateTopicsResponse)
+
+        Raises ``AdminError`` for a top-level error code; the caller checks those of single topics and the like. Error
+        codes in ``final`` are not retried.
+        """
+        return await self._do(self._admin.request, message, answer, final=final)
 
     async def describe_cluster(self, *, include_fenced_brokers: bool = False) -> ClusterDescription:
         """The cluster's id and its nodes: controllers if the client has bootstrap controllers, else brokers.
@@ -71,16 +81,6 @@ class AdminClient(Asyncio):
         return await self._do(
             self._admin.decommission_controller, controller_id, reregister=reregister, dry_run=dry_run
         )
-
-    async def request(self, message: Message, answer: type[R], *, final: Collection[int] = ()) -> R:
-        """Send any request to the active controller, or to a broker if the client has bootstrap servers.
-
-            await admin.request(CreateTopicsRequest(topics=[...]), CreateTopicsResponse)
-
-        Raises ``AdminError`` for a top-level error code; the caller checks those of single topics and the like. Error
-        codes in ``final`` are not retried.
-        """
-        return await self._do(self._admin.request, message, answer, final=final)
 
     async def describe_scram_credentials(self, user: str | None = None) -> Mapping[str, Mapping[str, int]]:
         """The iteration counts by user and mechanism, for one user or all. Needs bootstrap servers."""

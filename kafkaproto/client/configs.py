@@ -16,9 +16,10 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, fields
 
-from kafkaproto.client.cluster import BROKERS, ClusterAdmin, check
+from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import AdminError, ProtocolError, UnsupportedByServerError
+from kafkaproto.client.router import BROKERS, check
 from kafkaproto.constants import ConfigOperation, ConfigResourceType, ConfigSource
 from kafkaproto.messages import (
     DescribeConfigsRequest,

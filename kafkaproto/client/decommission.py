@@ -13,7 +13,6 @@ from contextlib import contextmanager, suppress
 
 import trio
 
-from kafkaproto.client.cluster import check
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import (
     AdminError,
@@ -26,6 +25,7 @@ from kafkaproto.client.errors import (
 )
 from kafkaproto.client.quorum import QuorumInfo, Replica
 from kafkaproto.client.registrations import RegistrationReader, Registrations
+from kafkaproto.client.router import check
 from kafkaproto.client.views import Decommission, Node, NodeApiVersions
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import (

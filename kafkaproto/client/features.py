@@ -11,9 +11,10 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from kafkaproto.client.cluster import ClusterAdmin, check
+from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.errors import AdminError, UnsupportedByServerError
 from kafkaproto.client.quorum import read_quorum
+from kafkaproto.client.router import check
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.constants import UpgradeType
 from kafkaproto.messages import UpdateFeaturesRequest, UpdateFeaturesResponse

@@ -12,10 +12,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from kafkaproto.client.cluster import CONTROLLERS, check
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import AdminError, ClientError, NotReadyError, ProtocolError, UnsupportedByServerError
 from kafkaproto.client.quorum import QuorumAdmin, QuorumInfo
+from kafkaproto.client.router import CONTROLLERS, check
 from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.messages import (
     DescribeClusterRequest,

@@ -15,9 +15,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from kafkaproto.client.cluster import ClusterAdmin, Verifier, check
+from kafkaproto.client.cluster import ClusterAdmin, Verifier
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import ProtocolError
+from kafkaproto.client.router import check
 from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.messages import (
     AddRaftVoterRequest,

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import partial
 
-from kafkaproto.client.cluster import ClusterAdmin, Verifier, check
+from kafkaproto.client.cluster import ClusterAdmin, Verifier
 from kafkaproto.client.errors import ConfigError
+from kafkaproto.client.router import check
 from kafkaproto.messages import (
     AlterUserScramCredentialsRequest,
     AlterUserScramCredentialsResponse,

@@ -200,8 +200,6 @@ class OneLineParser(DiscreetParser):
     program = ""
 
     def refuse(self, message: str) -> NoReturn:
-        from kafkaproto.tools.runner import one_line
-
         self.exit(USAGE, f"{self.program or self.prog}: {one_line(message)} (see {self.prog} --help)\n")
 
 
@@ -277,3 +275,8 @@ def add_command_config(parser: argparse.ArgumentParser, *, deprecated: bool = Fa
     parser.add_argument("--command-config", "-c", metavar="FILE", help="client properties file")
     if deprecated:
         parser.add_argument("--config", metavar="FILE", help="deprecated name of --command-config")
+
+
+def one_line(text: str) -> str:
+    """The text without line breaks and control characters. It may come from a server."""
+    return " ".join("".join(char if char.isprintable() else " " for char in text).split())

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import redirect_stdout, suppress
 from typing import TYPE_CHECKING, Any, TextIO, cast
 
-from kafkaproto.tools.arguments import FAILURE, flush_output
+from kafkaproto.tools.arguments import FAILURE, flush_output, one_line
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig
@@ -24,11 +24,6 @@ INTERRUPTED, NOBODY_READS = 130, 141
 
 class ToolError(Exception):
     """A tool failed. The message is printed on stderr."""
-
-
-def one_line(text: str) -> str:
-    """The text without line breaks and control characters. It may come from a server."""
-    return " ".join("".join(char if char.isprintable() else " " for char in text).split())
 
 
 def visible(text: str) -> str:
@@ -81,7 +76,7 @@ def read_config(path: str, tool: str) -> ClientConfig:
 
 def client_arguments(arguments: argparse.Namespace, config: ClientConfig, tool: str) -> dict[str, Any]:
     """The admin client's arguments for the bootstrap options. Retries are reported on stderr."""
-    from kafkaproto.client.cluster import report_retries
+    from kafkaproto.client.router import report_retries
 
     return {
         "bootstrap_controllers": arguments.bootstrap_controller,

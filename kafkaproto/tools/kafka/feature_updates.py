@@ -13,8 +13,8 @@ from kafkaproto.client.features import FeaturesAdmin, FeatureUpdate
 from kafkaproto.constants import UpgradeType
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION
-from kafkaproto.tools.arguments import FAILURE
-from kafkaproto.tools.runner import SUCCESS, one_line, print_error
+from kafkaproto.tools.arguments import FAILURE, one_line
+from kafkaproto.tools.runner import SUCCESS, print_error
 
 _CHECK_S = 10.0
 """The time for reading the state after a failure, when the cluster may be unreachable."""

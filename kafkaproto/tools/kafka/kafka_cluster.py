@@ -11,8 +11,8 @@ import sys
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.arguments import ToolParser, add_bootstrap, add_command_config, int32
-from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, one_line, run_tool
+from kafkaproto.tools.arguments import ToolParser, add_bootstrap, add_command_config, int32, one_line
+from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientError

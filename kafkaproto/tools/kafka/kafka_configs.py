@@ -10,6 +10,7 @@ import sys
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from kafkaproto.tools.arguments import one_line
 from kafkaproto.tools.kafka.config_arguments import (
     BROKERS,
     ENTITY_TYPES,
@@ -23,7 +24,7 @@ from kafkaproto.tools.kafka.config_arguments import (
     build_parser,
     select_entities,
 )
-from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, one_line, run_tool, visible
+from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool, visible
 
 if TYPE_CHECKING:
     from kafkaproto.client.configs import ConfigEntry, ConfigsAdmin, Resource

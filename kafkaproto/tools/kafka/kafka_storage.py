@@ -12,8 +12,8 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.arguments import FAILURE, HelpfulToolParser, ToolParser
-from kafkaproto.tools.runner import SUCCESS, ToolError, one_line, print_error, run_tool
+from kafkaproto.tools.arguments import FAILURE, HelpfulToolParser, ToolParser, one_line
+from kafkaproto.tools.runner import SUCCESS, ToolError, print_error, run_tool
 
 if TYPE_CHECKING:
     from kafkaproto.tools.kafka.node_properties import NodeProperties

@@ -26,9 +26,9 @@ from kafkaproto.client import (
     NotReadyError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.cluster import report_retries
 from kafkaproto.client.observer import MetadataObserver, SnapshotGoneError
 from kafkaproto.client.quorum import QuorumAdmin, QuorumInfo
+from kafkaproto.client.router import report_retries
 from kafkaproto.messages import QuorumStateData
 from kafkaproto.messages.quorum_state_data import Voter
 from kafkaproto.protocol.addresses import Address, parse_addresses
