@@ -1,4 +1,4 @@
-# `make` lists what there is. Every target sets up what it needs first, so a fresh clone needs no step before it.
+# `make` lists the targets. Every target sets up what it needs first, so a fresh clone needs no step before it.
 
 VENV    := .venv
 BIN     := $(VENV)/bin
@@ -68,11 +68,11 @@ $(READY): requirements.lock pyproject.toml
 $(NATIVE): $(wildcard kafkaproto/native/*.[ch]) scripts/native/compiling.py | $(READY)
 	@$(BIN)/python -m scripts.native
 
-# $(call install,FOLDER,WHAT): what only one target needs, into a folder of its own.
+# $(call install,DIRECTORY,PACKAGES): install one target's packages into their own directory.
 install = { uv=$$(command -v uv || true); \
 	if [ -n "$$uv" ]; then "$$uv" pip install --quiet --python $(BIN)/python --target $(1) $(2); \
 	else $(BIN)/python -m pip install --quiet --disable-pip-version-check --target $(1) $(2); fi; }
-# The same, where it wasn't done before.
+# The same, unless the directory exists.
 install_once = [ -d $(1) ] || { echo "make: installing what this needs into $(1)"; $(call install,$(1),$(2)); } || { rm -rf $(1); exit 1; }
 
 serve: setup ## run the mock controller on 127.0.0.1:9093 with one stale registration (SERVE="options", LISTEN=host:port)
@@ -107,7 +107,7 @@ generate: setup ## regenerate the message classes from schemas/, types and pages
 fuzz: setup ## random and damaged input for the codec, many times as much as in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
 	$(LONG) $(BIN)/pytest -q -rA tests/property
 
-bench: setup ## measure codec, start and server beside others, into build/bench.json (BENCH="options" as --only codec, FIGURES=docs/bench.json to keep them)
+bench: setup ## run the benchmarks, into build/bench.json (BENCH="options" as --only codec, FIGURES=docs/bench.json to keep them)
 	@set -eu; [ -d $(PEERS) ] || { \
 		echo "make: installing the codecs to compare with into $(PEERS)"; \
 		$(call install,$(PEERS),-r tests/bench/peers.txt); \
@@ -140,7 +140,7 @@ histories: setup ## random histories of nodes, brokers and partitions, far more 
 	$(LONG) $(BIN)/pytest -q -s tests/unit/controller/test_random_histories.py \
 		tests/unit/handlers/test_partition_histories.py
 
-handshake-test: setup ## TLS handshakes that stall, break off or lie, and good clients beside them (COUNT=10000)
+handshake-test: setup ## TLS handshakes that stall, abort or are invalid, alongside valid clients (COUNT=10000)
 	$(BIN)/python -m tests.soak.handshakes --count $(COUNT)
 
 kill-test: setup ## kill -9 a mock with a data directory in the middle of writes (KILLS=100)
@@ -179,13 +179,13 @@ pictures: setup ## retake the pictures in docs, and draw the plots of docs/bench
 	PYTHONPATH=$(PLOTS) $(BIN)/python -m scripts.site.plots
 	KAFKAPROTO_PICTURES=docs/pictures $(BIN)/pytest -q tests/unit/control/test_page.py tests/unit/failure_points/test_page.py
 
-# In a folder of its own there is only the newest, and its name is all that is printed.
+# Its own directory holds only the newest wheel, whose path is the only output.
 wheel: setup ## write a wheel for this machine, and print where it is: docs/installing.md
 	@rm -rf build/wheel
 	@$(BIN)/python -m hatchling build --target wheel --directory build/wheel
 	@echo "$(CURDIR)"/build/wheel/*.whl
 
-dist: setup ## write into dist/ what a package index takes: sources and wheels (KAFKAPROTO_PURE=1 only the wheel without C)
+dist: setup ## build the sdist and wheels into dist/ (KAFKAPROTO_PURE=1 only the wheel without C)
 	@rm -rf dist; $(if $(KAFKAPROTO_PURE),,$(call install_once,$(ZIG),ziglang==0.17.1))
 	@$(call install_once,$(PUBLISH),$(PUBLISHING))
 	$(BIN)/python -m hatchling build --target sdist --directory dist

@@ -1,5 +1,5 @@
 name: mock-controller
-description: Starts a mock KRaft controller for the rest of the job, and tells its addresses.
+description: Starts a mock KRaft controller for the rest of the job, and outputs its addresses.
 
 inputs:
   options:
@@ -8,10 +8,10 @@ inputs:
 
 outputs:
   bootstrap-controller:
-    description: What --bootstrap-controller takes.
+    description: The value for --bootstrap-controller.
     value: ${{ steps.start.outputs.bootstrap_controller }}
   bootstrap-server:
-    description: What --bootstrap-server takes, with the option --broker-listen 127.0.0.1:0.
+    description: The value for --bootstrap-server, with the option --broker-listen 127.0.0.1:0.
     value: ${{ steps.start.outputs.bootstrap_server }}
   control:
     description: The address of the control port, with the option --control 127.0.0.1:0.
@@ -28,12 +28,12 @@ runs:
       env:
         OPTIONS: ${{ inputs.options }}
       run: |
-        folder=$(mktemp -d "$RUNNER_TEMP/mock-controller.XXXXXX")
-        python3 -m venv "$folder"
-        "$folder/bin/pip" install --quiet "${GITHUB_ACTION_PATH}[control]"
-        mkfifo "$folder/ready"
+        directory=$(mktemp -d "$RUNNER_TEMP/mock-controller.XXXXXX")
+        python3 -m venv "$directory"
+        "$directory/bin/pip" install --quiet "${GITHUB_ACTION_PATH}[control]"
+        mkfifo "$directory/ready"
         # Quotes, backslashes and comments work as in a shell, but nothing is expanded or run.
-        "$folder/bin/python" - "$folder/bin/mock-controller" >"$folder/ready" 2>"$folder/log" <<'END' &
+        "$directory/bin/python" - "$directory/bin/mock-controller" >"$directory/ready" 2>"$directory/log" <<'END' &
         import os, re, sys
         part = r"""'([^']*)'|"((?:\\.|[^"\\])*)"|\\\n|\\(.)|([^\s'"\\])"""
         def unquote(match):
@@ -47,11 +47,11 @@ runs:
                 arguments.append(re.sub(f"(?s){part}", unquote, token["word"]))
         os.execv(arguments[0], arguments)
         END
-        read -r ready <"$folder/ready" || { wait; cat "$folder/log"; exit 1; }
-        "$folder/bin/python" - "$ready" >>"$GITHUB_OUTPUT" <<'END'
+        read -r ready <"$directory/ready" || { wait; cat "$directory/log"; exit 1; }
+        "$directory/bin/python" - "$ready" >>"$GITHUB_OUTPUT" <<'END'
         import json, sys
         for name, value in json.loads(sys.argv[1]).items():
             # A line break would start another output, so such a value stays JSON.
             print(f"{name}={value if str(value).isprintable() else json.dumps(value)}")
         END
-        echo "log=$folder/log" >>"$GITHUB_OUTPUT"
+        echo "log=$directory/log" >>"$GITHUB_OUTPUT"

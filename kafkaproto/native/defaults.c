@@ -1,4 +1,4 @@
-/* The values of fields that are not set.  A list or a struct is made anew for each object. */
+/* Field defaults.  Each object gets its own list or struct. */
 #include "native.h"
 
 static PyObject *new_blank(const State *state, const Struct *s) {
@@ -59,7 +59,7 @@ int is_blank(const State *state, const Field *field, PyObject *value) {
         return PyTuple_CheckExact(value) ? !PyTuple_Size(value) : -1;
     case NEW_STRUCT: return is_blank_struct(state, field->made, value);
     default:
-        /* What is not null differs from null, and is written or refused by its own type. */
+        /* A non-null value differs from null, and is encoded or rejected by its own type. */
         return field->constant == Py_None ? 0 : is_constant(state, field->constant, value);
     }
 }

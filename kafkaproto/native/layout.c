@@ -1,12 +1,11 @@
-/* Layouts: made from the tuples of program.py, and freed.
+/* Builds layouts from the tuples of program.py, and frees them.
  *
- * The tuples are trusted to have the right form, since only program.py makes them.  But anything may fail for want of
- * memory.  What is made so far must then be freed, so each part is set to zeros first, and freeing skips zeros. */
+ * The tuples are trusted, but any allocation may fail.  Each part is zeroed first, so a partial layout can be freed. */
 #include "native.h"
 
 #include <structmember.h>
 
-/* The place of a slot in the objects of a class, or -1 with an exception. */
+/* The offset of a slot in a class's instances, or -1 with an exception. */
 Py_ssize_t slot_of(PyTypeObject *type, const char *name) {
     for (PyTypeObject *one = type; one; one = PyType_GetSlot(one, Py_tp_base)) {
         PyMemberDef *member = PyType_HasFeature(one, Py_TPFLAGS_HEAPTYPE) ? PyType_GetSlot(one, Py_tp_members) : NULL;
@@ -64,7 +63,7 @@ static int fill_struct(Struct *s, PyObject *description) {
     PyObject *type, *fields, *absent, *tagged, *elsewhere;
     if (!PyArg_ParseTuple(description, "OOOOOp", &type, &fields, &absent, &tagged, &elsewhere, &s->flexible)) return 0;
     s->type = (PyTypeObject *)kept(type);
-    /* The object that holds a header and a body is no message, and has no tagged fields. */
+    /* A frame object is not a message, and has no tagged fields. */
     if (PyObject_HasAttrString(type, "unknown_tagged_fields") &&
         (s->unknown_at = slot_of(s->type, "unknown_tagged_fields")) < 0) return 0;
     if (!make_fields(&s->fields, s->type, fields) || !make_fields(&s->absent, s->type, absent) ||

@@ -1,7 +1,7 @@
-/* What Python sees: the type Program, which reads and writes one version of a message, and the types of other files. */
+/* The Python module: Program, which decodes and encodes one message version, and the types of the other files. */
 #include "wire.h"
 
-PyObject *refuse(const State *state) {
+PyObject *reject(const State *state) {
     if (!PyErr_Occurred()) PyErr_SetNone(state->refused);
     return NULL;
 }
@@ -50,7 +50,7 @@ static int Program_traverse(PyObject *object, visitproc visit, void *arg) {
     return stopped ? stopped : visit_struct(self->header, visit, arg);
 }
 
-/* After this, every call is refused. */
+/* After this, every call is rejected. */
 static int Program_clear(PyObject *object) {
     Program *self = (Program *)object;
     Struct *root = self->root, *header = self->header;
@@ -60,13 +60,13 @@ static int Program_clear(PyObject *object) {
     return 0;
 }
 
-/* Python 3.11 collects garbage in the middle of allocations.  Callbacks of that could see objects that are half made, or
- * change those that are written.  Without collections, reading large messages also takes two fifths less time. */
+/* Python 3.11 collects garbage during allocations, and its callbacks could see partial objects or modify those being
+ * encoded.  Disabling it also decodes large messages in 40% less time. */
 static PyObject *read_whole(Input *in, const Struct *s) {
     int was_on = PyGC_Disable();
     PyObject *made = s ? read_struct(in, s) : NULL;
     if (was_on) PyGC_Enable();
-    return made ? made : refuse(in->state);
+    return made ? made : reject(in->state);
 }
 
 static int start_reading(Input *in, const Program *self, PyObject *data, Py_ssize_t offset) {
@@ -84,7 +84,7 @@ static PyObject *Program_decode(PyObject *object, PyObject *const *args, Py_ssiz
     if (count != 2) return PyErr_SetString(PyExc_TypeError, "decode needs data and an offset"), NULL;
     Py_ssize_t offset = PyLong_AsSsize_t(args[1]);
     Input in;
-    if (!start_reading(&in, self, args[0], offset)) return refuse(self->state);
+    if (!start_reading(&in, self, args[0], offset)) return reject(self->state);
     PyObject *made = read_whole(&in, self->root);
     if (!made) return NULL;
     PyObject *end = PyLong_FromSsize_t(in.p - (const uint8_t *)PyBytes_AsString(args[0])), *pair = PyTuple_New(2);
@@ -100,7 +100,7 @@ PyObject *decode_frame(PyObject *object, PyObject *frame) {
     const Program *self = (Program *)object;
     Input in;
     if (!start_reading(&in, self, frame, 0) || left(&in) < 4 || (int32_t)get32(in.p) != left(&in) - 4)
-        return refuse(self->state);
+        return reject(self->state);
     in.p += 4;
     return read_whole(&in, self->root);
 }
@@ -143,7 +143,7 @@ static PyObject *convert_whole(
     int was_on = PyGC_Disable();
     PyObject *made = self->root ? convert(self->state, self->root, value) : NULL;
     if (was_on) PyGC_Enable();
-    return made ? made : refuse(self->state);
+    return made ? made : reject(self->state);
 }
 
 static PyObject *Program_to_json(PyObject *object, PyObject *message) {

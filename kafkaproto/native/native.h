@@ -1,26 +1,15 @@
-/* The codec in C: bytes -> message objects, and back.
+/* The C codec: bytes <-> message objects.
  *
- * How it works.  For each version of a message, Python resolves its definition to a *layout*: which fields there are, in
- * which order, and of which types.  program.py turns a layout into nested tuples, and layout.c turns these into the C
- * structs below.  reading.c and writing.c walk over them.  So nothing here knows any message, and definitions that are
- * loaded at run time are as fast as the bundled ones.
+ * Python resolves each message version to a layout: its fields, their order and types.  program.py turns that into
+ * tuples, layout.c into the structs below, and decoder.c and encoder.c interpret them.  No code here knows a particular
+ * message, so definitions loaded at run time are as fast as the bundled ones.
  *
- * A message is an object of a Python class with __slots__.  Each slot is a pointer at a fixed place in the object, which
- * is looked up once.  So filling an object is a series of plain stores, without any call of Python's.
+ * Message classes have __slots__, whose offsets are looked up once, so filling an object is a series of plain stores.
  *
- * The rules:
- *
- * - No Python code runs between the first byte and the last.  So nobody can see an object that is half made, and nobody
- *   can change one while it is written.  Values whose use could run Python code, such as those of subclasses with their
- *   own __eq__, are refused.  Collections are put off until the end of the call, since their callbacks are Python code.
- * - Whatever is unusual is refused, and never explained.  The caller gets the exception Refused, and tries again with the
- *   Python code, which writes such a value or says what is wrong with it.
- * - There are no variables of the process.  What is looked up once belongs to the module object, so several interpreters
- *   can use this in one process.
- *
- * The files: wire.h has numbers and lengths as they are in bytes; values.h texts, uuids and all other single values;
- * layout.c makes and frees layouts; defaults.c knows the values of fields that are not set; records.c has the records of
- * a batch; requests.c identifies the message of a frame; json.c has the JSON form; module.c is what Python sees. */
+ * - No Python code runs during a call, so nothing can see a partial object or modify one being encoded.  Values that
+ *   could run Python code, such as subclasses with their own __eq__, are rejected, and garbage collection is deferred.
+ * - Anything unusual raises Refused without a reason.  The caller falls back to Python, which handles or explains it.
+ * - All state belongs to the module object, so subinterpreters can use it. */
 #ifndef KAFKAPROTO_NATIVE_H
 #define KAFKAPROTO_NATIVE_H
 
@@ -32,14 +21,14 @@
 /* The limits of kafkaproto/layout/nodes.py.  A test checks that they are equal. */
 enum { MAX_TEXT = 32767, MAX_ELEMENTS = 1000000, MAX_TAGS = 10000, MAX_TAG = INT32_MAX - 1, MAX_VARINT_BYTES = 5 };
 
-/* What is looked up once for each interpreter. */
+/* Per-interpreter state. */
 typedef struct {
     PyTypeObject *program_type;
     PyObject *refused;
     PyObject *no_items; /* the empty tuple, of which there is only one */
     PyTypeObject *unknown_tag;
     PyTypeObject *uuid_type;
-    Py_ssize_t uuid_int, uuid_is_safe; /* the places of these slots */
+    Py_ssize_t uuid_int, uuid_is_safe; /* the offsets of these slots */
     PyObject *zero_uuid, *safe_unknown, *sixty_four;
 } State;
 
@@ -61,11 +50,11 @@ typedef struct Node {
     Struct *of;           /* of a STRUCT or NULLABLE_STRUCT */
 } Node;
 
-/* What a field has if it is not set. */
+/* The kind of a field's default. */
 typedef enum { CONSTANT, EMPTY_ARRAY, NEW_STRUCT } Blank;
 
 typedef struct {
-    Py_ssize_t at; /* the place of the slot in the object */
+    Py_ssize_t at; /* the slot's offset in the object */
     Node node;
     Blank blank;
     PyObject *constant;
@@ -89,10 +78,10 @@ struct Struct {
     Py_ssize_t elsewhere_count;
     int32_t *elsewhere;    /* tags that only other versions define */
     int flexible;          /* it has a tag section */
-    int plain;             /* it holds only numbers, texts and bytes */
+    int plain;             /* it holds only numbers, strings and bytes */
 };
 
-/* A slot of an object, by its place. */
+/* An object's slot at an offset. */
 #define SLOT(object, at) (*(PyObject **)((char *)(object) + (at)))
 
 static inline PyObject *kept(PyObject *object) {
@@ -103,8 +92,7 @@ static inline PyObject *kept(PyObject *object) {
 /* A new object, all of whose slots are empty. */
 static inline PyObject *new_object(PyTypeObject *type) { return PyType_GenericAlloc(type, 0); }
 
-/* An object that holds only numbers, texts and bytes can't be part of a circle.  The garbage collector needn't look at it,
- * which saves much of its time if there are many. */
+/* An object with only numbers, strings and bytes cannot be part of a cycle, so the garbage collector can skip it. */
 static inline PyObject *untracked(PyObject *object) {
     PyObject_GC_UnTrack(object);
     return object;
@@ -133,10 +121,10 @@ void free_struct(Struct *s);
 PyObject *blank_value(const State *state, const Field *field);
 int is_blank(const State *state, const Field *field, PyObject *value);
 
-/* reading.c: NULL if the bytes are refused.  An exception may be set. */
+/* decoder.c: NULL if the bytes are rejected.  An exception may be set. */
 PyObject *read_struct(Input *in, const Struct *s);
 
-/* writing.c: 0 if the value is refused.  An exception may be set. */
+/* encoder.c: 0 if the value is rejected.  An exception may be set. */
 int write_node(Output *out, const Node *node, PyObject *value);
 int write_struct(Output *out, const Struct *s, PyObject *value);
 
@@ -149,9 +137,9 @@ int grow(Output *out, Py_ssize_t size);
 PyObject *finish(Output *out, int written);
 
 /* module.c: set Refused, unless there is an exception already.  Returns NULL. */
-PyObject *refuse(const State *state);
+PyObject *reject(const State *state);
 
-/* module.c: the end of an object of one of our types.  What it holds is dropped by the type's own tp_clear. */
+/* module.c: the deallocator of our types.  Each type's tp_clear drops its references. */
 void free_object(PyObject *object);
 
 /* module.c: the layout of a Program, or NULL if the object is none. */

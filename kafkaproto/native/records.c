@@ -32,7 +32,7 @@ static int Records_traverse(PyObject *object, visitproc visit, void *arg) {
     return 0;
 }
 
-/* After this, every call is refused. */
+/* After this, every call is rejected. */
 static int Records_clear(PyObject *object) {
     Py_CLEAR(((Records *)object)->record);
     Py_CLEAR(((Records *)object)->header);
@@ -103,7 +103,7 @@ static PyObject *read_record(Input *in, const Records *self, int64_t base_offset
     int64_t timestamp, offset;
     const uint8_t *end = start_record(in, &timestamp, &offset);
     if (!end) return NULL;
-    /* A sum beyond 64 bits is left to Python, whose numbers have no end. */
+    /* A sum beyond 64 bits is left to Python's unbounded integers. */
     if (__builtin_add_overflow(offset, base_offset, &offset) || __builtin_add_overflow(timestamp, base_timestamp, &timestamp))
         return NULL;
     PyObject *made = new_object(self->record);
@@ -123,7 +123,7 @@ static PyObject *Records_read(PyObject *object, PyObject *args) {
     if (!PyArg_ParseTuple(args, "SnnLL", &data, &start, &count, &base_offset, &base_timestamp)) return NULL;
     const uint8_t *first = (const uint8_t *)PyBytes_AsString(data);
     Py_ssize_t size = PyBytes_Size(data);
-    if (!self->record || start < 0 || start > size || count < 0 || count > size - start) return refuse(self->state);
+    if (!self->record || start < 0 || start > size || count < 0 || count > size - start) return reject(self->state);
     Input in = {self->state, first + start, first + size};
     int was_on = PyGC_Disable(); /* as for messages */
     PyObject *records = PyList_New(count);
@@ -133,7 +133,7 @@ static PyObject *Records_read(PyObject *object, PyObject *args) {
         else Py_CLEAR(records);
     }
     if (was_on) PyGC_Enable();
-    return records ? Py_BuildValue("Nn", records, (Py_ssize_t)(in.p - first)) : refuse(self->state);
+    return records ? Py_BuildValue("Nn", records, (Py_ssize_t)(in.p - first)) : reject(self->state);
 }
 
 /* ---- Reading the metadata log */
@@ -173,8 +173,8 @@ static PyObject *Records_read_metadata(PyObject *object, PyObject *args) {
     if (!PyArg_ParseTuple(args, "SnnO!O!", &data, &start, &count, &PyDict_Type, &readers, &PyType_Type, &type)) return NULL;
     const uint8_t *first = (const uint8_t *)PyBytes_AsString(data);
     Py_ssize_t size = PyBytes_Size(data);
-    if (!self->record || start < 0 || start > size || count < 0 || count > size - start) return refuse(self->state);
-    if (!PyType_IsSubtype((PyTypeObject *)type, &PyTuple_Type)) return refuse(self->state);
+    if (!self->record || start < 0 || start > size || count < 0 || count > size - start) return reject(self->state);
+    if (!PyType_IsSubtype((PyTypeObject *)type, &PyTuple_Type)) return reject(self->state);
     Input in = {self->state, first + start, first + size};
     int was_on = PyGC_Disable(); /* as for messages */
     PyObject *entries = PyTuple_New(count);
@@ -184,7 +184,7 @@ static PyObject *Records_read_metadata(PyObject *object, PyObject *args) {
         else Py_CLEAR(entries);
     }
     if (was_on) PyGC_Enable();
-    return entries ? Py_BuildValue("Nn", entries, (Py_ssize_t)(in.p - first)) : refuse(self->state);
+    return entries ? Py_BuildValue("Nn", entries, (Py_ssize_t)(in.p - first)) : reject(self->state);
 }
 
 /* ---- Writing */
@@ -218,7 +218,7 @@ static int write_headers(Output *out, const Records *self, PyObject *headers) {
     return written;
 }
 
-/* The distance of a number from the base, if both fit into 64 bits. */
+/* The delta from the base, if both fit into 64 bits. */
 static int read_delta(PyObject *number, int64_t base, int64_t *delta) {
     if (!number || !PyLong_Check(number)) return 0;
     int overflow;
@@ -226,7 +226,7 @@ static int read_delta(PyObject *number, int64_t base, int64_t *delta) {
     return !overflow && !__builtin_sub_overflow(value, base, delta);
 }
 
-/* `previous` is the distance of the record before.  Offsets must ascend. */
+/* `previous` is the previous record's offset delta.  Offsets must ascend. */
 static int write_record(Output *out, const Records *self, PyObject *record, const int64_t base[2], int64_t *previous) {
     if (Py_TYPE(record) != self->record) return 0;
     PyObject *held[ATTRIBUTES];

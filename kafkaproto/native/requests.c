@@ -3,8 +3,8 @@
 
 typedef struct {
     PyObject_HEAD
-    PyObject *readers;   /* methods decode_frame, by the api key and version as they are in the frame */
-    PyObject *otherwise; /* reads the frame if there is no reader yet, or if that one refuses the frame */
+    PyObject *readers;   /* decode_frame methods, by the frame's API key and version bytes */
+    PyObject *otherwise; /* decodes the frame if it has no reader yet, or that reader rejects it */
 } Requests;
 
 static PyObject *Requests_new(PyTypeObject *type, PyObject *args, PyObject *keywords) {

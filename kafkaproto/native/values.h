@@ -1,5 +1,4 @@
-/* Single values: numbers, uuids, texts and bytes.  Arrays and structs, which have others in them, are in reading.c and
- * writing.c. */
+/* Scalar values: numbers, UUIDs, strings and bytes.  Arrays and structs are in decoder.c and encoder.c. */
 #ifndef KAFKAPROTO_VALUES_H
 #define KAFKAPROTO_VALUES_H
 
@@ -111,7 +110,7 @@ static inline int write_fixed(Output *out, Kind kind, PyObject *value) {
     return 1;
 }
 
-/* The items of a list or a tuple.  Subclasses are refused, since they may have an __iter__ of their own. */
+/* The items of a list or tuple.  Subclasses are rejected, since they may override __iter__. */
 typedef struct {
     PyObject *object;
     Py_ssize_t count;
@@ -129,7 +128,7 @@ static inline PyObject *item(const Items *items, Py_ssize_t i) {
     return items->in_list ? PyList_GetItem(items->object, i) : PyTuple_GetItem(items->object, i);
 }
 
-/* Text with single surrogates is refused. */
+/* A string with lone surrogates is rejected. */
 static inline int write_text(Output *out, int compact, PyObject *value) {
     Py_ssize_t size;
     const char *data = PyUnicode_Check(value) ? PyUnicode_AsUTF8AndSize(value, &size) : NULL;

@@ -1,4 +1,4 @@
-/* Numbers and lengths as they are in bytes. */
+/* The wire format of numbers and lengths. */
 #ifndef KAFKAPROTO_WIRE_H
 #define KAFKAPROTO_WIRE_H
 

@@ -49,7 +49,7 @@ kafka.experts = {broken}
 
 -- Numbers and texts ----------------------------------------------------------------------------------------------------
 
--- Bytes that are wrong end the message. `dissect` catches this.
+-- Invalid bytes end the message. `dissect` catches this.
 local function fail(at, why) error({at = at, why = why}) end
 
 local function need(bytes, at, size)
@@ -237,7 +237,7 @@ struct = function(bytes, at, tree, name, row, seen)
   return behind
 end
 
--- Requests and answers -------------------------------------------------------------------------------------------------
+-- Requests and responses -----------------------------------------------------------------------------------------------
 
 -- Wireshark dissects a packet again when it is looked at, in any order. So what a frame is gets found out once, while
 -- the packets come in their order, and is remembered by its place.
@@ -262,7 +262,7 @@ local function answer(bytes, stream)
   if not asked then return nil end
   stream[id] = nil
   local version = asked.version
-  -- A server that lacks the version of this request answers in the oldest one.
+  -- A server that lacks the version of this request responds in the oldest one.
   if asked.key == API_VERSIONS and bytes:len() >= 10 and bytes(8, 2):int() == UNSUPPORTED_VERSION then version = 0 end
   return {api = asked.api, key = asked.key, version = asked.version, layout = asked.api[3][version], asked = asked.number}
 end

@@ -20,7 +20,7 @@ HEADS: Mapping[str, str] = {
     "quorum": "quorum",
     "unregister": "unregister a controller",
 }
-_BEGIN = f"| client | begins at | {' | '.join(HEADS[one] for one in OPERATIONS)} |\n"
+_BEGIN = f"| client | bootstrap | {' | '.join(HEADS[one] for one in OPERATIONS)} |\n"
 
 
 class Row(NamedTuple):
@@ -54,6 +54,6 @@ def _cells(row: Row) -> Iterator[str]:
         elif not failed:
             yield "–"
         elif row.at_real.get(operation, "").startswith("failed"):
-            yield "as at a real one: no"
+            yield "no, as in Kafka"
         else:
             yield f"**no** ({', '.join(failed)})"

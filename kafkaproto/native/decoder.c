@@ -1,4 +1,4 @@
-/* Bytes -> message objects.  Each function returns a new object, or NULL if it refuses the bytes. */
+/* Bytes -> message objects.  Each function returns a new object, or NULL if it rejects the bytes. */
 #include "values.h"
 
 static PyObject *read_node(Input *in, const Node *node);
@@ -18,7 +18,7 @@ static PyObject *read_array(Input *in, const Node *node) {
     int32_t count;
     if (!read_length(in, node->compact, 4, &count)) return NULL;
     if (count < 0) return node->nullable ? kept(Py_None) : NULL;
-    /* A count beyond the bytes that are left is refused before it takes any memory. */
+    /* Reject a count beyond the remaining bytes before allocating. */
     if (count > left(in) || count > MAX_ELEMENTS) return NULL;
     const Node *element = node->element;
     if (element->kind <= UUID && (int64_t)count * SIZES[element->kind] > left(in)) return NULL;
@@ -59,7 +59,7 @@ static PyObject *read_node(Input *in, const Node *node) {
     }
 }
 
-/* A tagged field that the message doesn't define.  Its bytes are kept as they came. */
+/* An unknown tagged field, with its bytes unchanged. */
 static PyObject *read_unknown(Input *in, int32_t tag, int32_t size) {
     if (size < 0 || size > left(in)) return NULL;
     PyObject *made = PyType_GenericAlloc(in->state->unknown_tag, 2);

@@ -1,4 +1,4 @@
-/* Message objects -> bytes.  Each function returns 0 if it refuses the value. */
+/* Message objects -> bytes.  Each function returns 0 if it rejects the value. */
 #include "values.h"
 
 /* Get more memory, at least twice as much as before. */
@@ -13,9 +13,9 @@ int grow(Output *out, Py_ssize_t size) {
     return 1;
 }
 
-/* The bytes object, or the exception if something was refused. */
+/* The bytes object, or the exception if a value was rejected. */
 PyObject *finish(Output *out, int written) {
-    PyObject *data = written ? PyBytes_FromStringAndSize((char *)out->start, out->p - out->start) : refuse(out->state);
+    PyObject *data = written ? PyBytes_FromStringAndSize((char *)out->start, out->p - out->start) : reject(out->state);
     if (out->start != out->first) PyMem_Free(out->start);
     return data;
 }
@@ -46,7 +46,7 @@ int write_node(Output *out, const Node *node, PyObject *value) {
     return write_array(out, node, value);
 }
 
-/* Tagged fields that the message doesn't define, as they came.  They stand between the others, in the order of all tags. */
+/* Unknown tagged fields are written unchanged, in tag order among the known ones. */
 typedef struct {
     Items items;
     Py_ssize_t next;
