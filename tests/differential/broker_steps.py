@@ -38,6 +38,7 @@ from .config_steps import BAD_TOPICS, TOPICS
 from .steps import MAKERS, NODE_ID, Maker, Step, View
 from .steps import random_step as step_of
 
+_TIMEOUTS_MS = (30_000, 30_000, 30_000, 0, -1)
 _WITH_IDS, _CREATION_IS_ASKED = 12, 4
 
 
@@ -131,7 +132,9 @@ def _create_partitions(source: random.Random, _version: int) -> Message:
         )
         for name in _names(source)
     ]
-    return CreatePartitionsRequest(topics=topics, timeout_ms=30_000, validate_only=source.random() < 0.3)
+    return CreatePartitionsRequest(
+        topics=topics, timeout_ms=source.choice(_TIMEOUTS_MS), validate_only=source.random() < 0.3
+    )
 
 
 def _places(source: random.Random) -> list[tuple[str, list[int]]]:
@@ -143,7 +146,7 @@ def _elect_leaders(source: random.Random, version: int) -> Message:
     asked = [elect_leaders_request.TopicPartitions(topic=one, partitions=them) for one, them in _places(source)]
     return ElectLeadersRequest(
         topic_partitions=None if source.random() < 0.2 else asked,
-        timeout_ms=30_000,
+        timeout_ms=source.choice(_TIMEOUTS_MS),
         election_type=source.choice([0, 1]) if version else 0,
     )
 
@@ -153,7 +156,7 @@ def _alter_partition_reassignments(source: random.Random, version: int) -> Messa
         return source.choice([None, [NODE_ID], [NODE_ID], [7], [], [NODE_ID, NODE_ID], [-1]])
 
     request = AlterPartitionReassignmentsRequest(
-        timeout_ms=30_000,
+        timeout_ms=source.choice(_TIMEOUTS_MS),
         topics=[
             alter_partition_reassignments_request.ReassignableTopic(
                 name=name,
@@ -175,7 +178,9 @@ def _list_partition_reassignments(source: random.Random, _version: int) -> Messa
         list_partition_reassignments_request.ListPartitionReassignmentsTopics(name=one, partition_indexes=them)
         for one, them in _places(source)
     ]
-    return ListPartitionReassignmentsRequest(topics=None if source.random() < 0.5 else asked, timeout_ms=30_000)
+    return ListPartitionReassignmentsRequest(
+        topics=None if source.random() < 0.5 else asked, timeout_ms=source.choice(_TIMEOUTS_MS)
+    )
 
 
 def _create_acls(source: random.Random, _version: int) -> Message:

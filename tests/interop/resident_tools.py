@@ -10,7 +10,7 @@ from mockcontroller.real_kafka.tools import java_environment, main_class
 
 @contextmanager
 def resident_tools(tools):
-    """Yields ``run(tool, *arguments)``, which returns the exit code, stdout and stderr."""
+    """Yields ``run(tool, *arguments)``, which returns the exit code, stdout and stderr. A tool may be a class name."""
     command = tools.command(str(Path(__file__).with_name("Tools.java")), log_level="off")
     java = None
 
@@ -19,7 +19,7 @@ def resident_tools(tools):
         if java is None or java.returncode is not None:
             java = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=java_environment())
             stack.callback(stack.enter_context(java).kill)
-        fields = (main_class(tool, tools.version), *map(str, arguments))
+        fields = (tool if "." in tool else main_class(tool, tools.version), *map(str, arguments))
         java.stdin.write(b"\t".join(b64encode(field.encode()) for field in fields) + b"\n")
         java.stdin.flush()
         code, out, err = java.stdout.readline().split(b"\t")

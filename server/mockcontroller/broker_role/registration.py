@@ -1,7 +1,7 @@
 """Registers mock nodes as brokers while no real broker is unfenced.
 
-Clients ask brokers, so one that has only brokers' addresses needs at least one. A node with a broker's listener is one
-under its own id, as a node with both roles is: always unfenced, and without a data plane. It has one log directory.
+A node with a broker listener registers under its own id, like a combined node, with one log directory. Its replicas
+are empty, so they join the ISR at once, which also completes reassignments.
 
 Once a real broker is unfenced, it takes over the replicas of the mock nodes, which are unregistered. Otherwise they
 would get new partitions, on which producers and consumers would wait forever. They register again when no real broker
@@ -19,8 +19,10 @@ from kafkaproto.messages import PartitionChangeRecord, UnregisterBrokerRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from mockcontroller.decisions.broker_records import UNFENCED, data_batch, fencing_record
-from mockcontroller.decisions.partitions.change_builder import NO_LEADER
+from mockcontroller.decisions.partitions.change_builder import NO_LEADER, RECOVERED, PartitionChange
 from mockcontroller.decisions.partitions.events import (
+    BATCH_SIZE,
+    PartitionChanges,
     TopicPartitionState,
     choose_directory,
     handle_broker_fenced,
@@ -37,10 +39,10 @@ _MOVES_PER_BATCH = 5000
 
 
 def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
-    """The next batch that reconciles the broker registrations, if any is needed."""
+    """The next batch that reconciles the broker registrations and the ISRs, if any is needed."""
     brokers = node.pending.brokers
     own = {broker_id for broker_id, broker in brokers.items() if node.is_own(broker)}
-    real = [broker.broker_id for broker in brokers.values() if broker.broker_id not in own and _serves(broker)]
+    real = list_real_brokers(node)
     if own and real:
         return [data_batch(node, *_handed_over(node, own, real))]
     for broker_id, endpoints in node.raft.brokers.items() if not real else ():
@@ -50,12 +52,26 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
     # A node that was killed is fenced when its session is over, as any broker is.
     for broker_id in sorted(own - node.raft.brokers.keys() - node.raft.dead):
         return [data_batch(node, *handle_broker_fenced(node, broker_id), _unregistered(node, broker_id))]
-    return []
+    running = frozenset(broker_id for broker_id in own & node.raft.brokers.keys() if brokers[broker_id].active)
+    records = list(_expand_isrs(node, running))
+    return [data_batch(node, *records)] if records else []
 
 
-def _serves(broker: BrokerRegistration) -> bool:
-    """Whether clients can go to it. Brokers of a copied cluster run elsewhere."""
-    return not broker.fenced and not broker.is_copied
+def list_real_brokers(node: NodeState) -> list[int]:
+    """The other brokers that clients can use. Those of a copied cluster run elsewhere."""
+    brokers = node.pending.brokers.values()
+    return [broker.broker_id for broker in brokers if not (broker.fenced or broker.is_copied or node.is_own(broker))]
+
+
+def _expand_isrs(node: NodeState, running: frozenset[int]) -> Iterator[Message]:
+    """The changes that real leaders request with AlterPartition once their followers have caught up."""
+    changes = None
+    for partition in islice(node.pending.topics.catching_up(running), BATCH_SIZE):
+        changes = changes or PartitionChanges(node)
+        joining = [replica for replica in partition.replicas if replica in running and replica not in partition.isr]
+        change = PartitionChange(isr=[*partition.isr, *joining], recovery_state=RECOVERED)
+        if record := changes.change(TopicPartitionState(partition.topic_id, partition), change):
+            yield record
 
 
 def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Iterator[Message]:

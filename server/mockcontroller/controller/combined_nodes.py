@@ -5,15 +5,18 @@ After each commit, the active controller writes what ``broker_role.registration`
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Sequence
 
 import trio
 
-from mockcontroller.broker_role.registration import build_next_batch
+from mockcontroller.broker_role.registration import build_next_batch, list_real_brokers
 from mockcontroller.controller.event_queue import EventQueue
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError, Raft
+
+logger = logging.getLogger("mockcontroller.controller")
 
 RETRY_S = 0.1
 LEAVING_S = 2.0
@@ -45,6 +48,13 @@ class CombinedNodes:
         self._is_broker = own is not None and self._state.is_own(own)
         if was_broker and not self._is_broker:
             self.hang_up()
+            groups = self._state.raft.group_offsets
+            if groups and list_real_brokers(self._state):
+                logger.warning(
+                    "a real broker has joined, so the offsets of %d group(s) are discarded; commit them again",
+                    len(groups),
+                )
+                groups.clear()
         if not self._at_work and self._state.is_active and build_next_batch(self._state):
             self._at_work = True
             self._task.start_soon(self.settle)

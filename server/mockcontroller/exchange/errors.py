@@ -36,6 +36,15 @@ def error_response(
     return response
 
 
+def build_timeout_response(schema_set: SchemaSet, request: Request) -> Message:
+    """The response to a write whose timeout is not positive: REQUEST_TIMED_OUT (7) at the top and for each item."""
+    response = error_response(schema_set, request, ErrorCode.REQUEST_TIMED_OUT)
+    kind = type(response)
+    maker = _Maker(kind, kind.schema(), request.body.schema(), request.api_version, ErrorCode.REQUEST_TIMED_OUT, None)
+    maker.fill_items(response, kind.NAME, request.body, request.body.NAME)
+    return response
+
+
 def summarize_errors(response: Message) -> str:
     """``NONE``, or the names of the errors, for a log line."""
     kind = type(response)

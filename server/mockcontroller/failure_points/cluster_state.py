@@ -13,6 +13,7 @@ import trio
 
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.sets import SchemaSet
+from mockcontroller.broker_role.registration import build_next_batch
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.record_versions import record_version
 
@@ -24,6 +25,7 @@ SETTLED_WITHIN_S = 10.0
 
 _DRAWN = re.compile("(epoch|offset|timestamp)$|^(incarnationid|id)$", re.IGNORECASE)
 """Fields with a time, an offset, an epoch or a random id."""
+_OFFSET_FIELDS = ("groupId", "topicId", "partition", "offset", "metadata")
 _ADDRESSES = frozenset({"endPoints", "endpoints"})
 _NODE_IDS = frozenset({"controllerId", "voterId", "brokerId"})
 _LEADERSHIP = frozenset(
@@ -39,8 +41,11 @@ class Record(NamedTuple):
     fields: tuple[tuple[str, str], ...]
 
     def __str__(self) -> str:
-        """Its type, its identifying first field, which is never secret, and its topic."""
-        about = [*self.fields[:1], *(field for field in self.fields[1:] if field[0] == "topicId")]
+        """Its type, its identifying first field, which is never secret, and its topic, partition and offset."""
+        about = [
+            *self.fields[:1],
+            *(field for field in self.fields[1:] if field[0] in ("topicId", "partition", "offset")),
+        ]
         return " ".join([self.name, *(f"{name.removesuffix('Id')}={value}" for name, value in about)])
 
 
@@ -62,6 +67,8 @@ def _is_settled(cluster: Cluster) -> bool:
     leader = nodes.get(cluster.active_id)
     if leader is None or not leader.controller.state.is_active:
         return not any(node.controller.state.may_lead for node in nodes.values())
+    if cluster.raft.brokers and build_next_batch(leader.controller.state):
+        return False
     image = leader.controller.state.committed
     return cluster.raft.high_watermark == cluster.raft.log.end_offset and (
         not image.features.at_least(CONTROLLER_REGISTRATION_LEVEL)
@@ -74,15 +81,27 @@ def _is_settled(cluster: Cluster) -> bool:
 
 
 def capture_state(cluster: Cluster, base: Image | None = None) -> State:
-    """The committed state, without epochs, offsets, times and random ids.
+    """The committed state, without epochs, log offsets, times and random ids.
 
-    With ``base`` it is the difference from that image, in which removed records have negative counts.
+    With ``base`` it is the difference from that image, in which removed records have negative counts. Groups and
+    their offsets are in no image, so they are always included.
     """
     image, own = cluster.state.committed, {node.node_id for node in cluster.plan.nodes}
     base = base or Image()
     state = _count_records(image, base, own)
     state.subtract(_count_records(base, image, own))
+    state.update(_list_group_records(cluster))
     return Counter({record: count for record, count in state.items() if count})
+
+
+def _list_group_records(cluster: Cluster) -> Iterator[Record]:
+    topics = cluster.state.committed.topics
+    for group_id, group in cluster.raft.group_offsets.items():
+        yield Record("Group", (("groupId", json.dumps(group_id)),))
+        for topic_id in filter(topics.__contains__, group):
+            for index, (offset, _, metadata) in group[topic_id].items():
+                values = map(json.dumps, (group_id, topics[topic_id], index, offset, metadata))
+                yield Record("CommittedOffset", tuple(zip(_OFFSET_FIELDS, values, strict=True)))
 
 
 def _count_records(image: Image, other: Image, own: Collection[int]) -> State:

@@ -1,6 +1,6 @@
 """AlterPartitionReassignments, key 45, versions 0–1, both listeners. KIP-455, KIP-860.
 
-Errors of one partition, in this order:
+The whole request gets REQUEST_TIMED_OUT (7) unless its timeout is positive. Errors of one partition, in this order:
 
 1. UNKNOWN_TOPIC_OR_PARTITION (3).
 2. NO_REASSIGNMENT_IN_PROGRESS (85) if there is none to cancel.
@@ -38,6 +38,7 @@ from mockcontroller.decisions.partitions.events import PartitionChanges, find_pa
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
+from mockcontroller.exchange.errors import build_timeout_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
@@ -51,6 +52,8 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
     if not request.topics:
         # Unlike the others, this error has an empty message.
         return ControllerResult.nothing_to_write(AlterPartitionReassignmentsResponse())
+    if request.timeout_ms <= 0:
+        return ControllerResult.refuses(build_timeout_response(node.schema_set, context.request))
     changes, placer = PartitionChanges(node), ReplicaPlacer(node)
     response = AlterPartitionReassignmentsResponse(
         error_message=None, allow_replication_factor_change=request.allow_replication_factor_change

@@ -11,6 +11,7 @@ Errors of one topic, in this order:
 6. INVALID_REPLICATION_FACTOR (38) without an assignment, if there are too few brokers for as many replicas as the topic
    has.
 
+If a topic passes the first two checks and the timeout is not positive, all topics get REQUEST_TIMED_OUT (7).
 On an inactive node, the remaining topics get NOT_CONTROLLER (41). New partitions are written in one batch.
 """
 
@@ -48,6 +49,8 @@ def create_partitions(node: NodeState, context: RequestContext) -> ControllerRes
         result = CreatePartitionsTopicResult(name=topic.name, error_message=None)
         try:
             _check(node, context, topic.name, counts[topic.name])
+            if request.timeout_ms <= 0:
+                return ControllerResult.refuses(_time_out(request))
             records += _added(node, placer, topic)
         except ApiError as error:
             result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
@@ -56,6 +59,12 @@ def create_partitions(node: NodeState, context: RequestContext) -> ControllerRes
     if not records or request.validate_only:
         return ControllerResult.nothing_to_write(response)
     return ControllerResult.writes(response, data_batch(node, *records))
+
+
+def _time_out(request: CreatePartitionsRequest) -> CreatePartitionsResponse:
+    code = int(ErrorCode.REQUEST_TIMED_OUT)
+    results = [CreatePartitionsTopicResult(name=topic.name, error_code=code) for topic in request.topics]
+    return CreatePartitionsResponse(results=results)
 
 
 def _check(node: NodeState, context: RequestContext, name: str, count: int) -> None:

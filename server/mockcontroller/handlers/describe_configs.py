@@ -251,9 +251,14 @@ def _own_static_configs(node: NodeState) -> Mapping[str, str]:
             found["broker.rack"] = rack
     listeners = [*(() if endpoint is None else [endpoint]), *own]
     if listeners:
-        found["listeners"] = ",".join(
-            f"{listener.name}://{Address(listener.host, listener.port)}" for listener in listeners
-        )
+        advertised = {listener.name: Address(listener.host, listener.port) for listener in listeners}
+        bound = {listener.name: listener.listen for listener in node.listeners}
+        found["listeners"] = ",".join(f"{key}://{bound.get(key, address)}" for key, address in advertised.items())
+        explicit = [listener for listener in node.listeners if listener.advertise is not None]
+        if explicit:
+            # Once it is set, a real broker advertises only the listeners that it names.
+            named = (listener for listener in node.listeners if listener in explicit or listener.kind == "broker")
+            found["advertised.listeners"] = ",".join(f"{listener.name}://{listener.advertised}" for listener in named)
         protocols = [f"{listener.name}:{SecurityProtocol(listener.security_protocol).name}" for listener in listeners]
         found["listener.security.protocol.map"] = ",".join(protocols)
     voters = [

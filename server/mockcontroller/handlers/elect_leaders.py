@@ -1,6 +1,7 @@
 """ElectLeaders, key 43, versions 0–2, both listeners. KIP-183, KIP-460.
 
-The whole request gets INVALID_REQUEST (42) for an unknown type of election. Errors of one partition, in this order:
+The whole request gets REQUEST_TIMED_OUT (7) unless its timeout is positive, and INVALID_REQUEST (42) for an unknown
+election type. Errors of one partition, in this order:
 
 1. UNKNOWN_TOPIC_OR_PARTITION (3).
 2. ELECTION_NOT_NEEDED (84) if the preferred replica leads, or for an unclean election if there is a leader.
@@ -25,6 +26,7 @@ from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Electi
 from mockcontroller.decisions.partitions.events import BATCH_SIZE, PartitionChanges, find_partition
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.api_error import ApiError
+from mockcontroller.exchange.errors import build_timeout_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
@@ -42,6 +44,8 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
     """Run the elections."""
     request = context.request.body
     assert isinstance(request, ElectLeadersRequest)
+    if request.timeout_ms <= 0 and request.topic_partitions != []:
+        return ControllerResult.refuses(build_timeout_response(node.schema_set, context.request))
     if request.election_type not in range(len(ELECTIONS)):
         return ControllerResult.refuses(ElectLeadersResponse(error_code=int(ErrorCode.INVALID_REQUEST)))
     election = ELECTIONS[request.election_type]

@@ -43,10 +43,11 @@ from kafkaproto.messages.fetch_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.fetch import fetch_empty_partitions
 from mockcontroller.decisions.quorum.raft_responses import check_leader, check_metadata_partition, leader_endpoints
-from mockcontroller.decisions.results import ControllerResult, DeferredResult
+from mockcontroller.decisions.results import ControllerResult, DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.handlers.registry import decides_itself
+from mockcontroller.handlers.registry import decides_itself, reads
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER
 
@@ -84,6 +85,12 @@ def fetch(node: NodeState, context: RequestContext) -> ControllerResult | Deferr
         return found if isinstance(found, ControllerResult) else _responses(node)
 
     return DeferredResult(happened, then)
+
+
+@reads(ApiKey.FETCH, listener="broker", left_out="fetch sessions, and waits of more than 30 s")
+def fetch_from_broker(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
+    """Records of topics, of which there are none."""
+    return fetch_empty_partitions(node, context, MOST_WAIT_S)
 
 
 def _find(

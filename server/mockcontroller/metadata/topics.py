@@ -76,6 +76,10 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
         self._ids: dict[str, uuid.UUID] = {}
         self._by_metric_name: dict[str, tuple[str, ...]] = {}
         self._reassigning: dict[int, None] = {}
+        # The topics that may have replicas out of sync, and those among them that `catching_up` has yet to rule out.
+        self._out_of_sync: dict[int, None] = {}
+        self._unchecked: dict[int, None] = {}
+        self._checked_brokers: frozenset[int] = frozenset()
         self._sorted_names: list[str] | None = None
         self._directories: dict[int, uuid.UUID] = {}
 
@@ -127,6 +131,26 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
         self._reassigning = dict.fromkeys(topic.topic_id.int for topic in topics)
         return topics
 
+    def catching_up(self, brokers: frozenset[int]) -> Iterator[PartitionRecord]:
+        """The partitions led by one of these brokers in which one of them is recovering or outside the ISR.
+
+        A topic without any is not scanned again until it changes or another broker is passed.
+        """
+        if not brokers <= self._checked_brokers:
+            self._unchecked = self._out_of_sync.copy()
+        self._checked_brokers = brokers
+        for key in list(self._unchecked):
+            partitions = [
+                partition
+                for partition in self._topics[key].partitions.values()
+                if partition.leader in brokers
+                and _is_out_of_sync(partition)
+                and (partition.leader_recovery_state or brokers.intersection(partition.replicas) - set(partition.isr))
+            ]
+            if not partitions:
+                del self._unchecked[key]
+            yield from partitions
+
     def partitions(self, topic_id: uuid.UUID) -> Mapping[int, PartitionRecord]:
         """The state of each partition by index. The records must not be modified."""
         topic = self._topics.get(topic_id.int)
@@ -155,7 +179,8 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
         topic = self._topics.discard(record.topic_id.int)
         if topic is None:
             return None
-        self._reassigning.pop(record.topic_id.int, None)
+        for index in (self._reassigning, self._out_of_sync, self._unchecked):
+            index.pop(record.topic_id.int, None)
         if self._ids.get(topic.name) == record.topic_id:
             del self._ids[topic.name]
             metric_name = topic.name.replace(".", "_")
@@ -198,6 +223,8 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
         topic.derived = None
         if partition.adding_replicas or partition.removing_replicas:
             self._reassigning[key] = None
+        if _is_out_of_sync(partition):
+            self._out_of_sync[key] = self._unchecked[key] = None
 
     def clone(self) -> Topics:
         copy = Topics()
@@ -205,6 +232,7 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
         copy._ids = self._ids.copy()
         copy._by_metric_name = self._by_metric_name.copy()
         copy._reassigning = self._reassigning.copy()
+        copy._out_of_sync = self._out_of_sync.copy()
         return copy
 
     def records(self, metadata_version: int) -> Iterator[Message]:
@@ -249,6 +277,10 @@ def apply_change(old: PartitionRecord, change: PartitionChangeRecord) -> Partiti
     new.last_known_elr = (old.last_known_elr if last_known is None else last_known) or None
     new.unknown_tagged_fields = ()
     return new
+
+
+def _is_out_of_sync(partition: PartitionRecord) -> bool:
+    return len(partition.isr) < len(partition.replicas) or partition.leader_recovery_state != 0
 
 
 def _has_elr(partition: PartitionRecord) -> bool:

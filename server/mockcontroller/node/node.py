@@ -117,6 +117,7 @@ class Node:
 
         ``nursery.start(run, ...)`` returns once clients can connect.
         """
+        self.controller.state.listeners = tuple(listener.config for listener in listeners)
         try:
             async with trio.open_nursery() as nursery:
                 await nursery.start(self.controller.run)

@@ -13,7 +13,7 @@ from kafkaproto.protocol.releases import ReleaseFacts
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.brokers import BrokerRegistration, own_incarnation
 from mockcontroller.metadata.image import Image
-from mockcontroller.options.listener_config import ListenerKind
+from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.broker_sessions import BrokerSessions
 from mockcontroller.state.raft import NO_LEADER, Raft
@@ -90,6 +90,7 @@ class NodeState:
         self.ask = ask
         self.voter_change_epoch = -1
         self.data_plane_missed = False
+        self.listeners: tuple[ListenerConfig, ...] = ()
         self.registered_by: dict[int, str] = {}
         self.committed = Image()
         self.pending = Image()

@@ -135,6 +135,8 @@ class Raft:
         """The local nodes with the broker role, and their advertised endpoints."""
         self.racks: dict[int, str | None] = {}
         """The ``broker.rack`` of each of them."""
+        self.group_offsets: dict[str, dict[uuid.UUID, dict[int, tuple[int, int, str]]]] = {}
+        """The offset, leader epoch and metadata committed at those brokers, by group, topic id and partition."""
         self.dead: set[int] = set()
         """Nodes that neither lead nor acknowledge: killed ones, and absent voters that count as down."""
         self.background_changes = True
@@ -176,6 +178,10 @@ class Raft:
             first_epoch=self.first_epoch,
             voted_for=self._voted_for,
         )
+        made.group_offsets = {
+            group_id: {topic_id: offsets.copy() for topic_id, offsets in group.items() if topic_id in image.topics}
+            for group_id, group in self.group_offsets.items()
+        }
         made.dead |= self.dead
         made.background_changes = self.background_changes
         return made

@@ -17,11 +17,11 @@ from kafkaproto.messages import (
     DescribeClusterResponse,
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
+    JoinGroupRequest,
     ListGroupsRequest,
     ListGroupsResponse,
     MetadataRequest,
     MetadataResponse,
-    OffsetFetchRequest,
     UnregisterBrokerRecord,
 )
 from kafkaproto.messages.create_topics_request import CreatableTopic
@@ -153,10 +153,11 @@ def test_without_messages_and_groups(caplog: pytest.LogCaptureFixture) -> None:
         assert isinstance(groups, ListGroupsResponse)
         assert (groups.error_code, groups.groups) == (0, [])
         for _ in range(2):
-            refused = client.ask(OffsetFetchRequest(group_id="g"), 7)
+            refused = client.ask(JoinGroupRequest(group_id="g"), 7)
             assert refused.error_code == 16  # type: ignore[attr-defined]
         bootstrap = mock.bootstrap
     (line,) = [one for one in caplog.messages if "real-kafka" in one]
+    assert "--real-brokers" in line
     assert line.endswith(f"real-kafka 4.4.0 broker --bootstrap-controller {bootstrap}")
 
 

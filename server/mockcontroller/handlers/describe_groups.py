@@ -1,0 +1,52 @@
+"""DescribeGroups, key 15, broker listener."""
+
+from __future__ import annotations
+
+from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.messages import DescribeGroupsRequest, DescribeGroupsResponse
+from kafkaproto.messages.describe_groups_response import DescribedGroup
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.coordinator import (
+    check_key,
+)
+from mockcontroller.broker_role.replicas import respond_paced
+from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.handlers.registry import reads
+from mockcontroller.metadata.acls import AclPattern
+from mockcontroller.state.node import NodeState
+
+_GROUP_NOT_FOUND_VERSION = 6
+_OPERATIONS = (
+    AclOperation.READ,
+    AclOperation.DELETE,
+    AclOperation.DESCRIBE,
+    AclOperation.DESCRIBE_CONFIGS,
+    AclOperation.ALTER_CONFIGS,
+)
+
+
+@reads(ApiKey.DESCRIBE_GROUPS, listener="broker")
+def describe_groups(node: NodeState, context: RequestContext) -> DeferredResult:
+    """A known group is Empty, and any other is Dead."""
+    request = context.request.body
+    assert isinstance(request, DescribeGroupsRequest)
+
+    def describe(group_id: str) -> DescribedGroup:
+        result = DescribedGroup(group_id=group_id, error_code=check_key(node, context, group_id, AclOperation.DESCRIBE))
+        if result.error_code:
+            return result
+        exists = group_id in node.raft.group_offsets
+        result.group_state = "Empty" if exists else "Dead"
+        if not exists and context.request.api_version >= _GROUP_NOT_FOUND_VERSION:
+            result.error_code = int(ErrorCode.GROUP_ID_NOT_FOUND)
+            result.error_message = f"group {group_id} does not exist"
+        elif request.include_authorized_operations:
+            resource = AclPattern(AclResourceType.GROUP, group_id)
+            result.authorized_operations = sum(
+                1 << operation for operation in _OPERATIONS if node.permits(context, operation, resource, quietly=True)
+            )
+        return result
+
+    return respond_paced(map(describe, request.groups), lambda groups: DescribeGroupsResponse(groups=groups))

@@ -1,0 +1,70 @@
+"""DescribeLogDirs, key 35, broker listener."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+
+from kafkaproto.constants import AclOperation
+from kafkaproto.messages import DescribeLogDirsRequest, DescribeLogDirsResponse
+from kafkaproto.messages.describe_log_dirs_response import (
+    DescribeLogDirsPartition,
+    DescribeLogDirsResult,
+    DescribeLogDirsTopic,
+)
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.replicas import (
+    LOG_DIR,
+    is_broker,
+    respond_paced,
+)
+from mockcontroller.decisions.results import DeferredResult, ReadResult
+from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.handlers.registry import reads
+from mockcontroller.metadata.topics import Topic
+from mockcontroller.state.node import NodeState
+
+_VOLUME_BYTES = 2**40
+"""The size of the simulated volume, all of which is free."""
+
+
+@reads(
+    ApiKey.DESCRIBE_LOG_DIRS,
+    listener="broker",
+    left_out="several directories, cordoning, and the size of a real volume",
+)
+def describe_log_dirs(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
+    """One directory, whose replicas have size 0."""
+    request = context.request.body
+    assert isinstance(request, DescribeLogDirsRequest)
+    if not node.permits(context, AclOperation.DESCRIBE):
+        return ReadResult(DescribeLogDirsResponse(error_code=int(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)))
+    requested: dict[str, set[int]] = {}
+    for entry in request.topics or ():
+        requested.setdefault(entry.topic, set()).update(entry.partitions)
+    image = node.committed.topics
+    topics = image.all() if request.topics is None else filter(None, map(image.find, requested))
+
+    def describe(topic: Topic) -> DescribeLogDirsTopic:
+        partitions = [
+            _describe_partition(index)
+            for index in sorted(requested.get(topic.name, topic.partitions))
+            if index in topic.partitions and node.node_id in topic.partitions[index].replicas
+        ]
+        return DescribeLogDirsTopic(name=topic.name, partitions=partitions)
+
+    def build(described: list[DescribeLogDirsTopic]) -> DescribeLogDirsResponse:
+        result = DescribeLogDirsResult(
+            log_dir=LOG_DIR,
+            topics=[topic for topic in described if topic.partitions],
+            total_bytes=_VOLUME_BYTES,
+            usable_bytes=_VOLUME_BYTES,
+        )
+        return DescribeLogDirsResponse(results=[result])
+
+    return respond_paced(map(describe, list(topics) if is_broker(node) else ()), build)
+
+
+@lru_cache(maxsize=4096)
+def _describe_partition(index: int) -> DescribeLogDirsPartition:
+    return DescribeLogDirsPartition(partition_index=index)

@@ -1,0 +1,45 @@
+"""DescribeProducers, key 61, broker listener."""
+
+from __future__ import annotations
+
+from kafkaproto.constants import AclOperation, ConfigResourceType
+from kafkaproto.messages import DescribeProducersRequest, DescribeProducersResponse
+from kafkaproto.messages.describe_producers_request import TopicRequest
+from kafkaproto.messages.describe_producers_response import PartitionResponse, TopicResponse
+from kafkaproto.protocol.api_keys import ApiKey
+from mockcontroller.broker_role.replicas import TopicAccess, respond_paced
+from mockcontroller.decisions.configs.changes import check_name
+from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.exchange.api_error import ApiError
+from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.handlers.registry import reads
+from mockcontroller.metadata.configs import Resource
+from mockcontroller.state.node import NodeState
+
+
+@reads(ApiKey.DESCRIBE_PRODUCERS, listener="broker")
+def describe_producers(node: NodeState, context: RequestContext) -> DeferredResult:
+    """No partition has a producer."""
+    request = context.request.body
+    assert isinstance(request, DescribeProducersRequest)
+
+    def describe(topic: TopicRequest) -> TopicResponse:
+        access, message = TopicAccess(node, context, topic.name, AclOperation.READ), None
+        try:
+            check_name(Resource(ConfigResourceType.TOPIC, topic.name))
+        except ApiError as error:
+            access.error_code, message = int(error.refusal[0]), error.refusal[1]
+        else:
+            if access.error_code:
+                message = "the principal may not read this topic"
+            elif access.topic is None:
+                message = f"topic {topic.name} does not exist"
+        results = [
+            PartitionResponse(
+                partition_index=index, error_code=access.check_replica(index, leader_only=False), error_message=message
+            )
+            for index in topic.partition_indexes
+        ]
+        return TopicResponse(name=topic.name, partitions=results)
+
+    return respond_paced(map(describe, request.topics), lambda topics: DescribeProducersResponse(topics=topics))

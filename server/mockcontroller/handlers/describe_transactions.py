@@ -1,0 +1,32 @@
+"""DescribeTransactions, key 65, broker listener."""
+
+from __future__ import annotations
+
+from kafkaproto.constants import AclOperation
+from kafkaproto.messages import DescribeTransactionsRequest, DescribeTransactionsResponse
+from kafkaproto.messages.describe_transactions_response import TransactionState
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.coordinator import (
+    TRANSACTION,
+    check_key,
+)
+from mockcontroller.broker_role.replicas import respond_paced
+from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.handlers.registry import reads
+from mockcontroller.state.node import NodeState
+
+
+@reads(ApiKey.DESCRIBE_TRANSACTIONS, listener="broker")
+def describe_transactions(node: NodeState, context: RequestContext) -> DeferredResult:
+    """Every transactional id is unknown."""
+    request = context.request.body
+    assert isinstance(request, DescribeTransactionsRequest)
+
+    def describe(key: str) -> TransactionState:
+        code = check_key(node, context, key, AclOperation.DESCRIBE, TRANSACTION, if_empty=ErrorCode.INVALID_REQUEST)
+        return TransactionState(transactional_id=key, error_code=code or int(ErrorCode.TRANSACTIONAL_ID_NOT_FOUND))
+
+    results = map(describe, request.transactional_ids)
+    return respond_paced(results, lambda states: DescribeTransactionsResponse(transaction_states=states))

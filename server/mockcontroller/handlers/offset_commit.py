@@ -1,0 +1,62 @@
+"""OffsetCommit, key 8, broker listener."""
+
+from __future__ import annotations
+
+from kafkaproto.constants import AclOperation
+from kafkaproto.messages import OffsetCommitRequest, OffsetCommitResponse
+from kafkaproto.messages.offset_commit_request import OffsetCommitRequestTopic
+from kafkaproto.messages.offset_commit_response import OffsetCommitResponsePartition, OffsetCommitResponseTopic
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.coordinator import (
+    authorize_key,
+    is_coordinator,
+)
+from mockcontroller.broker_role.replicas import TopicAccess, respond_paced
+from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.handlers.registry import reads
+from mockcontroller.state.node import NodeState
+
+_GROUP_NOT_FOUND_VERSION, _TOPIC_ID_VERSION = 9, 10
+_MAX_METADATA_LENGTH = 4096
+"""The default of offset.metadata.max.bytes, which Kafka compares with the length of a Java string."""
+
+
+@reads(ApiKey.OFFSET_COMMIT, listener="broker", left_out="persistence and expiration of offsets")
+def offset_commit(node: NodeState, context: RequestContext) -> DeferredResult:
+    """Store the offsets. The first commit creates the group."""
+    request = context.request.body
+    assert isinstance(request, OffsetCommitRequest)
+    denied = authorize_key(node, context, request.group_id, AclOperation.READ)
+    by_id = context.request.api_version >= _TOPIC_ID_VERSION
+
+    def commit(topic: OffsetCommitRequestTopic) -> OffsetCommitResponseTopic:
+        name = node.committed.topics.get(topic.topic_id) if by_id else topic.name
+        access = TopicAccess(node, context, name, AclOperation.READ)
+        group_code = _check_group(node, request, context.request.api_version)
+        results = []
+        for partition in topic.partitions:
+            index, metadata = partition.partition_index, partition.committed_metadata or ""
+            code = denied or access.check_exists(index) or group_code
+            if not code:
+                group = node.raft.group_offsets.setdefault(request.group_id, {})
+                offsets = group.setdefault(access.partitions[index].topic_id, {})
+                if len(metadata.encode("utf-16-le", "surrogatepass")) // 2 > _MAX_METADATA_LENGTH:
+                    code = int(ErrorCode.OFFSET_METADATA_TOO_LARGE)
+                else:
+                    offsets[index] = partition.committed_offset, partition.committed_leader_epoch, metadata
+            results.append(OffsetCommitResponsePartition(partition_index=index, error_code=code))
+        return OffsetCommitResponseTopic(name=topic.name, topic_id=topic.topic_id, partitions=results)
+
+    return respond_paced(map(commit, request.topics), lambda topics: OffsetCommitResponse(topics=topics))
+
+
+def _check_group(node: NodeState, request: OffsetCommitRequest, version: int) -> int:
+    if not is_coordinator(node, request.group_id):
+        return int(ErrorCode.NOT_COORDINATOR)
+    if request.generation_id_or_member_epoch < 0:
+        return 0
+    if request.group_id in node.raft.group_offsets:
+        return int(ErrorCode.UNKNOWN_MEMBER_ID)
+    return int(ErrorCode.GROUP_ID_NOT_FOUND if version >= _GROUP_NOT_FOUND_VERSION else ErrorCode.ILLEGAL_GENERATION)

@@ -1,0 +1,43 @@
+"""OffsetDelete, key 47, broker listener."""
+
+from __future__ import annotations
+
+from kafkaproto.constants import AclOperation
+from kafkaproto.messages import OffsetDeleteRequest, OffsetDeleteResponse
+from kafkaproto.messages.offset_delete_request import OffsetDeleteRequestTopic
+from kafkaproto.messages.offset_delete_response import OffsetDeleteResponsePartition, OffsetDeleteResponseTopic
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.coordinator import (
+    check_key,
+)
+from mockcontroller.broker_role.replicas import TopicAccess, respond_paced
+from mockcontroller.decisions.results import DeferredResult, ReadResult
+from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.handlers.registry import reads
+from mockcontroller.state.node import NodeState
+
+
+@reads(ApiKey.OFFSET_DELETE, listener="broker")
+def offset_delete(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
+    """Delete offsets. The group remains, even without any."""
+    request = context.request.body
+    assert isinstance(request, OffsetDeleteRequest)
+    if code := check_key(node, context, request.group_id, AclOperation.DELETE, if_empty=ErrorCode.INVALID_GROUP_ID):
+        return ReadResult(OffsetDeleteResponse(error_code=code))
+    group = node.raft.group_offsets.get(request.group_id)
+    if group is None:
+        return ReadResult(OffsetDeleteResponse(error_code=int(ErrorCode.GROUP_ID_NOT_FOUND)))
+
+    def delete(topic: OffsetDeleteRequestTopic) -> OffsetDeleteResponseTopic:
+        access = TopicAccess(node, context, topic.name, AclOperation.READ)
+        results = []
+        for partition in topic.partitions:
+            index = partition.partition_index
+            code = access.check_exists(index)
+            if not code:
+                group.get(access.partitions[index].topic_id, {}).pop(index, None)
+            results.append(OffsetDeleteResponsePartition(partition_index=index, error_code=code))
+        return OffsetDeleteResponseTopic(name=topic.name, partitions=results)
+
+    return respond_paced(map(delete, request.topics), lambda topics: OffsetDeleteResponse(topics=topics))

@@ -1,0 +1,37 @@
+"""OffsetForLeaderEpoch, key 23, broker listener."""
+
+from __future__ import annotations
+
+from kafkaproto.constants import AclOperation
+from kafkaproto.messages import OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse
+from kafkaproto.messages.offset_for_leader_epoch_request import OffsetForLeaderTopic
+from kafkaproto.messages.offset_for_leader_epoch_response import EpochEndOffset, OffsetForLeaderTopicResult
+from kafkaproto.protocol.api_keys import ApiKey
+from mockcontroller.broker_role.replicas import NO_EPOCH, TopicAccess, respond_paced
+from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.handlers.registry import reads
+from mockcontroller.state.node import NodeState
+
+
+@reads(ApiKey.OFFSET_FOR_LEADER_EPOCH, listener="broker")
+def offset_for_leader_epoch(node: NodeState, context: RequestContext) -> DeferredResult:
+    """Every epoch up to the current one ends at offset 0."""
+    request = context.request.body
+    assert isinstance(request, OffsetForLeaderEpochRequest)
+    operation = None if node.permits(context, AclOperation.CLUSTER_ACTION, quietly=True) else AclOperation.DESCRIBE
+
+    def look_up(topic: OffsetForLeaderTopic) -> OffsetForLeaderTopicResult:
+        access = TopicAccess(node, context, topic.topic, operation)
+        results = []
+        for requested in topic.partitions:
+            index, epoch = requested.partition, requested.leader_epoch
+            result = EpochEndOffset(
+                partition=index, error_code=access.check_replica(index, requested.current_leader_epoch)
+            )
+            if not result.error_code and epoch != NO_EPOCH and epoch <= access.partitions[index].leader_epoch:
+                result.leader_epoch, result.end_offset = epoch, 0
+            results.append(result)
+        return OffsetForLeaderTopicResult(topic=topic.topic, partitions=results)
+
+    return respond_paced(map(look_up, request.topics), lambda topics: OffsetForLeaderEpochResponse(topics=topics))

@@ -1,0 +1,168 @@
+"""Random requests about empty partitions, log directories and groups without members."""
+
+import random
+import uuid
+from dataclasses import dataclass
+
+from kafkaproto import messages
+from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.schema.model import ArrayType
+
+from .steps import Step, View
+
+TOPICS = ("plain", "other", "compacted", "hidden", "visible")
+"""The client has no permission on "hidden", and only DESCRIBE on "visible". That also holds for such groups."""
+
+_GROUPS = ["g0", "g0", "g1", "g1", "g2", "", "hidden", "visible"]
+_POOLS = {
+    "name topic topic_id": [*TOPICS, "plain", "plain", "unknown", "a b"],
+    "partition partitions partition_index partition_indexes": [0, 0, 0, 1, 1, 7, -1],
+    "group_id groups group_ids groups_names key coordinator_keys transactional_ids": _GROUPS,
+    "current_leader_epoch last_fetched_epoch": [-1, -1, -1, -1, 0, 0, 1, -2],
+    "leader_epoch committed_leader_epoch": [-1, 0, 1, -2],
+    "offset fetch_offset committed_offset": [0, 0, 0, -1, -2, 5],
+    "timestamp": [-1, -1, -2, -2, -3, -4, -5, -6, -7, 0, 1_700_000_000_000],
+    "replica_id": [-1] * 8 + [-2, 7],
+    "isolation_level min_bytes": [0, 1],
+    "key_type": [0, 0, 1],
+    "max_wait_ms": [0, 5],
+    "timeout_ms": [0, 1000],
+    "partition_max_bytes": [0, 1000],
+    "session_id": [0, 0, 9],
+    "session_epoch": [-1] * 6 + [3],
+    # A longer value is rejected, but creates a group that a real broker shows only after its next write.
+    "committed_metadata": [None, "", "é", "x" * 4096],
+    "generation_id_or_member_epoch member_epoch": [-1] * 6 + [0, 3],
+    "member_id": ["", "", "", "m"],
+    "group_instance_id": [None, None, None, "i"],
+    "include_authorized_operations require_stable": [False, True],
+    "states_filter state_filters": ["Empty", "empty", " EMPTY ", "Stable", "Ongoing", "Dead", "nope"],
+    "types_filter": ["classic", "Classic", "consumer", "nope"],
+    "transactional_id_pattern": [None, "", "a.*"],
+    "path": ["/nope", "relative", None, None],
+}
+_VALUES = {name: values for names, values in _POOLS.items() for name in names.split()}
+
+APIS = (
+    "Fetch", "ListOffsets", "DeleteRecords", "DescribeProducers", "OffsetForLeaderEpoch", "DescribeLogDirs",
+    "AlterReplicaLogDirs", "FindCoordinator", "OffsetCommit", "OffsetFetch", "OffsetDelete", "ListGroups",
+    "DescribeGroups", "DeleteGroups", "LeaveGroup", "ConsumerGroupDescribe", "ShareGroupDescribe",
+    "StreamsGroupDescribe", "DescribeTransactions", "ListTransactions",
+)  # fmt: skip
+
+
+@dataclass
+class BrokerView(View):
+    log_dir: str = ""
+
+
+def list_steps(source, served):
+    """One request for every served version of every API, in random order."""
+    steps = []
+    for name in APIS:
+        request_type = getattr(messages, f"{name}Request")
+        schema = request_type.schema()
+        versions = [version for version in served.get(schema.api_key, ()) if version in schema.valid_versions]
+        steps += [_build_step(request_type, version, source.random()) for version in versions]
+    source.shuffle(steps)
+    return steps
+
+
+def _build_step(request_type, version, seed):
+    schema = request_type.schema()
+
+    def build_value(source, view, field):
+        if child := schema.struct_of(field):
+            return fill(source, view, request_type.STRUCTS[child.name](), child.name)
+        value = source.choice(_VALUES[field.attribute])
+        if field.attribute == "topic_id":
+            return view.topic_ids.get(value, uuid.UUID(int=99 << 70))
+        return value or view.log_dir if field.attribute == "path" else value
+
+    def fill(source, view, struct, name):
+        for field in schema.struct(name).fields:
+            if version not in field.versions or not (field.attribute in _VALUES or schema.struct_of(field)):
+                continue
+            if not isinstance(field.type, ArrayType):
+                value = build_value(source, view, field)
+            elif version in field.nullable and source.random() < 0.3:
+                value = None
+            else:
+                items = [build_value(source, view, field) for _ in range(source.choice([0, 1, 1, 1, 2, 2, 3]))]
+                # Real brokers merge duplicates in ways that depend on their hash maps.
+                value = list({_identify(item): item for item in items}.values())[: 1 if field.name == "Dirs" else None]
+            setattr(struct, field.attribute, value)
+        return struct
+
+    return Step(version, lambda view: fill(random.Random(seed), view, request_type(), request_type.NAME))
+
+
+def _identify(item):
+    return (getattr(item, item.FIELDS[0]), getattr(item, "topic_id", None)) if hasattr(item, "FIELDS") else item
+
+
+def constant(version, request):
+    return Step(version, lambda _: request)
+
+
+def create_topics(*names, partitions=2):
+    structs = messages.CreateTopicsRequest.STRUCTS
+    compact = [structs["CreatableTopicConfig"](name="cleanup.policy", value="compact")]
+    # The first broker leads, and the second one follows.
+    assignments = [
+        structs["CreatableReplicaAssignment"](partition_index=index, broker_ids=[3000, 3001])
+        for index in range(partitions)
+    ]
+    topics = [
+        structs["CreatableTopic"](
+            name=name,
+            num_partitions=-1,
+            replication_factor=-1,
+            assignments=assignments,
+            configs=compact if name == "compacted" else [],
+        )
+        for name in names
+    ]
+    return constant(7, messages.CreateTopicsRequest(topics=topics, timeout_ms=30_000))
+
+
+def delete_topics(*names):
+    return constant(5, messages.DeleteTopicsRequest(topic_names=list(names), timeout_ms=30_000))
+
+
+def _remove_follower(name):
+    """This increments the leader epoch of partition 0."""
+    structs = messages.AlterPartitionReassignmentsRequest.STRUCTS
+    topic = structs["ReassignableTopic"](name=name, partitions=[structs["ReassignablePartition"](replicas=[3000])])
+    return constant(0, messages.AlterPartitionReassignmentsRequest(topics=[topic]))
+
+
+def _allow(*acls):
+    creations = [
+        messages.CreateAclsRequest.STRUCTS["AclCreation"](
+            resource_type=kind, resource_name=name, resource_pattern_type=PatternType.LITERAL, principal=principal,
+            host="*", operation=operation, permission_type=AclPermission.ALLOW,
+        )
+        for kind, name, principal, operation in acls
+    ]  # fmt: skip
+    return constant(3, messages.CreateAclsRequest(creations=creations))
+
+
+RESTRICT_RESOURCES = _allow(
+    *(
+        (kind, name, principal, AclOperation.DESCRIBE)
+        for kind in (AclResourceType.TOPIC, AclResourceType.GROUP, AclResourceType.TRANSACTIONAL_ID)
+        for name, principal in (("hidden", "User:other"), ("visible", "User:*"))
+    )
+)
+RESTRICT_CLUSTER = _allow((AclResourceType.CLUSTER, "kafka-cluster", "User:*", AclOperation.CLUSTER_ACTION))
+"""The real broker itself needs this permission."""
+
+PHASES = (
+    # With the internal topics, both clusters have the same coordinator.
+    [create_topics("__consumer_offsets", "__transaction_state", partitions=1), create_topics(*TOPICS)],
+    [RESTRICT_RESOURCES, _remove_follower("plain")],
+    [delete_topics("plain", "other"), create_topics("plain")],
+    [RESTRICT_CLUSTER],
+)
+"""The changes before each series of requests."""

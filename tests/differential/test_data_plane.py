@@ -1,0 +1,83 @@
+"""The same requests about empty partitions and groups, at three real brokers and at three mock brokers.
+
+A request goes to a leader, a follower or a broker without the replica, and to the coordinator or another broker.
+"""
+
+import random
+from contextlib import ExitStack, closing
+
+import pytest
+
+from kafkaproto import messages
+from tests.interop.real_kafka import wait_until
+from tests.interop.three_brokers import mock_brokers, real_brokers
+from tests.property.random_messages import ROUNDS
+from tests.seeding import SEED
+
+from . import data_plane_steps as steps
+from .test_brokers import BrokerSide
+
+pytestmark = pytest.mark.interop
+
+_OWN_VALUES = {"errorMessage", "logDir", "port", "topicId", "totalBytes", "usableBytes"}
+
+
+def normalize(value):
+    """Ignore order, the grouping of partitions by topic, and the values that each cluster chooses."""
+    if isinstance(value, dict):
+        return {key: normalize(item) for key, item in value.items() if key not in _OWN_VALUES}
+    if isinstance(value, list):
+        if value and isinstance(value[0], dict) and "partitions" in value[0]:
+            # The real offsets topic is not empty.
+            topics = (topic for topic in value if topic.get("name") != "__consumer_offsets")
+            value = [{**topic, "partitions": partition} for topic in topics for partition in topic["partitions"]]
+        return sorted(map(normalize, value), key=str)
+    return value
+
+
+class Cluster:
+    def __init__(self, stack, addresses):
+        ports = [int(address.rpartition(":")[2]) for address in addresses]
+        self.brokers = [stack.enter_context(closing(BrokerSide("broker", "127.0.0.1", port))) for port in ports]
+        for broker in self.brokers:
+            response = broker.ask(steps.constant(2, messages.DescribeLogDirsRequest(topics=None)))
+            broker.view = steps.BrokerView(broker.view.cluster_id, log_dir=response["results"][0]["logDir"])
+
+    def change(self, step):
+        """Send a write, and wait until every broker has applied it."""
+        response = self.brokers[0].ask(step)
+        for broker in self.brokers:
+            broker.learn(step, response)
+        # A broker reports an offset before it has applied it, so wait for the next one too.
+        for _ in range(2):
+            self.brokers[0].ask(steps.create_topics("marker"))
+            wait_until(lambda: all("marker" in broker.topics() for broker in self.brokers), "the marker exists")
+            self.brokers[0].ask(steps.delete_topics("marker"))
+            wait_until(lambda: all("marker" not in broker.topics() for broker in self.brokers), "the marker is gone")
+
+
+def compare(real, mock, phases, rounds):
+    """Yields each request with both responses."""
+    source = random.Random(SEED)
+    apis = real.brokers[0].ask(steps.constant(0, messages.ApiVersionsRequest()))["apiKeys"]
+    served = {api["apiKey"]: range(api["minVersion"], api["maxVersion"] + 1) for api in apis}
+    for changes in phases:
+        for change in changes:
+            real.change(change)
+            mock.change(change)
+        for _ in range(rounds):
+            for step in steps.list_steps(source, served):
+                index = source.choice([0, 0, 0, 1, 2])
+                responses = [normalize(cluster.brokers[index].ask(step)) for cluster in (real, mock)]
+                yield (index, step.version, step.message(real.brokers[index].view)), *responses
+
+
+def test_every_version_of_every_api_gets_the_same_response(kafka_tools, tmp_path):
+    kafka_tools("4.4.0")
+    print(f"KAFKAPROTO_SEED={SEED}")
+    with real_brokers(tmp_path) as real, mock_brokers() as mock, ExitStack() as stack:
+        compared = set()
+        for request, expected, actual in compare(Cluster(stack, real), Cluster(stack, mock), steps.PHASES, 8 * ROUNDS):
+            assert actual == expected, request
+            compared.add(request[-1].NAME.removesuffix("Request"))
+    assert compared == set(steps.APIS)
