@@ -16,12 +16,13 @@ from collections.abc import Iterable
 from itertools import groupby
 from operator import attrgetter
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.constants import AclOperation, AclResourceType
 from kafkaproto.messages import DescribeAclsRequest, DescribeAclsResponse
 from kafkaproto.messages.describe_acls_response import AclDescription, DescribeAclsResource
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.decisions import acl_codes
-from mockcontroller.decisions.results import ReadResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
+from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.metadata.acl_search import AclSearch
@@ -40,7 +41,7 @@ from mockcontroller.state.node import NodeState
     refuses_at_once=lambda request: acl_codes.check_filter_codes([request]),
     listener="broker",
 )
-def describe_acls(node: NodeState, context: RequestContext) -> ReadResult:
+def describe_acls(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """The ACLs that match, by resource pattern."""
     request = context.request.body
     assert isinstance(request, DescribeAclsRequest)
@@ -48,9 +49,16 @@ def describe_acls(node: NodeState, context: RequestContext) -> ReadResult:
     if disabled is not None:
         return ReadResult(disabled)
     wanted = acl_codes.parse_filter(node, request)
-    found = sorted(acl for _, acl in AclSearch(node.committed.acls).matching(wanted))
-    resources = [_resource(pattern, acls) for pattern, acls in groupby(found, attrgetter("pattern"))]
-    return ReadResult(DescribeAclsResponse(error_message="", resources=resources))
+    search = AclSearch(node.committed.acls)
+    if wanted.name is None or wanted.resource_type == AclResourceType.ANY:
+        resources = (_resource(acls[0].pattern, acls) if acls else None for acls in search.scan(wanted))
+        return DeferredResult(lambda: collect_paced(resources), _respond)
+    found = sorted(acl for _, acl in search.matching(wanted))
+    return _respond(node, (_resource(pattern, acls) for pattern, acls in groupby(found, attrgetter("pattern"))))
+
+
+def _respond(_: NodeState, resources: Iterable[DescribeAclsResource | None]) -> ReadResult:
+    return ReadResult(DescribeAclsResponse(error_message="", resources=list(filter(None, resources))))
 
 
 def _resource(pattern: AclPattern, acls: Iterable[Acl]) -> DescribeAclsResource:

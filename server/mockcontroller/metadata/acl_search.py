@@ -56,6 +56,22 @@ class AclSearch:
         entries = (entry for exact in wanted.exactly(self._acls.prefix_lengths) for entry in self._find(exact))
         return sorted(entries, key=lambda entry: entry[0].int)
 
+    def scan(self, wanted: AclFilter) -> Iterator[list[Acl]]:
+        """The sorted matches of each pattern, possibly none, lazily and as of this call."""
+        acls = self._acls.clone()
+        conditions = [
+            [(field, value) for field, value in enumerate(exact) if value not in _ANYTHING]
+            for exact in wanted.exactly(acls.prefix_lengths)
+        ]
+
+        def matches(acl: Acl) -> bool:
+            fields = (*acl.pattern, *acl[1:])
+            return any(all(fields[field] == value for field, value in condition) for condition in conditions)
+
+        return (
+            sorted(acl for _, acl in acls.with_pattern(pattern) if matches(acl)) for pattern in sorted(acls.patterns)
+        )
+
     def _find(self, exact: AclFilter) -> Sequence[tuple[uuid.UUID, Acl]]:
         named = tuple(field for field, value in enumerate(exact) if value not in _ANYTHING)
         patterns: tuple[AclPattern, ...] = ()

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import uuid
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from operator import attrgetter
 from typing import TYPE_CHECKING, ClassVar, NamedTuple, Self, TypeVar
 
@@ -131,6 +131,11 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         if self._ranges_now is None:
             self._ranges_now = frozenset(self._ranges)
         return self._ranges_now
+
+    @property
+    def patterns(self) -> Iterable[AclPattern]:
+        """The patterns that have ACLs."""
+        return self._by_pattern.keys()
 
     def has(self, acl: Acl) -> bool:
         """Whether there is an equal one, under whatever id."""
