@@ -35,7 +35,7 @@ find_python = for p in $(PYTHON) python3 python3.14 python3.13 python3.12 python
 .DEFAULT_GOAL := help
 .PHONY: help setup serve test lint docs pictures fmt generate fuzz bench schemas lock clean dist force kill-test power-test disk-test \
 	differential histories wheel workflows sanitize follow-test live-test nodes-test wireshark-test \
-	test-extended upgrade-test tools-test lowest-test capture-test handshake-test clients-test failure-points
+	test-extended upgrade-test tools-test lowest-test capture-test handshake-test clients-test suites-test failure-points
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
@@ -154,6 +154,9 @@ nodes-test: setup ## real nodes of each release at the mock, and at a real contr
 
 clients-test: setup ## clients in five languages at the mock, as docs/clients.md has them (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients
+
+suites-test: setup ## the integration suites of kafka-python and franz-go, with --real-brokers and on real Kafka (needs Go)
+	$(BIN)/python -u -m tests.clients.suites
 
 failure-points: setup ## how clients handle every fault, into docs/client-fault-results.md (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients.failure_points

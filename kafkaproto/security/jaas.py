@@ -142,6 +142,12 @@ def build_sasl_properties(username: str, password: str, mechanisms: Collection[s
     return {"sasl.mechanism": mechanism, SETTING: f"{module} required {options};"}
 
 
+def build_server_jaas(mechanism: str, passwords: Mapping[str, str]) -> str:
+    """The ``sasl.jaas.config`` of a listener with these users. Only PLAIN reads its users from there."""
+    users = "".join(f" {_quoted(f'user_{user}')}={_quoted(password)}" for user, password in passwords.items())
+    return f"org.apache.kafka.common.security.{_MODULES[mechanism]} required{users if mechanism == 'PLAIN' else ''};"
+
+
 def _quoted(text: str) -> str:
     return '"' + re.sub(r'[\x00-\x1f"\\]', lambda found: f"\\{ord(found[0]):03o}", text) + '"'
 

@@ -44,8 +44,8 @@ _EPILOG = """\
 output:
   Once clients can connect, stdout gets one line of JSON and nothing else:
     {"event": "ready", "bootstrap_controller": "127.0.0.1:9093", "cluster_id": "...", "node_id": 3000}
-  --nodes adds "nodes", and --broker-listen adds "bootstrap_server". The log goes to stderr, one line
-  per request. SIGTERM or SIGINT stops the mock with exit code 0.
+  --nodes adds "nodes", and --broker-listen or --real-brokers adds "bootstrap_server". The log goes to
+  stderr, one line per request. SIGTERM or SIGINT stops the mock with exit code 0.
 
 controller registrations:
   The states are active, decommissioned, unregistered. A stale registration never expires and blocks upgrades.

@@ -84,22 +84,33 @@ class Process:
 
         import trio
 
-        from mockcontroller.node.cluster import ListenError
+        from mockcontroller.node.cluster import ListenError, RealBrokerError
 
-        served = self._made(plan)
+        served, exit_code = self._made(plan), None
+
+        def stop() -> None:
+            served.stop()
+            if exit_code is None and plan is not None and plan.real_brokers is not None:
+                # Do not wait for a download, or for brokers that are still starting.
+                outer.cancel_scope.cancel()
+
         with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
             async with trio.open_nursery() as outer:
-                outer.start_soon(_stop_on_signal, signals, served.stop, outer.cancel_scope)
+                outer.start_soon(_stop_on_signal, signals, stop, outer.cancel_scope)
                 if self._given["end_with_stdin"]:
-                    outer.start_soon(_stop_with_stdin, served.stop)
+                    outer.start_soon(_stop_with_stdin, stop)
                 async with trio.open_nursery() as inner:
                     try:
                         await served.start_in(inner)
-                    except ListenError as error:
+                    except (ListenError, RealBrokerError) as error:
+                        exit_code = fail(str(error))
                         outer.cancel_scope.cancel()
-                        return fail(str(error))
-                    _print_ready(served)
+                    else:
+                        exit_code = 0
+                        _print_ready(served)
                 outer.cancel_scope.cancel()
+            if exit_code:
+                return exit_code
             for fault in served.take_unmet_faults():
                 logging.getLogger("mockcontroller").warning("no request triggered the fault %s", fault)
         return 0

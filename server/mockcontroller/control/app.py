@@ -24,7 +24,7 @@ from kafkaproto.text_files import decode_text, parse_json
 from mockcontroller.control.auth import Guard
 from mockcontroller.control.json_stream import JsonStreamResponse
 from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
-from mockcontroller.node.cluster import ClusterStateError, ListenError, listen_for
+from mockcontroller.node.cluster import ClusterStateError, ListenError, RealBrokerError, listen_for
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 from mockcontroller.options.table import OptionError
 from mockcontroller.storage.errors import DirectoryError
@@ -51,6 +51,7 @@ _STATUS: Mapping[type[Exception], int] = {
     TimeoutError: 408,
     # Conflicts with the current state: an address or directory in use, a node that already runs.
     ListenError: 409,
+    RealBrokerError: 409,
     DirectoryError: 409,
     ClientError: 409,
     ClusterStateError: 409,

@@ -65,11 +65,11 @@ class Nodes(_Handle, Generic[N]):
 
     @property
     def bootstrap_server(self) -> str:
-        """For ``--bootstrap-server`` and ``bootstrap.servers``: the same with the brokers' listeners.
+        """For ``--bootstrap-server`` and ``bootstrap.servers``: the ``real_brokers``, or else all broker listeners.
 
         Raises LookupError if there are none.
         """
-        return bootstrap_server_of(self._cluster.addresses("broker").values())
+        return bootstrap_server_of(self._cluster.list_bootstrap_servers())
 
     @property
     def cluster_id(self) -> str:
@@ -131,6 +131,7 @@ class Nodes(_Handle, Generic[N]):
         self._in_its_run(for_each)
 
     def _forget(self) -> None:
+        self._cluster.check_resettable()
         self.clear()
         self.release_commits()
 
@@ -176,7 +177,8 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncHandle):
     async def reset(self) -> None:
         """Restore the cluster's initial state, with the same addresses and cluster id.
 
-        This closes connections, restarts killed nodes and clears `received`. Raises ValueError with a ``data_dir``.
+        This closes connections, restarts killed nodes and clears `received`. Raises ValueError with a ``data_dir``
+        or ``real_brokers``.
         """
         self._forget()
         await self._cluster.reset()

@@ -49,6 +49,12 @@ class _Handle:
         return self._cluster
 
     @property
+    def broker_session_timeout_ms(self) -> int:
+        """The time without a heartbeat after which a broker is fenced."""
+        value: int = self._cluster.plan.nodes[0].values["broker_session_timeout_ms"]
+        return value
+
+    @property
     def ca_file(self) -> str:
         """The path of the certificate to trust, in PEM. Raises LookupError without ``tls="auto"``."""
         return self._client_file("ca_file")

@@ -44,7 +44,6 @@ class MockNode(_Handle):
         self._store = cluster.plan.store
         self._node = cluster.nodes[node_id]
         self._address = cluster.addresses()[node_id]
-        self._broker_address = cluster.addresses("broker").get(node_id)
         self._received = received
 
     def __repr__(self) -> str:
@@ -59,9 +58,9 @@ class MockNode(_Handle):
     def bootstrap_server(self) -> str:
         """For ``--bootstrap-server`` and ``bootstrap.servers``, with which most clients begin.
 
-        Raises LookupError if the mock has no broker's listener: ``broker_listen="127.0.0.1:0"`` gives it one.
+        These are the ``real_brokers``, or else the listener of ``broker_listen``. Raises LookupError without either.
         """
-        return bootstrap_server_of([] if self._broker_address is None else [self._broker_address])
+        return bootstrap_server_of(self._cluster.list_bootstrap_servers(self.node_id))
 
     @property
     def host(self) -> str:
@@ -82,12 +81,6 @@ class MockNode(_Handle):
     def node_id(self) -> int:
         """The id of the simulated controller."""
         return self._node.config.node_id
-
-    @property
-    def broker_session_timeout_ms(self) -> int:
-        """The time without a heartbeat after which a broker is fenced."""
-        value: int = self._node.config.values["broker_session_timeout_ms"]
-        return value
 
     @property
     def received(self) -> ReceivedRequests:

@@ -21,6 +21,7 @@ port. These errors may be raised:
 * ``DirectoryError`` if a directory can't be used.
 * ``ClientError`` if the cluster of ``from_controller`` can't be read.
 * OSError if the address can't be listened on.
+* ``RealBrokerError`` if ``real_brokers`` do not start.
 """
 
 from __future__ import annotations
@@ -56,6 +57,7 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``broker_advertise`` HOST:PORT: advertised address of the broker listener
     * ``broker_rack`` RACK: broker.rack of a node with a broker listener
     * ``api_versions`` API=VERSIONS,...: serve only these versions of an API
+    * ``real_brokers`` N: start this many real Kafka brokers, for producers and consumers
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
     * ``tls`` auto: enable TLS with a generated certificate
@@ -145,6 +147,7 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``broker_advertise`` HOST:PORT: advertised address of the broker listener
     * ``broker_rack`` RACK: broker.rack of a node with a broker listener
     * ``api_versions`` API=VERSIONS,...: serve only these versions of an API
+    * ``real_brokers`` N: start this many real Kafka brokers, for producers and consumers
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
     * ``tls`` auto: enable TLS with a generated certificate

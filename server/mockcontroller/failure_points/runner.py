@@ -104,7 +104,10 @@ async def _plan(options: Mapping[str, Any]) -> Plan:
     async with trio.open_nursery() as nursery:
         from mockcontroller.embedded.cluster import AsyncMockCluster
 
-        cluster = AsyncMockCluster(await plan_of_any(options))
+        plan = await plan_of_any(options)
+        if plan.real_brokers is not None:
+            raise OptionError("--real-brokers: every-fault forks its cluster, so use --broker-listen instead")
+        cluster = AsyncMockCluster(plan)
         await cluster.start_in(nursery)
         await wait_until_idle(cluster.cluster)
         # Whatever changes from here on is the client's doing.

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from mockcontroller.faults.registry import FaultRegistry
     from mockcontroller.node.notifier import Notifier
     from mockcontroller.node.plan import Plan
+    from mockcontroller.node.real_brokers import RealBrokers
     from mockcontroller.options.listener_config import ListenerKind
     from mockcontroller.options.node import NodeConfig
     from mockcontroller.state.committer import Committer, HeldCommitter
@@ -42,6 +43,13 @@ class ListenError(OSError):
 
     def __init__(self, address: Address, error: OSError) -> None:
         super().__init__(f"can't listen on {address}: {_reason(error)}")
+
+
+class RealBrokerError(RuntimeError):
+    """The brokers of ``--real-brokers`` did not start."""
+
+    def __str__(self) -> str:
+        return f"cannot start real brokers: {super().__str__()}"
 
 
 class ClusterStateError(ValueError):
@@ -81,6 +89,8 @@ class Cluster:
         self._on_request = on_request
         self._faults: FaultRegistry | None = None
         self._running: dict[int, _Running] = {}
+        self._real_brokers: RealBrokers | None = None
+        self._ended = trio.Event()
         self._starts = 0
         self._latest: Node | None = None
         self._nursery: trio.Nursery | None = None
@@ -107,9 +117,11 @@ class Cluster:
             "node_id": self.active_id,
             **self.client_files,
         }
-        servers = self.addresses("broker")
+        servers = self.list_bootstrap_servers()
         if servers:
-            found["bootstrap_server"] = ",".join(map(str, servers.values()))
+            found["bootstrap_server"] = ",".join(map(str, servers))
+        if self._real_brokers is not None:
+            found["broker_logs"] = {str(broker.node_id): str(broker.log_file) for broker in self._real_brokers.brokers}
         return {**found, "nodes": nodes} if self.plan.several else found
 
     @property
@@ -139,6 +151,12 @@ class Cluster:
             for node_id, listeners in self.listeners.items()
         }
         return {node_id: loopback_of(listener.listen) for node_id, listener in found.items() if listener is not None}
+
+    def list_bootstrap_servers(self, node_id: int | None = None) -> list[Address]:
+        """The addresses of the real brokers, or else of the broker listener of that node or of all nodes."""
+        if self._real_brokers is not None:
+            return [Address(broker.host, broker.port) for broker in self._real_brokers.brokers]
+        return [address for owner, address in self.addresses("broker").items() if node_id in (None, owner)]
 
     @property
     def changes(self) -> Notifier:
@@ -195,7 +213,7 @@ class Cluster:
     async def start_in(self, nursery: trio.Nursery) -> None:
         """Start in a nursery, and run there until `stop`. Returns once clients can connect to every node.
 
-        Raises ``ListenError`` if an address can't be listened on. Nothing is left open then.
+        Raises ``ListenError`` if an address can't be listened on, or ``RealBrokerError``. Nothing is left open then.
         """
         try:
             opened = await listen_for([node.node_id for node in self.plan.nodes], self.plan.listeners)
@@ -204,6 +222,17 @@ class Cluster:
             raise
         self.listeners = {node_id: tuple(opened.config for opened in several) for node_id, several in opened.items()}
         await nursery.start(self._run, opened)
+        if self.plan.real_brokers is not None:
+            from mockcontroller.node.real_brokers import RealBrokers
+
+            self._real_brokers = RealBrokers(self, self.plan.real_brokers)
+            try:
+                await self._real_brokers.start(nursery)
+            except BaseException:
+                self.stop()
+                with trio.CancelScope(shield=True):
+                    await self._ended.wait()
+                raise
 
     async def _run(
         self,
@@ -222,6 +251,7 @@ class Cluster:
                     await self._start_nodes(listeners)
                     task_status.started()
                     await self._stopping.wait()
+                    await self._stop_real_brokers()
                     if self.raft.brokers:
                         from mockcontroller.controller.combined_nodes import unregister_brokers
 
@@ -230,6 +260,7 @@ class Cluster:
                         node.stop()
                 beside.cancel_scope.cancel()
         finally:
+            await self._stop_real_brokers()
             if self.raft.brokers and self.plan.store is not None and self.plan.store.disk_log is not None:
                 from mockcontroller.controller.combined_nodes import unregister_brokers_now
 
@@ -238,6 +269,11 @@ class Cluster:
             with trio.CancelScope(shield=True):
                 for opened in [listener for several in listeners.values() for listener in several]:
                     await opened.aclose()
+            self._ended.set()
+
+    async def _stop_real_brokers(self) -> None:
+        if self._real_brokers is not None:
+            await self._real_brokers.stop()
 
     async def _start_nodes(self, listeners: Mapping[int, Sequence[OpenListener]]) -> None:
         """Start all but those that were killed where the quorum was forked."""
@@ -298,13 +334,19 @@ class Cluster:
             opened = await listen_for([node_id], self.listeners[node_id])
             await self._start_node(config, opened[node_id])
 
+    def check_resettable(self) -> None:
+        """Raise `ClusterStateError` if part of the state is outside this process."""
+        if self.plan.store is not None and self.plan.store.disk_log is not None:
+            raise ClusterStateError("a log in a --data-dir can't be reset")
+        if self.plan.real_brokers is not None:
+            raise ClusterStateError("a cluster with real brokers cannot be reset; start a new one")
+
     async def reset(self) -> None:
         """Restore the initial state, with the same addresses and cluster id.
 
-        Nodes that were killed are there again. Connections are closed. ``ValueError`` if the log is on a disk.
+        Nodes that were killed are there again. Connections are closed. Raises as `check_resettable` does.
         """
-        if self.plan.store is not None and self.plan.store.disk_log is not None:
-            raise ClusterStateError("a log in a --data-dir can't be reset")
+        self.check_resettable()
         async with self._changing:
             # The sockets stay open, so that no other program gets the port, and no client is refused.
             opened = {
@@ -326,6 +368,8 @@ class Cluster:
 
         The same node leads, and those that were killed are killed there too.
         """
+        if self.plan.real_brokers is not None:
+            raise ClusterStateError("a cluster with real brokers cannot be forked; start a new one")
         cluster_id = uuid_to_text(random_uuid(random.Random())) if new_cluster_id else self.cluster_id
         nodes = [node._replace(cluster_id=cluster_id) for node in self.plan.nodes]
         return self.plan._replace(

@@ -20,6 +20,7 @@ from mockcontroller.options.table import OF_ONE_NODE, OptionError, check, defaul
 from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
+    from mockcontroller.node.real_broker_config import RealBrokerConfig
     from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.storage.startup import StorageOptions
     from mockcontroller.storage.store import Store
@@ -57,6 +58,7 @@ class Plan(NamedTuple):
     security: Security = OPEN_TO_ALL
     faults: tuple[Mapping[str, Any], ...] = ()
     killed: tuple[int, ...] = ()
+    real_brokers: RealBrokerConfig | None = None
 
     def quorum(self) -> Raft:
         """The initial quorum: a new one at each call, unless the log is on disk."""
@@ -107,7 +109,7 @@ class Plan(NamedTuple):
             renamed = {named.name if name == first.name else name: access for name, access in security.access.items()}
             security = security._replace(access=renamed)
         first_epoch = int(time.time()) if "cluster_id" in given and seed is None else 1
-        return cls(
+        plan = cls(
             nodes,
             "nodes" in given,
             limits,
@@ -119,6 +121,11 @@ class Plan(NamedTuple):
             faults=faults,
             killed=killed,
         )
+        if given.get("real_brokers"):
+            from mockcontroller.node.real_broker_config import add_real_brokers
+
+            return add_real_brokers(plan, given["real_brokers"])
+        return plan
 
 
 def _faults(given: Any) -> tuple[Mapping[str, Any], ...]:

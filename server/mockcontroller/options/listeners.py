@@ -36,6 +36,9 @@ def listeners_of(said: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
     found: list[ListenerConfig] = []
     for kind, listen, advertise in _SHORT_FORMS:
         places = [] if settings is None else settings.places(kind)
+        if kind == "broker" and not places and said.get("real_brokers"):
+            # Real brokers copy this listener, and take over the partitions of --topic from the mock's own broker.
+            said = {listen: "127.0.0.1:0", **said}
         options = flag(listen), flag(advertise)
         if listen in said or (not places and default_of(listen) is not None):
             names = [place.name for place in places] or [_NAMES[kind] if settings is None else settings.name(kind)]

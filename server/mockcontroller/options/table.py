@@ -16,6 +16,8 @@ from os import PathLike
 from typing import Any, Literal, NamedTuple
 
 MIB = 1024 * 1024
+MAX_REAL_BROKERS = 16
+"""In one process, however many clusters it runs."""
 
 
 class Scope(enum.Enum):
@@ -139,6 +141,15 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "api_versions", "API=VERSIONS,...",
             "serve only these versions of an API; VERSIONS is MIN-MAX, one version, or none to withhold the API",
             TEXTS, otherwise="those of the release", in_nodes=True,
+        ),
+    ),
+    "real brokers": (
+        Option(
+            "real_brokers", "N",
+            "start this many real Kafka brokers, for producers and consumers; they have the mock's release, security "
+            f"and authorizer, are listed in bootstrap_server, and stop with the mock; at most {MAX_REAL_BROKERS}; "
+            "requires Java 17, and Maven for the first download",
+            NUMBER, scope=S, default=0, lowest=0,
         ),
     ),
     "TLS and authentication": (
@@ -553,6 +564,21 @@ def check(said: Mapping[str, Any]) -> None:
             raise OptionError(f"{option.flag}: expected at least {option.lowest}, got {value}")
         if option.choices and value not in option.choices:
             raise OptionError(f"{option.flag}: must be {' or '.join(option.choices)}")
+    if said.get("real_brokers"):
+        _check_real_brokers(said)
+
+
+def _check_real_brokers(given: Mapping[str, Any]) -> None:
+    if given["real_brokers"] > MAX_REAL_BROKERS:
+        raise OptionError(f"--real-brokers: expected at most {MAX_REAL_BROKERS}, got {given['real_brokers']}")
+    if given.get("static_configs"):
+        raise OptionError("--real-brokers cannot be used with --static-configs, whose records they cannot read")
+    for name in given:
+        if OPTIONS[name].scope is Scope.STORAGE:
+            raise OptionError(
+                f"--real-brokers cannot be used with {flag(name)}, since they always start empty; join brokers that "
+                "keep their data with real-kafka"
+            )
 
 
 def check_names(said: Iterable[str], known: Iterable[str]) -> None:

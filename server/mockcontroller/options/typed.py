@@ -14,6 +14,7 @@ class ServerOptions(TypedDict, total=False):
     advertise: str
     broker_listen: str
     broker_advertise: str
+    real_brokers: int
     config: str | PathLike[str]
     override: str | Iterable[str]
     tls: str

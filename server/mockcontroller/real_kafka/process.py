@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 from types import TracebackType
-from typing import Literal, Self
+from typing import Any, Literal, Self
 
 from javaproperties import join_key_value
 
@@ -178,10 +178,13 @@ class RealNode:
         )  # fmt: skip
         self._launched = time.monotonic()
         with self.log_file.open("ab") as log:
-            self._process = subprocess.Popen(
+            self._process = self._spawn(
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder, env=java_environment()
             )
         _running[self._process.pid] = self
+
+    def _spawn(self, command: list[str], **options: Any) -> subprocess.Popen[bytes]:
+        return subprocess.Popen(command, **options)
 
     def wait_until_ready(self) -> None:
         deadline = time.monotonic() + READY_TIMEOUT_S

@@ -13,7 +13,7 @@ import re
 import socket
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeVar
+from typing import Literal, NamedTuple, Protocol, TypeVar
 
 import kafkaproto
 from kafkaproto.constants import METADATA_PARTITION, METADATA_TOPIC
@@ -32,12 +32,8 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
 from kafkaproto.uuids import uuid_from_text
-from mockcontroller.embedded.node import MockNode
 from mockcontroller.real_kafka.process import NodeFailedError, RealNode, random_uuid
 from mockcontroller.real_kafka.tools import parse_version
-
-if TYPE_CHECKING:
-    from mockcontroller.embedded.cluster import MockCluster
 
 Role = Literal["broker", "controller"]
 
@@ -48,14 +44,20 @@ HEARTBEAT_INTERVAL_MS = 2_000
 
 M = TypeVar("M", bound=Message)
 
-OF_ONE_BROKER: Mapping[str, str] = {
-    "offsets.topic.replication.factor": "1",
-    "transaction.state.log.replication.factor": "1",
-    "transaction.state.log.min.isr": "1",
-    "share.coordinator.state.topic.replication.factor": "1",
-    "share.coordinator.state.topic.min.isr": "1",
-    "group.initial.rebalance.delay.ms": "0",
-}
+
+def size_internal_topics(brokers: int) -> dict[str, str]:
+    """The replication settings of internal topics for that many brokers: Kafka's defaults from three on."""
+    replicas, min_isr = str(min(brokers, 3)), "2" if brokers >= 3 else "1"
+    return {
+        "offsets.topic.replication.factor": replicas,
+        "transaction.state.log.replication.factor": replicas,
+        "transaction.state.log.min.isr": min_isr,
+        "share.coordinator.state.topic.replication.factor": replicas,
+        "share.coordinator.state.topic.min.isr": min_isr,
+    }
+
+
+OF_ONE_BROKER: Mapping[str, str] = {**size_internal_topics(1), "group.initial.rebalance.delay.ms": "0"}
 """So that one broker is enough, and a group does not wait for more members."""
 
 _REPLACED = re.compile(
@@ -148,8 +150,20 @@ def _name(error_code: int) -> str:
     return ErrorCode(error_code).name
 
 
+class _Mock(Protocol):
+    @property
+    def bootstrap(self) -> str: ...
+    @property
+    def broker_session_timeout_ms(self) -> int: ...
+
+
+def choose_heartbeat_interval_ms(session_timeout_ms: int) -> int:
+    """An interval that keeps a session of that length alive."""
+    return max(1, min(HEARTBEAT_INTERVAL_MS, session_timeout_ms // 4))
+
+
 def join_mock(
-    mock: MockNode | MockCluster, role: Role, version: str, node_id: int, server_properties: Mapping[str, object]
+    mock: _Mock, role: Role, version: str, node_id: int, server_properties: Mapping[str, object]
 ) -> JoiningNode:
     """A node that is not started yet. The names of properties have ``_`` for ``.``, and values are texts or numbers.
 
@@ -157,8 +171,7 @@ def join_mock(
     """
     properties = {name.replace("_", "."): _text(value) for name, value in server_properties.items()}
     if role == "broker":
-        mock_node = mock if isinstance(mock, MockNode) else mock.active
-        interval_ms = max(1, min(HEARTBEAT_INTERVAL_MS, mock_node.broker_session_timeout_ms // 4))
+        interval_ms = choose_heartbeat_interval_ms(mock.broker_session_timeout_ms)
         properties.setdefault("broker.heartbeat.interval.ms", str(interval_ms))
     return JoiningNode(version, role, find_quorum(mock.bootstrap), node_id, properties=properties)
 

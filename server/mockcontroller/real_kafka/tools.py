@@ -44,6 +44,7 @@ JAVA_FEATURE_RELEASE = 17
 _WANTED_JAVA = f"Kafka needs Java {JAVA_FEATURE_RELEASE} or later"
 
 MAVEN_TIMEOUT_S = 900.0
+PROGRESS_INTERVAL_S = 3.0
 TOOL_TIMEOUT_S = 120.0
 """Longer than the 60 s after which Kafka's admin client itself gives up, so that its own error is seen first."""
 
@@ -282,6 +283,7 @@ def _fetch_by_maven(version: str, target: Path) -> None:
     maven = shutil.which("mvn")
     if maven is None:
         raise KafkaUnavailable("mvn", f"not on the PATH; it is needed once, to fetch Kafka {version}")
+    sys.stderr.write(f"Downloading Kafka {version} into {target} (first use only)\n")
     with tempfile.TemporaryDirectory(prefix=f".{target.name}-", dir=target.parent) as scratch:
         work = Path(scratch)
         (work / "pom.xml").write_text(_POM.format(version=version), encoding="utf-8")
@@ -302,19 +304,28 @@ def _fetch_by_maven(version: str, target: Path) -> None:
 
 
 def _maven(maven: str, version: str, folder: Path, goal: str, *options: str) -> None:
-    command = [maven, "--batch-mode", "--quiet", f"{_DEPENDENCY_PLUGIN}:{goal}", *options]
+    command = [maven, "--batch-mode", f"{_DEPENDENCY_PLUGIN}:{goal}", *options]
+    log, started = folder / "maven.log", time.monotonic()
     try:
-        done = subprocess.run(
-            command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
-            timeout=MAVEN_TIMEOUT_S, check=False,
-        )  # fmt: skip
+        with log.open("wb") as output:
+            process = subprocess.Popen(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
     except OSError as error:
         raise KafkaUnavailable("mvn", f"{maven} can't be run: {error}") from error
-    except subprocess.TimeoutExpired as error:
-        raise KafkaUnavailable(f"kafka {version}", f"Maven took longer than {MAVEN_TIMEOUT_S:.0f} s") from error
-    if done.returncode != 0:
-        missing, reason = _explain_maven_failure(version, done.stdout + done.stderr)
-        raise KafkaUnavailable(missing, reason)
+    try:
+        while process.returncode is None:
+            try:
+                process.wait(PROGRESS_INTERVAL_S)
+            except subprocess.TimeoutExpired:
+                seconds, files = time.monotonic() - started, log.read_bytes().count(b"Downloaded from")
+                if seconds > MAVEN_TIMEOUT_S:
+                    reason = f"Maven took longer than {MAVEN_TIMEOUT_S:.0f} s"
+                    raise KafkaUnavailable(f"kafka {version}", reason) from None
+                sys.stderr.write(f"  Maven has downloaded {files} files in {seconds:.0f} s\n")
+    finally:
+        process.kill()
+        process.wait()
+    if process.returncode != 0:
+        raise KafkaUnavailable(*_explain_maven_failure(version, log.read_text(errors="replace")))
 
 
 def _explain_maven_failure(version: str, output: str) -> tuple[str, str]:

@@ -68,19 +68,21 @@ class ListenerSecurity:
 
     * ``most_bytes`` is the size of the largest frame before authentication.
     * ``delay`` is the time in seconds before a failed authentication is reported.
+    * ``passwords`` are the configured ones, by mechanism and user. A user that is added there can authenticate.
     """
 
     def __init__(self, listener: ListenerConfig, users: Mapping[str, str] | None = None) -> None:
         """``users`` are passwords by name, for every mechanism that has passwords. Raises ``ConfigError``."""
         self._listener = listener.name
-        self._settings = {name: value.strip() for name, value in listener.settings.items()}
+        self.settings = {name: value.strip() for name, value in listener.settings.items()}
         self._users = users or {}
+        self.passwords: dict[str, dict[str, str]] = {}
         self._keys: dict[tuple[str, int], ScramKeys] = {}
-        _check_names(self._settings)
-        self.tls = _tls(self._settings) if listener.protocol.endswith("SSL") else None
-        self.most_bytes = _number(self._settings, _MOST_BYTES, 524_288)
-        self.delay = _number(self._settings, _DELAY_MS, 100) / 1000
-        self._rules = PrincipalRules(self._settings.get(RULES, "DEFAULT"))
+        _check_names(self.settings)
+        self.tls = _tls(self.settings) if listener.protocol.endswith("SSL") else None
+        self.most_bytes = _number(self.settings, _MOST_BYTES, 524_288)
+        self.delay = _number(self.settings, _DELAY_MS, 100) / 1000
+        self._rules = PrincipalRules(self.settings.get(RULES, "DEFAULT"))
         self._mechanisms = self._enabled() if listener.protocol.startswith("SASL_") else {}
 
     @property
@@ -99,11 +101,11 @@ class ListenerSecurity:
     def _enabled(self) -> Mapping[str, tuple[Callable[[KeysInLog], Exchange], int]]:
         found = {}
         for name in [
-            entry.strip() for entry in self._settings.get(ENABLED_MECHANISMS, "GSSAPI").split(",") if entry.strip()
+            entry.strip() for entry in self.settings.get(ENABLED_MECHANISMS, "GSSAPI").split(",") if entry.strip()
         ]:
             prefix = f"{name.lower()}."
-            own = {key.removeprefix(prefix): value for key, value in self._settings.items() if key.startswith(prefix)}
-            settings = {**self._settings, **own}
+            own = {key.removeprefix(prefix): value for key, value in self.settings.items() if key.startswith(prefix)}
+            settings = {**self.settings, **own}
             found[name] = self._start(name, settings), _number(settings, _SESSION_MS, 0)
         return found
 
@@ -116,7 +118,7 @@ class ListenerSecurity:
             raise ConfigError(ENABLED_MECHANISMS, f"must have {PLAIN}, {', '.join(MECHANISMS)} or {OAUTHBEARER}")
         if settings.get(HANDLER):
             raise ConfigError(HANDLER, "names a Java class, which cannot be used here")
-        passwords = {**self._passwords_in_jaas(name, settings), **self._users}
+        passwords = self.passwords[name] = {**self._passwords_in_jaas(name, settings), **self._users}
         if name != PLAIN:
             return lambda in_log: ScramExchange(name, partial(self._keys_of, in_log, passwords, MECHANISMS[name]))
         if not passwords:
@@ -124,7 +126,7 @@ class ListenerSecurity:
         return lambda _: PlainExchange(passwords)
 
     def _passwords_in_jaas(self, name: str, settings: Mapping[str, str]) -> Mapping[str, str]:
-        if JAAS in self._settings:
+        if JAAS in self.settings:
             raise ConfigError(JAAS, f"must name listener and mechanism, as {self._jaas_name(name)}")
         text = settings.get(JAAS)
         if not text and name == PLAIN and not self._users:

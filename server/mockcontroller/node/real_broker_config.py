@@ -1,0 +1,181 @@
+"""Derives the configuration of ``--real-brokers`` from that of the mock.
+
+A broker has the mock's broker listeners, under the same names and with the same security. Its inter-broker listener is
+secured like the controller listener, so that it has one principal everywhere.
+"""
+
+from __future__ import annotations
+
+import secrets
+import ssl
+from collections.abc import Mapping
+from contextlib import suppress
+from itertools import count, islice
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaproto.protocol.levels import SCRAM_LEVEL
+from kafkaproto.protocol.scram import MECHANISMS
+from kafkaproto.security.jaas import SETTING as JAAS
+from kafkaproto.security.jaas import build_sasl_properties, build_server_jaas
+from mockcontroller.exchange.requests import ANONYMOUS
+from mockcontroller.options.node_settings import ENABLED_MECHANISMS, Settings
+from mockcontroller.options.table import OptionError
+from mockcontroller.real_kafka.quorum_member import choose_heartbeat_interval_ms, size_internal_topics
+from mockcontroller.real_kafka.tools import parse_version
+from mockcontroller.security.listener_security import OAUTHBEARER, PLAIN, ListenerSecurity
+
+if TYPE_CHECKING:
+    from mockcontroller.node.plan import Plan
+    from mockcontroller.options.listener_config import ListenerConfig
+    from mockcontroller.options.node import AuthorizerConfig
+
+INTER_BROKER = "REAL_BROKERS"
+_HEARTBEAT_MS = 500
+"""Shorter than Kafka's default, since readiness waits for a heartbeat."""
+USER = "real-broker"
+"""The brokers' SASL user. Its password is random."""
+
+
+class RealBrokerConfig(NamedTuple):
+    """All brokers have the same ``properties``. ``scram_passwords`` are by mechanism and user."""
+
+    version: str
+    node_ids: tuple[int, ...]
+    properties: Settings
+    scram_passwords: Mapping[int, Settings]
+
+
+def add_real_brokers(plan: Plan, number: int) -> Plan:
+    """The plan with that many real brokers. Raises `OptionError` if they could not join it."""
+    controller, node = plan.listeners[0], plan.nodes[0]
+    if controller.advertised.host not in (controller.listen.host, "localhost", "127.0.0.1", "::1"):
+        raise OptionError(
+            f"--real-brokers: the brokers would connect to {controller.advertised.host}, which may be another "
+            "machine; add --advertise 127.0.0.1:0"
+        )
+    listeners = [listener for listener in plan.listeners if listener.kind == "broker"]
+    properties = _configure_internal_security(plan)
+    scram_passwords: dict[int, Settings] = {}
+    for listener in listeners:
+        settings = _copy_settings(plan, listener)
+        if listener.protocol.startswith("SASL_"):
+            if OAUTHBEARER in settings[ENABLED_MECHANISMS]:
+                raise OptionError(f"--real-brokers: listener {listener.name} enables OAUTHBEARER; use PLAIN or SCRAM")
+            for mechanism, passwords in plan.security.access[listener.name].passwords.items():
+                settings[f"{mechanism.lower()}.{JAAS}"] = build_server_jaas(mechanism, passwords)
+                if mechanism != PLAIN and passwords:
+                    scram_passwords.setdefault(MECHANISMS[mechanism], Settings()).update(passwords)
+        properties |= _prefix(listener.name, settings)
+    if scram_passwords and node.metadata_version < SCRAM_LEVEL:
+        raise OptionError(
+            f"--real-brokers: SCRAM requires metadata.version {SCRAM_LEVEL}; add --override {ENABLED_MECHANISMS}=PLAIN"
+        )
+    if node.authorizer is not None:
+        authorizer = _authorize_brokers(node.authorizer, controller, plan.security.access.get(controller.name))
+        plan = plan._replace(nodes=tuple(member._replace(authorizer=authorizer) for member in plan.nodes))
+        properties |= {
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": ";".join(sorted(authorizer.super_users)),
+            "allow.everyone.if.no.acl.found": str(authorizer.allow_everyone_if_no_acl_found).lower(),
+        }
+    listeners.append(controller._replace(name=INTER_BROKER))
+    # A broker registers the ports that it bound. A certificate may name localhost alone.
+    addresses = ",".join(
+        f"{listener.name}://{'localhost' if listener.advertised.host == 'localhost' else '127.0.0.1'}:0"
+        for listener in listeners
+    )
+    heartbeat_ms = choose_heartbeat_interval_ms(node.values["broker_session_timeout_ms"])
+    properties |= {
+        **size_internal_topics(number),
+        "listeners": addresses,
+        "advertised.listeners": addresses,
+        "inter.broker.listener.name": INTER_BROKER,
+        "listener.security.protocol.map": ",".join(
+            f"{listener.name}:{listener.protocol}" for listener in (controller, *listeners)
+        ),
+        "broker.heartbeat.interval.ms": str(min(heartbeat_ms, _HEARTBEAT_MS)),
+        "num.partitions": str(node.values["num_partitions"]),
+        "default.replication.factor": str(node.values["default_replication_factor"]),
+        "log.cleaner.dedupe.buffer.size": str(16 * 2**20),
+    }
+    taken = {node_id for member in plan.nodes for node_id in (member.node_id, *member.voters, *member.static_voters)}
+    taken |= {registration.node_id for registration in node.registrations}
+    node_ids = tuple(islice((node_id for node_id in count(1) if node_id not in taken), number))
+    version = min((member.facts.full for member in plan.nodes), key=parse_version)
+    return plan._replace(real_brokers=RealBrokerConfig(version, node_ids, properties, scram_passwords))
+
+
+def _configure_internal_security(plan: Plan) -> Settings:
+    """The properties of the controller and inter-broker listeners. With SASL, this adds the brokers' user."""
+    controller = plan.listeners[0]
+    tls = {name: value for name, value in _copy_settings(plan, controller).items() if name.startswith("ssl.")}
+    # These connections stay on this machine, whichever hosts the certificate names.
+    tls = {**tls, "ssl.endpoint.identification.algorithm": ""} if controller.protocol.endswith("SSL") else {}
+    properties = Settings(_prefix(controller.name, tls) | _prefix(INTER_BROKER, tls))
+    if controller.protocol.startswith("SASL_"):
+        passwords, password = plan.security.access[controller.name].passwords, secrets.token_hex(16)
+        if not passwords:
+            raise OptionError(f"--real-brokers: listener {controller.name} must enable PLAIN or SCRAM")
+        if any(USER in users for access in plan.security.access.values() for users in access.passwords.values()):
+            raise OptionError(f"--real-brokers: the user name {USER} is reserved for the brokers")
+        mechanism = next(iter(passwords))
+        passwords[mechanism][USER] = password
+        jaas = build_sasl_properties(USER, password, [mechanism])[JAAS]
+        plain_jaas = build_sasl_properties(USER, password, [PLAIN])[JAAS]
+        inter_broker_jaas = f'{plain_jaas.removesuffix(";")} user_{USER}="{password}";'
+        properties |= {
+            "sasl.mechanism.controller.protocol": mechanism,
+            "sasl.mechanism.inter.broker.protocol": PLAIN,
+            **_prefix(controller.name, {ENABLED_MECHANISMS: mechanism, f"{mechanism.lower()}.{JAAS}": jaas}),
+            **_prefix(INTER_BROKER, {ENABLED_MECHANISMS: PLAIN, f"plain.{JAAS}": inter_broker_jaas}),
+        }
+    return properties
+
+
+def _authorize_brokers(
+    authorizer: AuthorizerConfig, controller: ListenerConfig, security: ListenerSecurity | None
+) -> AuthorizerConfig:
+    """Make the brokers' SASL user a super user. Clients may share any other principal, so that is never promoted."""
+    if controller.protocol.startswith("SASL_"):
+        return authorizer._replace(super_users=authorizer.super_users | {f"User:{USER}"})
+    principal = ANONYMOUS
+    if security is not None and security.tls is not None and security.tls.verify_mode != ssl.CERT_NONE:
+        principal = security.principal_of(_read_certificate(security.tls, security.settings))
+    if principal not in authorizer.super_users and not authorizer.allow_everyone_if_no_acl_found:
+        raise OptionError(
+            f"--real-brokers: the brokers connect as {principal}, which has no permissions; add it to --super-users, "
+            "or use --sasl-user"
+        )
+    return authorizer
+
+
+def _read_certificate(context: ssl.SSLContext, settings: Mapping[str, str]) -> bytes | None:
+    """The listener's own certificate. A context reveals it only in a handshake, which runs in memory here."""
+    from kafkaproto.security.stores import ssl_context
+
+    client_context = ssl_context(settings, server_side=False)
+    client_context.check_hostname = False
+    to_client, to_server = ssl.MemoryBIO(), ssl.MemoryBIO()
+    client = client_context.wrap_bio(to_client, to_server)
+    try:
+        for side in (client, context.wrap_bio(to_server, to_client, server_side=True)) * 3:
+            with suppress(ssl.SSLWantReadError):
+                side.do_handshake()
+    except ssl.SSLError as error:
+        raise OptionError(f"--real-brokers: the controller listener rejects its own key: {error.reason}") from None
+    return client.getpeercert(binary_form=True)
+
+
+def _copy_settings(plan: Plan, listener: ListenerConfig) -> dict[str, str]:
+    """The listener's security settings, with generated keys and absolute paths."""
+    security = plan.security.access.get(listener.name)
+    settings = {} if security is None else security.settings
+    return {
+        name: str(Path(value).absolute()) if value and name.endswith("store.location") else value
+        for name, value in settings.items()
+    }
+
+
+def _prefix(listener: str, settings: Mapping[str, str]) -> dict[str, str]:
+    return {f"listener.name.{listener.lower()}.{name}": value for name, value in settings.items()}

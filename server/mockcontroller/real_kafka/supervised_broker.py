@@ -1,0 +1,41 @@
+"""A disposable real broker that cannot outlive this process."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+from mockcontroller.real_kafka import supervisor
+from mockcontroller.real_kafka.quorum_member import JoiningNode, Quorum
+
+
+class SupervisedBroker(JoiningNode):
+    """``overrides`` replace any property, including the listeners. ``pid`` is that of the supervisor."""
+
+    heap_mb = 512
+
+    def __init__(self, version: str, quorum: Quorum, node_id: int, overrides: Mapping[str, str]) -> None:
+        super().__init__(version, "broker", quorum, node_id)
+        self._overrides = overrides
+
+    def properties(self) -> dict[str, str]:
+        return {**super().properties(), **self._overrides}
+
+    def _spawn(self, command: list[str], **options: Any) -> subprocess.Popen[bytes]:
+        prefix = [sys.executable, "-I", "-S", supervisor.__file__, str(os.getpid()), str(self.folder)]
+        # In its own session, the supervisor survives a signal to our process group, and cleans up.
+        return super()._spawn([*prefix, *command], start_new_session=True, **options)
+
+    def kill(self) -> None:
+        self.terminate()
+        if self._process is not None and self._process.wait() != 0:
+            # The supervisor itself was killed, so the broker may still run.
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(self.pid, signal.SIGKILL)
+        self._forget()
+        self._process = None

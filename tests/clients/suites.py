@@ -1,0 +1,162 @@
+"""Runs client libraries' own integration suites with --real-brokers and on real Kafka: ``make suites-test``.
+
+It fails if a test passes only on real Kafka. The suites are downloaded into build/suites, which also gets their logs.
+Only the tests selected here connect solely to the given server, so review the selection when changing a version.
+"""
+
+import argparse
+import json
+import os
+import re
+import subprocess
+import sys
+from collections import Counter
+from contextlib import contextmanager
+from pathlib import Path
+from xml.etree import ElementTree
+
+from mockcontroller.real_kafka.process import free_port
+from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER
+from tests.interop.real_kafka import RealBroker, RealController
+
+BUILD = Path(__file__).parents[2] / "build" / "suites"
+TIMEOUT_S = 1800
+
+
+def run_logged(command, log, directory, **variables):
+    """The command's output. Inherited settings of the suites are dropped, since they could name other servers."""
+    inherited = {name: value for name, value in os.environ.items() if not re.match("KGO|KAFKA|ZOOKEEPER|PYTEST", name)}
+    with log.open("w") as output:
+        subprocess.run(
+            command,
+            cwd=directory,
+            env=inherited | variables,
+            stdout=output,
+            stderr=output,
+            timeout=TIMEOUT_S,
+            check=False,
+        )
+    return log.read_text(errors="replace")
+
+
+class KafkaPython:
+    VERSION = "3.0.13"
+    REQUIREMENTS = ("pytest", "pytest-timeout", "pytest-mock", "lz4", "xxhash", "zstandard", "python-snappy", "crc32c")
+    # The SASL and SSL tests need servers of their own.
+    TESTS = tuple(f"test/integration/test_{name}_integration.py" for name in ("admin", "consumer", "producer"))
+
+    def __init__(self):
+        self.source, self.python = BUILD / f"kafka_python-{self.VERSION}", BUILD / "venv/bin/python"
+        stub = self.source / "test/service.py"
+        if stub.exists():
+            return
+        subprocess.run([sys.executable, "-m", "venv", BUILD / "venv"], check=True)
+        pip = [self.python, "-m", "pip", "--quiet", "--disable-pip-version-check"]
+        subprocess.run([*pip, "install", *self.REQUIREMENTS], check=True)
+        sdist = "--no-deps", "--no-binary=kafka-python", f"kafka-python=={self.VERSION}"
+        subprocess.run([*pip, "download", "--dest", BUILD, *sdist], check=True)
+        subprocess.run(["tar", "xzf", f"{self.source}.tar.gz"], cwd=BUILD, check=True)
+        # The source distribution lacks these two files.
+        (self.source / "test/__init__.py").touch()
+        stub.write_text("ExternalService = SpawnedService = lambda *_: None\n")
+
+    def run(self, server, tests, log):
+        report = log.with_suffix(".xml")
+        report.unlink(missing_ok=True)
+        command = [self.python, "-m", "pytest", "--timeout-method=signal", f"--junit-xml={report}", *tests]
+        run_logged(command, log, self.source, KAFKA_ROOT=".", KAFKA_VERSION="4.3.0", KAFKA_URI=f"tcp://{server}")
+        results = {}
+        for case in ElementTree.parse(report).iter("testcase"):
+            tags = {child.tag for child in case}
+            name = f"{case.get('classname').replace('.', '/')}.py::{case.get('name')}"
+            results[name] = "fail" if tags & {"failure", "error"} else "skip" if "skipped" in tags else "pass"
+        return results
+
+
+class FranzGo:
+    MODULE = "github.com/twmb/franz-go@v1.22.4"
+    # All that use KGO_SEEDS. The others need no broker, or connect to fixed addresses.
+    TESTS = (
+        "Test848RegexBrokerResolves", "TestAddRemovePartitions", "TestClient_Produce", "TestConsumeRegex",
+        "TestClient_ProduceLargeMessages", "TestConsumeMaxDecompressBatchBytes", "TestConsumeRegexShareSkipsInternal",
+        "TestConsumeTopicRetrieval", "TestConsumeTopicRetrieval_Many", "TestDirectPartitionPurge", "TestGroupETL",
+        "TestGroupSimple", "TestHookPollStart", "TestIssue1034", "TestIssue325", "TestIssue337", "TestIssue434",
+        "TestIssue523", "TestIssue648", "TestIssue769", "TestIssue810", "TestIssue831", "TestIssue865",
+        "TestIssueFetchLargerThanBrokerMaxReadBytes", "TestIssueProduceBrokerTooOldFailsRecords",
+        "TestIssueProduceSyncManualPartitionNegativeDoesNotPanic", "TestPauseIssue489", "TestPauseIssueOct2023",
+        "TestPing", "TestPooling", "TestShareGroup", "TestShareGroupAckOnClose", "TestShareGroupETL",
+        "TestShareGroupOffsetsAdmin", "TestTxnEtl", "TestUnknownGroupOffsetFetchPinned",
+    )  # fmt: skip
+
+    def __init__(self):
+        self.program = BUILD / "kgo.test"
+        module = json.loads(subprocess.check_output(["go", "mod", "download", "-json", self.MODULE], cwd=BUILD))
+        subprocess.run(["go", "test", "-c", "-o", self.program, "./pkg/kgo"], cwd=module["Dir"], check=True)
+
+    def run(self, server, tests, log):
+        output = run_logged(
+            [self.program, "-test.v", "-test.timeout=10m", f"-test.run=^({'|'.join(tests)})$"], log, BUILD,
+            KGO_SEEDS=server, KGO_TEST_RF="1", KGO_TEST_RECORDS="2000", KGO_TEST_MAX_TOPIC_PARTS="3",
+        )  # fmt: skip
+        results = re.findall(r"^--- (PASS|FAIL|SKIP): (\w+) ", output, re.MULTILINE)
+        return dict.fromkeys(tests, "fail") | {name: result.lower() for result, name in results}
+
+
+SUITES = {"kafka-python": KafkaPython, "franz-go": FranzGo}
+
+
+@contextmanager
+def start_mock():
+    command = [
+        sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1", "--num-partitions=4",
+        "--authorizer=standard", "--super-users=User:ANONYMOUS", "--end-with-stdin", "--log-level=warning",
+    ]  # fmt: skip
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as mock:
+        yield json.loads(mock.stdout.readline())["bootstrap_server"]
+
+
+@contextmanager
+def start_kafka():
+    shared = {
+        "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users": "User:ANONYMOUS",
+        "num.partitions": "4",
+    }
+    with RealController("4.4.0", properties=shared) as controller:
+        port = free_port()
+        properties = {**OF_ONE_BROKER, **shared, "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port}"}
+        with RealBroker(controller, properties=properties, port=port) as broker:
+            yield broker.bootstrap
+
+
+def find_passing(suite, start, label):
+    """The tests that pass, with one retry, since some depend on timing."""
+    with start() as server:
+        results = suite.run(server, suite.TESTS, BUILD / f"{label}.log")
+        retried = [name for name, result in results.items() if result == "fail"]
+        if retried:
+            results |= suite.run(server, retried, BUILD / f"{label}-retry.log")
+    print(f"{label}:", ", ".join(f"{count} {result}" for result, count in Counter(results.values()).items()))
+    for name in retried:
+        print(f"  {results[name]} on retry: {name}")
+    return {name for name, result in results.items() if result == "pass"}
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--only", choices=SUITES)
+    only = parser.parse_args().only
+    BUILD.mkdir(parents=True, exist_ok=True)
+    problems = []
+    for name in [only] if only else SUITES:
+        suite = SUITES[name]()
+        at_mock = find_passing(suite, start_mock, f"{name}-mock")
+        at_kafka = find_passing(suite, start_kafka, f"{name}-kafka")
+        problems += [f"{name}: passes only on real Kafka: {test}" for test in sorted(at_kafka - at_mock)]
+        if not at_kafka:
+            problems.append(f"{name}: nothing passes on real Kafka; see {BUILD}")
+    return "\n".join(problems) or None
+
+
+if __name__ == "__main__":
+    sys.exit(main())

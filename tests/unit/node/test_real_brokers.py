@@ -1,0 +1,106 @@
+"""The errors and process lifecycle of --real-brokers. A script stands in for Java; tests/interop has real Kafka."""
+
+import os
+import select
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from mockcontroller import every_fault, running
+from mockcontroller.node.cluster import RealBrokerError
+from mockcontroller.node.plan import Plan
+from mockcontroller.options.table import OptionError
+from mockcontroller.real_kafka.process import running_nodes
+from tests.unit.control.harness import control_port
+
+COMMAND = [sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1"]
+
+
+@pytest.fixture
+def install_java(tmp_path, monkeypatch):
+    for directory in ("bin", "tmp", "kafka-4.4.0/lib"):
+        (tmp_path / directory).mkdir(parents=True)
+    for name in ("kafka_2.13", "kafka-tools", "kafka-clients"):
+        (tmp_path / f"kafka-4.4.0/lib/{name}-4.4.0.jar").touch()
+    monkeypatch.setenv("KAFKAPROTO_CACHE", str(tmp_path))
+    monkeypatch.setenv("JAVA_HOME", str(tmp_path))
+    monkeypatch.setenv("TMPDIR", str(tmp_path / "tmp"))
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "tmp"))
+
+    def install(script):
+        java = tmp_path / "bin/java"
+        java.write_text(f"#!/bin/sh\n[ $1 = -version ] && exec echo 'version \"17\"'\n{script}\n")
+        java.chmod(0o755)
+
+    return install
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ({"real_brokers": 17}, "at most 16"),
+        ({"real_brokers": -1}, "at least 0"),
+        ({"data_dir": "data"}, "cannot be used with --data-dir"),
+        ({"from_": "data"}, "cannot be used with --from"),
+        ({"static_configs": True}, "cannot be used with --static-configs"),
+        ({"advertise": "kafka.invalid:0"}, "would connect to kafka.invalid"),
+        ({"authorizer": "standard"}, "connect as User:ANONYMOUS"),
+        ({"authorizer": "standard", "tls": "auto", "override": "ssl.client.auth=required"}, "as User:CN=mock-contr"),
+        ({"sasl_user": "real-broker=x"}, "is reserved"),
+        ({"sasl_user": "alice=x", "metadata_version": "3.3"}, "SCRAM requires metadata.version 11"),
+    ],
+)
+def test_invalid_options(options, message):
+    with pytest.raises(OptionError, match=message):
+        Plan.of({"real_brokers": 1, **options})
+
+
+def test_every_fault_rejects_them():
+    with pytest.raises(OptionError, match="every-fault forks"):
+        every_fault(lambda _: None, real_brokers=1)
+
+
+def test_brokers_fit_the_cluster():
+    options = {"real_brokers": 4, "nodes": "1=4.4,3=4.0", "register": "4=4.0", "sasl_user": "alice=wonderland"}
+    config = Plan.of(options).real_brokers
+    assert (config.version[:4], config.node_ids) == ("4.0.", (2, 5, 6, 7))
+    assert config.properties["offsets.topic.replication.factor"] == "3"
+    assert "wonderland" not in repr(config)
+
+
+def test_missing_java(install_java):
+    result = subprocess.run(COMMAND, capture_output=True, text=True, timeout=60, check=False)
+    assert (result.returncode, result.stdout) == (1, "")
+    assert result.stderr.splitlines()[-1].startswith("mock-controller: cannot start real brokers: java: JAVA_HOME")
+    with control_port() as port:
+        assert port.ask("POST", "/clusters", {"real_brokers": 1}).status == 409
+        assert port.ask("GET", "/clusters").body == []
+
+
+def test_no_leader(install_java):
+    install_java("exit 1")
+    with (
+        pytest.raises(RealBrokerError, match="no leader"),
+        running(real_brokers=1, voters="3000,2", absent_voters="down"),
+    ):
+        pass
+
+
+def test_failed_start_stops_the_other_brokers(install_java, tmp_path):
+    install_java("grep -q node.id=1 server.properties && exec sleep 100; echo '[main] ERROR disk full'")
+    with pytest.raises(RealBrokerError, match=r"broker 2 exited: .*disk full"), running(real_brokers=2):
+        pass
+    assert [node for node in running_nodes() if node.folder.is_relative_to(tmp_path)] == []
+    assert list((tmp_path / "tmp").iterdir()) == []
+
+
+@pytest.mark.parametrize(("number", "exit_code"), [(signal.SIGKILL, -9), (signal.SIGTERM, 0)])
+def test_broker_ends_with_the_mock(install_java, tmp_path, number, exit_code):
+    os.mkfifo(fifo := tmp_path / "alive")
+    install_java(f"exec sleep 100 >{fifo}")
+    with subprocess.Popen(COMMAND) as mock, fifo.open("rb") as alive:
+        mock.send_signal(number)
+        assert mock.wait(30) == exit_code
+        assert select.select([alive], [], [], 30)[0], "the broker still holds the FIFO open"
