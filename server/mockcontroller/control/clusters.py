@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -44,18 +44,12 @@ class Clusters(Mapping[int, AsyncMockCluster]):
 
     async def start(self, plan: Plan) -> int:
         """Start a cluster, and return its number once clients can connect. Raises ``ListenError`` as it does."""
-
-        async def start_in(nursery: trio.Nursery) -> AsyncMockCluster:
-            cluster = AsyncMockCluster(plan)
-            await cluster.start_in(nursery)
-            return cluster
-
-        return await self._start(start_in)
+        number: int = await self._nursery.start(self._run, plan)
+        return number
 
     async def fork(self, number: int, *, new_cluster_id: bool = False) -> int:
         """Start another cluster with the state of that one, and return its number."""
-        cluster = self[number]
-        return await self._start(lambda nursery: cluster.fork(nursery, new_cluster_id=new_cluster_id))
+        return await self.start(self[number].cluster.fork(new_cluster_id=new_cluster_id))
 
     async def end(self, number: int) -> None:
         """End a cluster. Its ports are free afterwards."""
@@ -63,23 +57,16 @@ class Clusters(Mapping[int, AsyncMockCluster]):
         running.scope.cancel()
         await running.ended.wait()
 
-    async def _start(self, start_in: Callable[[trio.Nursery], Awaitable[AsyncMockCluster]]) -> int:
-        number: int = await self._nursery.start(self._run, start_in)
-        return number
-
-    async def _run(
-        self,
-        start_in: Callable[[trio.Nursery], Awaitable[AsyncMockCluster]],
-        *,
-        task_status: trio.TaskStatus[int],
-    ) -> None:
+    async def _run(self, plan: Plan, *, task_status: trio.TaskStatus[int]) -> None:
         number = next(self._ids)
         ended = trio.Event()
         try:
             with unwrap_exception_group():
                 async with trio.open_nursery() as nursery:
-                    cluster = await start_in(nursery)
+                    cluster = AsyncMockCluster(plan)
                     cluster.limit_request_history(self._max_request_history)
+                    cluster.received.with_completions = True
+                    await cluster.start_in(nursery)
                     self._running[number] = _Running(cluster, nursery.cancel_scope, ended)
                     task_status.started(number)
         except Exception:

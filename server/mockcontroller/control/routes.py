@@ -14,14 +14,17 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping
 from itertools import chain
 from typing import Any, NamedTuple, TypedDict, TypeVar, cast
 
+from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller.control.clusters import Clusters
 from mockcontroller.embedded.cluster import AsyncMockCluster
 from mockcontroller.embedded.json_views import (
+    ActivityShape,
     ClusterShape,
     FaultShape,
     RecordShape,
     RequestShape,
     StateShape,
+    TopicListShape,
     UpgradeShape,
     cluster_shape,
     explain_received,
@@ -29,6 +32,8 @@ from mockcontroller.embedded.json_views import (
     record_shapes,
     request_shape,
     stream_state,
+    summarize_activity,
+    summarize_topics,
     upgrade_shape,
 )
 from mockcontroller.embedded.start import plan_of_any
@@ -245,6 +250,13 @@ async def list_requests(
     return await _found(mock, find, wait, api or "request")
 
 
+@_serves("GET", "/clusters/{number}/activity")
+async def get_activity(clusters: Clusters, number: int) -> ActivityShape:
+    """The newest 200 requests without their bodies, and a revision of the state. Cheap enough to poll."""
+    mock = _mock(clusters, number)
+    return summarize_activity(mock.cluster, mock.received, 200)
+
+
 def _api_key(api: str) -> int:
     try:
         return api_keys()[PARAMETERS["api"].read(api)]
@@ -291,6 +303,19 @@ async def list_records(
 async def get_state(clusters: Clusters, number: int, types: str | None = None) -> StateShape:
     """The leader, nodes, voters and committed metadata. types limits the metadata to comma-separated record types."""
     return await stream_state(_mock(clusters, number).cluster, None if types is None else types.split(","))
+
+
+@_serves("GET", "/clusters/{number}/topics")
+async def list_topics(clusters: Clusters, number: int, contains: str = "", limit: int = 100) -> TopicListShape:
+    """Summarize the first topics whose names contain a text."""
+    return await summarize_topics(_mock(clusters, number).cluster, contains, limit)
+
+
+@_serves("GET", "/metadata-versions")
+async def list_metadata_versions(clusters: Clusters) -> Mapping[str, str]:
+    """The name of each metadata.version level, such as 3.9-IV0 for 21."""
+    versions = (version for release in RELEASES for version in release_facts(release).metadata_versions)
+    return {str(version.level): version.version for version in versions}
 
 
 @_serves("GET", "/clusters/{number}/upgrade")

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypedDict
 
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.errors import KafkaProtoError
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from kafkaproto.sets import SchemaSet
 from mockcontroller.exchange.pacing import collect_paced
@@ -19,8 +20,10 @@ from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
+    from mockcontroller.embedded.request_history import ReceivedRequests
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.faults.fault import Fault
+    from mockcontroller.metadata.topics import Topic
     from mockcontroller.node.cluster import Cluster
 
 
@@ -45,8 +48,12 @@ class FaultShape(TypedDict):
     words: Mapping[str, Any]
 
 
-class RequestShape(TypedDict):
-    """A request that arrived. ``body`` is Kafka's JSON form, and ``offset`` counts the requests that are known."""
+class RequestSummaryShape(TypedDict):
+    """A received request. ``offset`` is its position in the history, and ``time`` is in seconds since 1970.
+
+    ``duration_ms`` is null while it is pending. ``errors`` has the response's error codes by name, and is null without
+    a complete response.
+    """
 
     offset: int
     api: str
@@ -54,7 +61,40 @@ class RequestShape(TypedDict):
     client_id: str | None
     principal: str
     node: int
+    time: float | None
+    duration_ms: float | None
+    errors: Mapping[str, int] | None
+
+
+class RequestShape(RequestSummaryShape):
+    """A RequestSummary with the request's ``body`` in Kafka's JSON form."""
+
     body: Mapping[str, Any]
+
+
+class ActivityShape(TypedDict):
+    """The newest requests. ``revision`` changes with the metadata, the leader and the running nodes."""
+
+    revision: str
+    evicted_requests: int
+    requests: list[RequestSummaryShape]
+
+
+class TopicShape(TypedDict):
+    """A topic. ``offline`` and ``under_replicated`` count partitions."""
+
+    name: str
+    partitions: int
+    replication_factor: int
+    offline: int
+    under_replicated: int
+
+
+class TopicListShape(TypedDict):
+    """The first topics by name, and the number of all that match."""
+
+    matching: int
+    topics: list[TopicShape]
 
 
 class RecordShape(TypedDict):
@@ -107,10 +147,55 @@ def request_shape(offset: int, one: ReceivedRequest) -> RequestShape:
     """A request as ``received`` has it."""
     body = one.json
     hide_in_form(one.body, body)
-    return {
-        "offset": offset, "api": one.api, "version": one.api_version, "client_id": one.client_id,
-        "principal": one.principal, "node": one.node_id, "body": body,
+    return {**_summarize_request(offset, one), "body": body}
+
+
+def _summarize_request(offset: int, request: ReceivedRequest) -> RequestSummaryShape:
+    summary: RequestSummaryShape = {
+        "offset": offset, "api": request.api, "version": request.api_version, "client_id": request.client_id,
+        "principal": request.principal, "node": request.node_id, "time": None, "duration_ms": None, "errors": None,
     }  # fmt: skip
+    if (completion := request.completion) is not None:
+        summary["time"] = completion.time
+        if completion.duration is not None:
+            summary["duration_ms"] = round(completion.duration * 1000, 3)
+        if completion.outcome is not None:
+            names = [name for name in completion.outcome.split(",") if name != "NONE"]
+            summary["errors"] = {name: int(ErrorCode.__members__.get(name, name)) for name in names}
+    return summary
+
+
+def summarize_activity(cluster: Cluster, history: ReceivedRequests, limit: int) -> ActivityShape:
+    """The newest ``limit`` requests. The cost depends on neither their size nor the cluster's."""
+    raft, first = cluster.raft, max(len(history) - limit, 0)
+    incarnations = hash(tuple(node.controller.state.incarnation_id for node in cluster.nodes.values()))
+    return {
+        "revision": f"{raft.high_watermark}/{raft.epoch}/{cluster.active_id}/{incarnations}",
+        "evicted_requests": history.evicted,
+        "requests": [_summarize_request(*entry) for entry in enumerate(history[first:], history.evicted + first)],
+    }
+
+
+async def summarize_topics(cluster: Cluster, contains: str, limit: int) -> TopicListShape:
+    """The first ``limit`` topics whose names contain that text."""
+    topics = cluster.state.committed.topics
+    names = [name for name in topics.names_from("") if contains in name]
+    found = filter(None, map(topics.find, names[:limit]))
+    return {
+        "matching": len(names),
+        "topics": await collect_paced(topic.derive(_summarize_topic, None) for topic in found),
+    }
+
+
+def _summarize_topic(topic: Topic, _: None) -> TopicShape:
+    partitions = topic.partitions.values()
+    return {
+        "name": topic.name,
+        "partitions": len(partitions),
+        "replication_factor": next((len(partition.replicas) for partition in partitions), 0),
+        "offline": sum(partition.leader < 0 for partition in partitions),
+        "under_replicated": sum(len(partition.isr) < len(partition.replicas) for partition in partitions),
+    }
 
 
 def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str, Any]:

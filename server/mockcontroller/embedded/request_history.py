@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import with_length
-from mockcontroller.exchange.received import ReceivedRequest
+from mockcontroller.exchange.received import Completion, ReceivedRequest
 from mockcontroller.exchange.requests import POLLING_APIS
 
 if TYPE_CHECKING:
@@ -24,6 +24,8 @@ class ReceivedRequests(list[ReceivedRequest]):
     """
 
     with_polling = False
+    with_completions = False
+    """Whether requests get a `Completion`. Only one history of a cluster may have this set."""
 
     limit = 0
     """The most requests that are kept, or 0 for all."""
@@ -35,13 +37,17 @@ class ReceivedRequests(list[ReceivedRequest]):
     def note(self, context: RequestContext, node: NodeState) -> None:
         """Add a request that the node gets now."""
         request, client = context.request, context.client
+        completion = None
+        if self.with_completions:
+            completion = Completion()
+            context.on_response = completion.finish
         if self.with_polling or not _is_polling(request.body, node):
-            self.append(ReceivedRequest.of(request, client, node.node_id))
+            self.append(ReceivedRequest.of(request, client, node.node_id, completion))
         if request.api_key == ApiKey.ENVELOPE:
             # The inner request may be malformed, which the response reports.
             with suppress(KafkaProtoError):
                 inner = node.schema_set.decode_request(with_length(request.body.request_data))  # type: ignore[attr-defined]
-                self.append(ReceivedRequest.of(inner, client, node.node_id))
+                self.append(ReceivedRequest.of(inner, client, node.node_id, completion))
         if 0 < self.limit < len(self):
             self.evicted += len(self) - self.limit
             del self[: -self.limit]

@@ -2,14 +2,40 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+import time
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
+
+from mockcontroller.exchange.requests import FaultyResponse
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
     from kafkaproto.protocol.frames import Request
-    from mockcontroller.exchange.requests import Client
+    from mockcontroller.exchange.requests import Client, Reply
     from mockcontroller.options.listener_config import ListenerKind
+
+
+class Completion:
+    """When a request arrived, and how it ended. The response itself is not kept.
+
+    ``time`` is in seconds since 1970, and ``duration`` in seconds, or ``None`` while the request is pending.
+    ``outcome`` is that of `Reply`, or ``None`` without a complete response.
+    """
+
+    __slots__ = ("_started", "duration", "outcome", "time")
+
+    def __init__(self) -> None:
+        self.time, self._started = time.time(), time.perf_counter()
+        self.duration: float | None = None
+        self.outcome: str | None = None
+
+    def finish(self, reply: Reply | None) -> None:
+        """Record the response. A successful Envelope has the outcome of the request inside it."""
+        self.duration = time.perf_counter() - self._started
+        if reply is not None and not (isinstance(reply, FaultyResponse) and reply.reason):
+            self.outcome = reply.outcome
+            if reply.forwarded is not None and self.outcome == "NONE":
+                self.outcome = reply.forwarded[1].outcome
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,12 +55,17 @@ class ReceivedRequest:
     principal: str
     node_id: int
     listener: ListenerKind = "controller"
+    completion: Completion | None = field(default=None, compare=False, repr=False)
 
     @classmethod
-    def of(cls, request: Request, client: Client, node_id: int) -> ReceivedRequest:
+    def of(
+        cls, request: Request, client: Client, node_id: int, completion: Completion | None = None
+    ) -> ReceivedRequest:
         """That request, which the client sent to that node."""
         key, version, client_id = request.api_key, request.api_version, request.client_id
-        return cls(key, version, client_id, request.body, client.peer, client.principal, node_id, client.kind)
+        return cls(
+            key, version, client_id, request.body, client.peer, client.principal, node_id, client.kind, completion
+        )
 
     @property
     def api(self) -> str:

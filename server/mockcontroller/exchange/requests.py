@@ -7,7 +7,7 @@ named tuple, and frozen ones three times as much as that.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.protocol.api_keys import ApiKey
@@ -66,6 +66,8 @@ class RequestContext:
     unsupported_version: bool = False
     stale_image: Any = None
     """The metadata image to read instead of the committed one, if a fault makes the node lag."""
+    on_response: Callable[[Reply | None], None] | None = None
+    """An observer may set this to get the response, or ``None`` if the connection ends without one."""
 
     @property
     def api_name(self) -> str:
@@ -86,6 +88,7 @@ class Reply:
     version: int
     records: tuple[Message, ...] = ()
     forwarded: tuple[RequestContext, Reply] | None = None
+    _outcome: str = field(default="", init=False, repr=False)
 
     def is_polling(self, api_key: int) -> bool:
         """Whether this responds to a routine fetch or heartbeat that changed nothing."""
@@ -93,8 +96,9 @@ class Reply:
 
     @property
     def outcome(self) -> str:
-        """``NONE``, or the names of the body's errors, for a log."""
-        return summarize_errors(self.body)
+        """``NONE``, or the names of the body's errors, computed once for the log and the request history."""
+        self._outcome = self._outcome or summarize_errors(self.body)
+        return self._outcome
 
 
 @dataclass(slots=True, eq=False)

@@ -1,55 +1,77 @@
 """The HTML report: a row per request, and a column per fault.
 
-The page needs no program and no other file. Each point is a link to what happened, which is only shown then.
+The page is one file without scripts. Each cell links to the details of its case, which are hidden until then.
 """
 
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from html import escape
 from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.report import Outcome, describe_result, last_lines
+from mockcontroller.failure_points.report import MEANINGS, Outcome, describe_result, last_lines, strip_control_codes
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import RequestShape
     from mockcontroller.failure_points.report import Report, Result
 
-_LOOK = Path(__file__).parents[1] / "control" / "page" / "page.css"
+_SHARED_STYLE = Path(__file__).parents[1] / "control" / "page" / "page.css"
 """The style sheet of the live page."""
 
-_OWN_LOOK = """
+_STYLE = """
 main:not([hidden]) { display: block; }
 main > section { margin-top: 1rem; }
 .case { display: none; }
 .case:target { display: block; }
-.point { font-weight: 600; text-decoration: none; }
-.point:hover, .point:focus { text-decoration: underline; }
+.badge { border: 1px solid; border-radius: .3rem; font: 600 .9rem system-ui; padding: 0 .4rem; white-space: nowrap; }
+.passed { border-color: transparent; color: var(--good); }
+.untested { border-color: transparent; color: GrayText; }
+.minor { border-style: dashed; color: var(--warning); }
+.major { color: var(--bad); }
+.critical { background: var(--bad); border-color: var(--bad); color: Canvas; }
+#legend { font-size: .9em; }
 pre { margin: .3rem 0; overflow-x: auto; white-space: pre-wrap; }
 """
 
+_SEVERITIES = {
+    Outcome.SAME: "passed",
+    Outcome.CLEAN_FAILURE: "minor",
+    Outcome.FALSE_FAILURE: "major",
+    Outcome.HUNG: "major",
+    Outcome.HALF_DONE: "critical",
+    Outcome.FALSE_SUCCESS: "critical",
+    Outcome.NOT_MET: "untested",
+}
+
 
 def write_page(report: Report, path: str | PathLike[str], title: str, commands: Mapping[str, str]) -> None:
-    """Write it. ``commands`` has what repeats each case, by its name."""
-    wrong = f'<span class="bad">{len(report.wrong)} wrong</span>' if report.wrong else "none wrong"
-    cases = "".join(_case(number, result, commands[result.name]) for number, result in enumerate(report.results))
+    """Write the report. ``commands`` has the command that reproduces each case, by its name."""
+    counts = Counter(map(_get_severity, report.results))
+    totals = ", ".join(f"{counts[name]} {name}" for name in dict.fromkeys(_SEVERITIES.values()) if counts[name])
+    selection = "".join(
+        f"main:has(> #case-{number}:target) #cell-{number} {{ outline: 3px solid CanvasText; outline-offset: 1px; }}\n"
+        for number in range(len(report.results))
+    )
+    cases = "".join(_render_case(number, result, commands[result.name]) for number, result in enumerate(report.results))
     text = f"""<!doctype html>
 <html lang="en">
 <head>
   <meta charset="utf-8">
   <meta name="viewport" content="width=device-width, initial-scale=1">
   <title>{escape(title)}</title>
-  <style>{_LOOK.read_text("utf-8")}{_OWN_LOOK}</style>
+  <style>{_SHARED_STYLE.read_text("utf-8")}{_STYLE}{selection}</style>
 </head>
 <body>
 <header><h1>Every fault at every request</h1></header>
 <main>
   <p><code>{escape(title)}</code></p>
-  <p>{len(report.results)} cases in {report.seconds:.1f} s, {wrong}. Each one leads to what happened.</p>
-  {"".join(_tables(report))}
+  <p>{len(report.results)} cases in {report.seconds:.1f} s: {totals}. Select a result for its details.</p>
+  {"".join(_render_tables(report))}
+  {_render_legend()}
   {cases}
 </main>
 </body>
@@ -58,8 +80,8 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
     Path(path).write_text(text, "utf-8", "replace")
 
 
-def _tables(report: Report) -> Iterator[str]:
-    links = {result.name: _link(number, result) for number, result in enumerate(report.results)}
+def _render_tables(report: Report) -> Iterator[str]:
+    links = {result.name: _render_link(number, result) for number, result in enumerate(report.results)}
     singles = [result.case[0] for result in report.results if len(result.case) == 1]
     faults = list(dict.fromkeys(single.fault for single in singles))
     if singles:
@@ -72,31 +94,63 @@ def _tables(report: Report) -> Iterator[str]:
     pairs = [result for result in report.results if len(result.case) > 1]
     if pairs:
         rows = "".join(f"<tr><td>{escape(pair.name)}</td><td>{links[pair.name]}</td></tr>" for pair in pairs)
-        yield f'<section><table id="pairs"><tr><th>two faults</th><th></th></tr>{rows}</table></section>'
+        yield f'<section><table id="pairs"><tr><th>two faults</th><th>result</th></tr>{rows}</table></section>'
 
 
-def _link(number: int, result: Result) -> str:
-    look = "" if result.outcome is Outcome.NOT_MET else " good" if result.right else " bad"
-    return f'<a class="point{look}" href="#case-{number}">{result.outcome.shown}</a>'
+def _render_legend() -> str:
+    entries = [(outcome, severity, MEANINGS[outcome]) for outcome, severity in _SEVERITIES.items()]
+    entries.insert(1, (Outcome.CLEAN_FAILURE, "passed", "it failed and changed nothing, and a retry could not help"))
+    rows = "".join(
+        f'<tr><td><span class="badge {severity}">{outcome.shown}</span></td><td>{severity}</td><td>{meaning}</td></tr>'
+        for outcome, severity, meaning in entries
+    )
+    note = "<small>2/3 means that 2 of 3 runs failed</small>"
+    header = "<tr><th>result</th><th>severity</th><th>what the client did</th></tr>"
+    return f'<section><h2>Legend {note}</h2><table id="legend">{header}{rows}</table></section>'
 
 
-def _case(number: int, result: Result, command: str) -> str:
-    requests = "".join(map(_request, result.requests)) or "<li>none</li>"
-    output = f"<details><summary>Its output</summary><pre>{escape(result.output.strip())}</pre></details>"
+def _get_severity(result: Result) -> str:
+    return "passed" if result.right and result.outcome is not Outcome.NOT_MET else _SEVERITIES[result.outcome]
+
+
+def _render_link(number: int, result: Result) -> str:
+    text = result.outcome.shown + (f" {result.wrong}/{result.tries}" if result.wrong else "")
+    return f'<a id="cell-{number}" class="badge {_get_severity(result)}" href="#case-{number}">{text}</a>'
+
+
+def _render_case(number: int, result: Result, command: str) -> str:
+    start = (result.requests[0].get("time") or 0) if result.requests else 0
+    requests = "".join(_render_request(request, start) for request in result.requests) or "<li>none</li>"
+    output = escape(strip_control_codes(result.output).strip())
+    severity = _get_severity(result)
     return f"""
   <section class="case" id="case-{number}">
     <h2>{escape(result.name)}</h2>
-    <p>{escape(describe_result(result))}</p>
+    <p><span class="badge {severity}">{severity}</span> {escape(describe_result(result))}</p>
     <pre>{escape(chr(10).join((*result.difference, *last_lines(result.output))))}</pre>
-    {output if result.output.strip() else ""}
-    <p>To repeat it:</p>
+    {output and f"<details><summary>Full output</summary><pre>{output}</pre></details>"}
+    <h3>To reproduce</h3>
     <pre>{escape(command)}</pre>
-    <h2>What it asked</h2>
-    <ol>{requests}</ol>
+    <h3>Requests</h3>
+    <ol class="requests">{requests}</ol>
   </section>"""
 
 
-def _request(request: RequestShape) -> str:
+def _render_request(request: RequestShape, start: float) -> str:
+    errors, duration = request.get("errors"), request.get("duration_ms")
+    if errors is None:
+        style, outcome = "warning", "no response"
+    elif errors:
+        style, outcome = "bad", ", ".join(f"{name} ({code})" for name, code in errors.items())
+    else:
+        style, outcome = "good", "NONE (0)"
+    columns = (
+        ("muted", f"+{(request.get('time') or start) - start:.3f} s"),
+        ("api", f"{request['api']} v{request['version']}"),
+        ("duration", "" if duration is None else f"{duration:.1f} ms"),
+        (f"outcome {style}", outcome),
+        ("muted", f"node {request['node']}"),
+    )
+    summary = " ".join(f'<span class="{name}">{escape(text)}</span>' for name, text in columns)
     body = escape(json.dumps(request["body"], indent=2))
-    about = f"{request['api']} <span>version {request['version']}, node {request['node']}</span>"
-    return f"<li><details><summary>{about}</summary><pre>{body}</pre></details></li>"
+    return f"<li><details><summary>{summary}</summary><pre>{body}</pre></details></li>"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import enum
 import io
 import os
+import re
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -143,7 +144,7 @@ WIDE = 1000
 """The width outside a terminal, so that nothing is truncated."""
 _SHOWN = 3
 
-_MEANINGS = {
+MEANINGS = {
     Outcome.SAME: "same result as without the fault",
     Outcome.CLEAN_FAILURE: "it failed and changed nothing",
     Outcome.FALSE_FAILURE: "it failed although the change was made",
@@ -158,7 +159,7 @@ def describe_result(one: Result) -> str:
     """The result as a sentence."""
     exit_code = f", exit code {one.exit}" if one.exit else ""
     often = f" (in {one.wrong} of {one.tries} tries)" if one.wrong else ""
-    return f"{_MEANINGS[one.outcome]}{exit_code}{often}{_again(one)}"
+    return f"{MEANINGS[one.outcome]}{exit_code}{often}{_again(one)}"
 
 
 def _again(result: Result) -> str:
@@ -180,8 +181,16 @@ def _cell(result: Result | None) -> tuple[str, str]:
     return f"{result.outcome.value} {result.wrong}/{result.tries}", "red"
 
 
+def strip_control_codes(output: str) -> str:
+    """A client's output without terminal escape sequences and control characters."""
+    return re.sub(
+        r"\x1b(\[[0-?]*[ -/]*[@-~]|\][^\a\x1b\n]*(\a|\x1b\\)|\(B)|[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]", "", output
+    )
+
+
 def last_lines(output: str) -> list[str]:
     """The last meaningful lines. Indented ones belong to stack traces."""
+    output = strip_control_codes(output)
     lines = [line for line in output.splitlines() if line.strip() and not line.startswith("Traceback ")]
     return [line for line in lines if not line[0].isspace()][-_SHOWN:] or lines[-_SHOWN:]
 
@@ -203,7 +212,7 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
             failure = ElementTree.SubElement(
                 case, "failure", type=result.outcome.value, message=describe_result(result)
             )
-            failure.text = _xml_text("\n".join((*result.difference, result.output)))
+            failure.text = _xml_text("\n".join((*result.difference, strip_control_codes(result.output))))
     for element in suite.iter():
         element.attrib = {key: _xml_text(value) for key, value in element.attrib.items()}
     ElementTree.ElementTree(suite).write(path, "utf-8", xml_declaration=True)

@@ -222,6 +222,7 @@ class _Trial:
     async def _run(self, cluster: AnyCluster) -> _Run:
         """Let the client run, and everything come to rest."""
         cluster.received.clear()
+        cluster.received.with_completions = True
         base = cluster.cluster.raft.image
         before = capture_state(cluster.cluster, base)
         ended = await self._subject.run(cluster, self._settings.timeout)

@@ -256,14 +256,17 @@ class ClientSession:
 
     async def _await_reply(self, pending: Awaitable[Reply], nursery: trio.Nursery) -> _Pause:
         self._responses.send_if_next_is_late(nursery)
+        reply = None
         try:
             reply = await pending
         except Exception as error:
             return self._log_failure(error)
         finally:
             context, self._awaited = self._awaited, None
-        if isinstance(reply, FaultyResponse):
             assert context is not None
+            if context.on_response is not None and (reply is None or isinstance(reply, FaultyResponse)):
+                context.on_response(reply)
+        if isinstance(reply, FaultyResponse):
             return await self._spoil(context, reply)
         return self._handle_requests(context, reply)
 
@@ -324,9 +327,11 @@ class ClientSession:
                             return found
                         reply = found
                     response = connection.send_response(reply.body, reply.version)
+                    assert context is not None
                     if log is not None:
-                        assert context is not None
                         log(context, reply)
+                    if context.on_response is not None:
+                        context.on_response(reply)
                     reply = None
                     responses.append(response)
                     room -= len(response)

@@ -40,6 +40,9 @@ def test_requests_are_waited_for(port: Port) -> None:
         client.listed()
         assert client.retire(9990) == 0
         (came,) = waiting.result().body
+    assert came.pop("time") > 0
+    assert came.pop("duration_ms") >= 0
+    assert came.pop("errors") == {}
     assert came == {
         "offset": 1, "api": "UnregisterController", "version": 0, "client_id": "test", "principal": "User:ANONYMOUS",
         "node": 3000, "body": {"controllerId": 9990},

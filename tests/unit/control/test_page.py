@@ -1,53 +1,97 @@
-"""P2: the page of a live cluster, in a real browser."""
+"""The live page, in a real browser."""
 
 from __future__ import annotations
+
+import socket
 
 from selenium import webdriver
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
+from kafkaproto import encode_request
+from kafkaproto.client import blocking
+from kafkaproto.messages import ApiVersionsRequest
+from kafkaproto.protocol.addresses import Address
 from tests.browser import fits_its_window, keep_picture, wait_for_text
-from tests.unit.control.harness import Port
+from tests.unit.control.harness import Port, control_port
 from tests.unit.storage.client import Client
 
 
-def test_the_page_shows_a_cluster_and_disturbs_it(port: Port, browser: webdriver.Chrome) -> None:
-    made = port.make(nodes="3000=4.4,3001=4.4,3002=4.4", metadata_version="4.0", register=["9990=4.0"])
+def test_the_page_shows_a_cluster_and_injects_a_fault(port: Port, browser: webdriver.Chrome) -> None:
+    made = port.make(
+        nodes="3000=4.4,3001=4.4,3002=4.4",
+        metadata_version="4.0",
+        register=["9990=4.0"],
+        broker_listen="127.0.0.1:0",
+        topic=["orders:6", "payments:3"],
+    )
+    browser.set_window_size(1100, 1400)
     browser.get(port.url)
-    wait_for_text(browser, "#registrations tr", "9990\nleft behind".replace("\n", " "))
-    wait_for_text(browser, "#upgrade li", "9990")
+    wait_for_text(browser, "#registrations tr", "9990 not a voter 7 (3.3-IV3) to 25 (4.0-IV3)")
+    wait_for_text(browser, "#brokers tr", "unfenced")
+    wait_for_text(browser, "#topics tr", "orders 6 1 in sync")
 
-    # All by the keyboard: a fault is set, and a client meets it.
-    words = browser.find_element(By.ID, "words")
+    words = browser.find_element(By.ID, "parameters")
     words.send_keys("UnregisterController error=NOT_CONTROLLER", Keys.ENTER)
     wait_for_text(browser, "#faults tr", "UnregisterController")
     with Client(int(made["nodes"]["3000"].rpartition(":")[2])) as client:
         assert client.retire(9990) == 41
-    summary = wait_for_text(browser, "#requests summary", "UnregisterController")
-    summary.send_keys(Keys.ENTER)
-    wait_for_text(browser, "#requests tr", "9990")
+        assert client.retire(3001) != 0
+    with blocking.AdminClient(bootstrap_controllers=made["bootstrap_controller"]) as admin:
+        admin.describe_cluster()
+    wait_for_text(browser, "#requests summary", "DescribeCluster")
     wait_for_text(browser, "#faults tr", "1 Remove")
     keep_picture(browser, "live-page")
+    wait_for_text(browser, "#requests summary", "ms NOT_CONTROLLER (41)").send_keys(Keys.ENTER)
+    wait_for_text(browser, "#requests tr", "9990")
+    browser.find_element(By.ID, "verdict").click()
+    wait_for_text(browser, "#upgrade li", "9990")
 
-    wait_for_text(browser, "#nodes tr", "leads").find_element(By.XPATH, ".//button[text()='Kill']").click()
-    wait_for_text(browser, "#nodes tr", "was killed")
-    wait_for_text(browser, "#nodes tr", "leads in epoch 2")
+    wait_for_text(browser, "#nodes tr", "leader").find_element(By.XPATH, ".//button[text()='Kill']").click()
+    wait_for_text(browser, "#nodes tr", "killed")
+    wait_for_text(browser, "#nodes tr", "leader")
 
 
-def test_wrong_words_are_told(port: Port, browser: webdriver.Chrome) -> None:
+def test_history_and_topics_are_bounded(browser):
+    with control_port(max_request_history=2) as port:
+        topics = [f"topic-{number}" for number in range(150)]
+        cluster = port.make(topic=topics, broker_listen="127.0.0.1:0", broker_rack="<b>rack", cluster_id="<b>id")
+        browser.get(port.url)
+        wait_for_text(browser, "#topic-count", "first 100 of 150")
+        browser.find_element(By.ID, "topic-filter").send_keys("-99")
+        wait_for_text(browser, "#topics tr", "topic-99")
+        with socket.create_connection(Address.parse(cluster["bootstrap_controller"])) as connection:
+            frame = encode_request(ApiVersionsRequest(), 0, client_id="<b>client")
+            connection.sendall(frame * 5)
+            wait_for_text(browser, "#history", "newest 2 of 5; 3 evicted")
+            port.ask("DELETE", "/clusters/1/requests")
+            fault = port.ask("POST", "/clusters/1/faults", {"api": "ApiVersions hold"}).body
+            connection.sendall(frame)
+            request = wait_for_text(browser, "#requests summary", "pending")
+            port.ask("POST", f"/clusters/1/faults/{fault['id']}/release")
+            wait_for_text(browser, "#requests summary", "NONE (0)")
+        assert "<b>client" in request.text
+        assert browser.find_elements(By.TAG_NAME, "b") == []
+        urls = browser.execute_script("return performance.getEntriesByType('resource').map((entry) => entry.name)")
+        assert sum("/state" in url for url in urls) == 1
+        browser.get("about:blank")
+
+
+def test_an_invalid_fault_is_reported(port: Port, browser: webdriver.Chrome) -> None:
     port.make()
     browser.get(port.url)
-    wait_for_text(browser, "#nodes tr", "leads")
-    browser.find_element(By.ID, "words").send_keys("UnregisterControler hold", Keys.ENTER)
+    wait_for_text(browser, "#nodes tr", "leader")
+    browser.find_element(By.ID, "parameters").send_keys("UnregisterControler hold", Keys.ENTER)
     wait_for_text(browser, "#message", "did you mean UnregisterController?")
 
 
 def test_it_fits_a_narrow_window(port: Port, browser: webdriver.Chrome) -> None:
     port.make(nodes="3000=4.4,3001=4.4,3002=4.4")
-    # This also takes away what earlier pages had logged.
+    # Discard what earlier pages logged.
+    browser.get("about:blank")
     browser.get_log("browser")  # type: ignore[no-untyped-call]
     browser.set_window_size(500, 800)
     browser.get(port.url)
-    wait_for_text(browser, "#nodes tr", "leads")
+    wait_for_text(browser, "#nodes tr", "leader")
     assert fits_its_window(browser)
     assert browser.get_log("browser") == []  # type: ignore[no-untyped-call]
