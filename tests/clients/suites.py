@@ -130,15 +130,16 @@ def start_kafka():
 
 
 def find_passing(suite, start, label):
-    """The tests that pass, with one retry, since some depend on timing."""
-    with start() as server:
-        results = suite.run(server, suite.TESTS, BUILD / f"{label}.log")
-        retried = [name for name, result in results.items() if result == "fail"]
-        if retried:
-            results |= suite.run(server, retried, BUILD / f"{label}-retry.log")
-    print(f"{label}:", ", ".join(f"{count} {result}" for result, count in Counter(results.values()).items()))
-    for name in retried:
-        print(f"  {results[name]} on retry: {name}")
+    """The tests that pass. Some depend on timing and leave state behind, so failures are retried on a new cluster."""
+    results, tests = {}, suite.TESTS
+    for attempt in range(1, 4):
+        with start() as server:
+            results |= suite.run(server, tests, BUILD / f"{label}-{attempt}.log")
+        tests = [name for name, result in results.items() if result == "fail"]
+        counts = ", ".join(f"{count} {result}" for result, count in Counter(results.values()).items())
+        print(f"{label}, attempt {attempt}: {counts}", *tests, sep="\n  ")
+        if not tests:
+            break
     return {name for name, result in results.items() if result == "pass"}
 
 

@@ -86,7 +86,8 @@ class Process:
 
         from mockcontroller.node.cluster import ListenError, RealBrokerError
 
-        served, exit_code = self._made(plan), None
+        served = self._made(plan)
+        exit_code: int | None = None
 
         def stop() -> None:
             served.stop()
