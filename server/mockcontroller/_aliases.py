@@ -308,6 +308,10 @@ NAMES = {
     "mockcontroller.faults.response_faults": {"spoilt": "apply_response_fault"},
     "mockcontroller.faults.typed": {"FaultWords": "FaultOptions"},
     "mockcontroller.handlers.broker_heartbeat": {"Standing": "BrokerControlState"},
+    "mockcontroller.handlers.data_plane": {
+        "alter_replica_log_dirs": "mockcontroller.handlers.alter_replica_log_dirs:alter_replica_log_dirs",
+        "fetch": "mockcontroller.handlers.fetch:fetch_from_broker",
+    },
     "mockcontroller.handlers.delete_topics": {"Named": "TopicReference"},
     "mockcontroller.handlers.describe_configs": {"configs_of_itself": "describe_own_configs"},
     "mockcontroller.handlers.incremental_alter_configs": {"Operation": "kafkaproto.constants:ConfigOperation"},
