@@ -106,6 +106,12 @@ def _directories(broker: int, count: int) -> list[uuid.UUID]:
     return [uuid.UUID(int=(broker + 1) * 2**64 + one) for one in range(count)]
 
 
+@pytest.fixture(autouse=True)
+def _one_slice(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The number of slices of paced work depends on the machine's speed."""
+    monkeypatch.setattr("mockcontroller.exchange.pacing._SLICE_S", float("inf"))
+
+
 class Calls:
     """Counts the calls of functions, those of C too."""
 
@@ -121,7 +127,7 @@ class Calls:
         self.count += event in ("call", "c_call")
 
 
-def work(peer: Peer, key: int, version: int, size: int, *, nested: bool) -> int:
+async def work(peer: Peer, key: int, version: int, size: int, *, nested: bool) -> int:
     """Calls for the answer to one request, for its line of the log and for its bytes."""
     controller = peer.controller
     schemas = controller.schema_set
@@ -131,7 +137,8 @@ def work(peer: Peer, key: int, version: int, size: int, *, nested: bool) -> int:
     )
     with Calls() as calls:
         reply = controller.answer(context)
-        assert isinstance(reply, Reply)
+        if not isinstance(reply, Reply):
+            reply = await reply
         TextFormatter().request_line(0, context, reply)
         schemas.encode_response(reply.body, reply.version, correlation_id=7)
     return calls.count
@@ -164,7 +171,7 @@ async def test_work_grows_with_the_request(options: Mapping[str, object], nested
         grown = {}
         for key, versions in peer.controller.gates["controller"].items():
             for version in versions:
-                _, small, large = (work(peer, key, version, size, nested=nested) for size in SIZES)
+                _, small, large = [await work(peer, key, version, size, nested=nested) for size in SIZES]
                 grown[ApiKey(key).name, version] = large / small
     assert {name: times for name, times in grown.items() if times > MOST} == {}
 
@@ -183,6 +190,6 @@ async def test_work_grows_with_what_is_there(options: Mapping[str, object]) -> N
             found = []
             for size in SIZES:
                 async with running(options, quorum="static", raft=quorum_with(images[size])) as peer:
-                    found.append(work(peer, key, version, size, nested=nested))
+                    found.append(await work(peer, key, version, size, nested=nested))
             grown[ApiKey(key).name, nested] = found[2] / found[1]
     assert {name: times for name, times in grown.items() if times > MOST} == {}
