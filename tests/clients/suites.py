@@ -21,6 +21,8 @@ from tests.interop.real_kafka import RealBroker, RealController
 
 BUILD = Path(__file__).parents[2] / "build" / "suites"
 TIMEOUT_S = 1800
+# kafka-python's tests assume these.
+BROKER_PROPERTIES = {"node.id": "0", "group.min.session.timeout.ms": "1000"}
 
 
 def run_logged(command, log, directory, **variables):
@@ -110,6 +112,7 @@ def start_mock():
     command = [
         sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1", "--num-partitions=4",
         "--authorizer=standard", "--super-users=User:ANONYMOUS", "--end-with-stdin", "--log-level=warning",
+        *(f"--real-broker-property={name}={value}" for name, value in BROKER_PROPERTIES.items()),
     ]  # fmt: skip
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as mock:
         yield json.loads(mock.stdout.readline())["bootstrap_server"]
@@ -124,8 +127,13 @@ def start_kafka():
     }
     with RealController("4.4.0", properties=shared) as controller:
         port = free_port()
-        properties = {**OF_ONE_BROKER, **shared, "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port}"}
-        with RealBroker(controller, properties=properties, port=port) as broker:
+        properties = {
+            **OF_ONE_BROKER,
+            **shared,
+            **BROKER_PROPERTIES,
+            "advertised.listeners": f"PLAINTEXT://127.0.0.1:{port}",
+        }
+        with RealBroker(controller, 0, properties=properties, port=port) as broker:
             yield broker.bootstrap
 
 

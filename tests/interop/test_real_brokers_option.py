@@ -47,7 +47,8 @@ def test_secured_cluster(make_mock_cluster, kafka_tools):
     assert sorted(brokers) == [3, 5]
     assert {f"{broker.host}:{broker.port}" for broker in brokers.values()} == set(cluster.bootstrap_server.split(","))
     cluster.elect(2)
-    produce_and_consume(alice)
+    # The mock's own broker listener refers clients to the real brokers.
+    produce_and_consume({**alice, "bootstrap.servers": str(cluster.cluster.addresses("broker")[1])})
     topics = admin.list_topics(timeout=TIMEOUT_S).topics
     for name in ("__consumer_offsets", "__transaction_state"):
         assert sorted(topics[name].partitions[0].isrs) == [3, 5]

@@ -58,6 +58,7 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``broker_rack`` RACK: broker.rack of a node with a broker listener
     * ``api_versions`` API=VERSIONS,...: serve only these versions of an API
     * ``real_brokers`` N: start this many real Kafka brokers, for producers and consumers
+    * ``real_broker_property`` NAME=VALUE: a server property of the real brokers
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
     * ``tls`` auto: enable TLS with a generated certificate
@@ -148,6 +149,7 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``broker_rack`` RACK: broker.rack of a node with a broker listener
     * ``api_versions`` API=VERSIONS,...: serve only these versions of an API
     * ``real_brokers`` N: start this many real Kafka brokers, for producers and consumers
+    * ``real_broker_property`` NAME=VALUE: a server property of the real brokers
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
     * ``tls`` auto: enable TLS with a generated certificate

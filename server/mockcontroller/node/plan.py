@@ -124,7 +124,7 @@ class Plan(NamedTuple):
         if given.get("real_brokers"):
             from mockcontroller.node.real_broker_config import add_real_brokers
 
-            return add_real_brokers(plan, given["real_brokers"])
+            return add_real_brokers(plan, given["real_brokers"], given.get("real_broker_property", ()))
         return plan
 
 

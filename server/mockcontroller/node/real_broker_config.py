@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import secrets
 import ssl
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from itertools import count, islice
 from pathlib import Path
@@ -19,9 +19,14 @@ from kafkaproto.protocol.scram import MECHANISMS
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.jaas import build_sasl_properties, build_server_jaas
 from mockcontroller.exchange.requests import ANONYMOUS
+from mockcontroller.options.node import ids_of
 from mockcontroller.options.node_settings import ENABLED_MECHANISMS, Settings
 from mockcontroller.options.table import OptionError
-from mockcontroller.real_kafka.quorum_member import choose_heartbeat_interval_ms, size_internal_topics
+from mockcontroller.real_kafka.quorum_member import (
+    MANAGED_PROPERTIES,
+    choose_heartbeat_interval_ms,
+    size_internal_topics,
+)
 from mockcontroller.real_kafka.tools import parse_version
 from mockcontroller.security.listener_security import OAUTHBEARER, PLAIN, ListenerSecurity
 
@@ -46,7 +51,7 @@ class RealBrokerConfig(NamedTuple):
     scram_passwords: Mapping[int, Settings]
 
 
-def add_real_brokers(plan: Plan, number: int) -> Plan:
+def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str]) -> Plan:
     """The plan with that many real brokers. Raises `OptionError` if they could not join it."""
     controller, node = plan.listeners[0], plan.nodes[0]
     if controller.advertised.host not in (controller.listen.host, "localhost", "127.0.0.1", "::1"):
@@ -98,12 +103,23 @@ def add_real_brokers(plan: Plan, number: int) -> Plan:
         "num.partitions": str(node.values["num_partitions"]),
         "default.replication.factor": str(node.values["default_replication_factor"]),
         "log.cleaner.dedupe.buffer.size": str(16 * 2**20),
+        **dict(map(_parse_property, [entries] if isinstance(entries, str) else entries)),
     }
+    first_id = ids_of(properties.pop("node.id", "") or "1", "--real-broker-property node.id")[0]
     taken = {node_id for member in plan.nodes for node_id in (member.node_id, *member.voters, *member.static_voters)}
     taken |= {registration.node_id for registration in node.registrations}
-    node_ids = tuple(islice((node_id for node_id in count(1) if node_id not in taken), number))
+    node_ids = tuple(islice((node_id for node_id in count(first_id) if node_id not in taken), number))
     version = min((member.facts.full for member in plan.nodes), key=parse_version)
     return plan._replace(real_brokers=RealBrokerConfig(version, node_ids, properties, scram_passwords))
+
+
+def _parse_property(entry: str) -> tuple[str, str]:
+    name, equals, value = (part.strip() for part in entry.partition("="))
+    if not name or not equals:
+        raise OptionError("--real-broker-property: expected NAME=VALUE")
+    if name != "node.id" and MANAGED_PROPERTIES.fullmatch(name):
+        raise OptionError(f"--real-broker-property {name}: the mock sets roles, listeners, quorum and directories")
+    return name, value
 
 
 def _configure_internal_security(plan: Plan) -> Settings:

@@ -151,6 +151,11 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "requires Java 17, and Maven for the first download",
             NUMBER, scope=S, default=0, lowest=0,
         ),
+        Option(
+            "real_broker_property", "NAME=VALUE",
+            "a server property of the real brokers; may be repeated; node.id sets their lowest id",
+            REPEATED, scope=S, otherwise="none",
+        ),
     ),
     "TLS and authentication": (
         Option(
@@ -566,6 +571,8 @@ def check(said: Mapping[str, Any]) -> None:
             raise OptionError(f"{option.flag}: must be {' or '.join(option.choices)}")
     if said.get("real_brokers"):
         _check_real_brokers(said)
+    elif "real_broker_property" in said:
+        raise OptionError("--real-broker-property requires --real-brokers")
 
 
 def _check_real_brokers(given: Mapping[str, Any]) -> None:

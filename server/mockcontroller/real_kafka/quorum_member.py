@@ -60,7 +60,7 @@ def size_internal_topics(brokers: int) -> dict[str, str]:
 OF_ONE_BROKER: Mapping[str, str] = {**size_internal_topics(1), "group.initial.rebalance.delay.ms": "0"}
 """So that one broker is enough, and a group does not wait for more members."""
 
-_REPLACED = re.compile(
+MANAGED_PROPERTIES = re.compile(
     r"process\.roles|node\.id|broker\.id|.*listeners?(\..*)?|security\.inter\.broker\.protocol|controller\.quorum\.(voters|"
     r"bootstrap\.servers)|log\.dirs?|metadata\.log\.dir"
 )
@@ -215,7 +215,9 @@ class JoiningNode(RealNode):
             )
         super().__init__(version, node_id, folder=None, cluster_id=quorum.cluster_id, port=port)
         self.quorum = quorum
-        self._given = {name: value for name, value in (properties or {}).items() if not _REPLACED.fullmatch(name)}
+        self._given = {
+            name: value for name, value in (properties or {}).items() if not MANAGED_PROPERTIES.fullmatch(name)
+        }
         self._data_folders = [directory.resolve() for directory in data_dirs] or [self.data_folder]
         self._metadata_folder = (self.folder if role == "broker" else self._data_folders[0]) / "metadata"
 

@@ -42,6 +42,10 @@ def install_java(tmp_path, monkeypatch):
     [
         ({"real_brokers": 17}, "at most 16"),
         ({"real_brokers": -1}, "at least 0"),
+        ({"real_brokers": 0, "real_broker_property": "a=b"}, "requires --real-brokers"),
+        ({"real_broker_property": "a"}, "expected NAME=VALUE"),
+        ({"real_broker_property": "node.id=x"}, "invalid node id"),
+        ({"real_broker_property": "log.dirs=data"}, "log.dirs: the mock sets"),
         ({"data_dir": "data"}, "cannot be used with --data-dir"),
         ({"from_": "data"}, "cannot be used with --from"),
         ({"static_configs": True}, "cannot be used with --static-configs"),
@@ -68,6 +72,8 @@ def test_brokers_fit_the_cluster():
     assert (config.version[:4], config.node_ids) == ("4.0.", (2, 5, 6, 7))
     assert config.properties["offsets.topic.replication.factor"] == "3"
     assert "wonderland" not in repr(config)
+    config = Plan.of({"real_brokers": 2, "real_broker_property": ["node.id=0", "num.partitions=7"]}).real_brokers
+    assert (config.node_ids, config.properties["num.partitions"]) == ((0, 1), "7")
 
 
 def test_missing_java(install_java):
