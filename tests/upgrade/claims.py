@@ -49,6 +49,19 @@ def old_record(cluster):
     _check_fatal(cluster, "4.0", "featureLevel=6")
 
 
+def no_metadata_version(cluster):
+    """A 4.2 controller on a directory that 4.4 formatted never writes the levels to its log."""
+    node = cluster.add(1, "4.4", CONTROLLER)
+    node.settings[BOOTSTRAP_SERVERS] = node.bootstrap
+    node.storage_options = ["--standalone", "--release-version", "4.0"]
+    node.format()
+    cluster.restart(1, "4.2")
+    cluster.register(11, "4.0")
+    report = explain(cluster, "4.2")
+    assert report["verdict"].startswith("Upgrade from 25 (4.0-IV3) to 29 (4.2-IV1): blocked by 1 ")
+    assert "The log has no metadata.version" in report["notChecked"][0]
+
+
 def oauth(release, package, logged, cluster, *, allow_url=True):
     keys = cluster.directory / "jwks.json"
     keys.write_text('{"keys": []}')
@@ -131,6 +144,7 @@ def static_to_dynamic_page(release, cluster):
 
 CLAIMS = {
     **{f"hazard-{name}": partial(bound, name) for name in changes.BOUNDS},
+    "hazard-no-metadata-version": no_metadata_version,
     "hazard-old-record": old_record,
     "hazard-oauth-class": partial(oauth, "4.0", "secured.", "could not be found"),
     "hazard-oauth-url": partial(oauth, "4.0", "", "allowed.urls", allow_url=False),
