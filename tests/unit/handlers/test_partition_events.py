@@ -14,6 +14,7 @@ import trio.testing
 from kafkaproto.messages import (
     AssignReplicasToDirsRequest,
     AssignReplicasToDirsResponse,
+    ConfigRecord,
     CreatePartitionsRequest,
     CreatePartitionsResponse,
     ListPartitionReassignmentsRequest,
@@ -23,6 +24,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages import assign_replicas_to_dirs_request as assigning
 from kafkaproto.messages.create_partitions_request import CreatePartitionsAssignment, CreatePartitionsTopic
+from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import running
 
 from .partitions import Cluster
@@ -145,6 +147,24 @@ async def test_a_lost_directory() -> None:
             ("PartitionChange", {"partition_id": 1, "isr": [2], "leader": 2}),
             ("BrokerRegistrationChange", {"log_dirs": [here]}),
         ]
+
+
+@pytest.mark.parametrize(("release", "eligible"), [("4.2", []), ("4.3", [2])])
+async def test_a_directory_assignment_clears_the_elr_before_4_3(release, eligible):
+    async with running({**HERE, "release": release}) as peer:
+        cluster, directory = Cluster(peer), some_id()
+        await cluster.start(1, log_dirs=[directory, some_id()])
+        await cluster.start(2)
+        await cluster.create([1, 2])
+        config = ConfigRecord(resource_type=2, resource_name="t", name="min.insync.replicas", value="2")
+        await peer.controller.append(PendingBatch.data(config))
+        assert await cluster.tell_isr(1) == 0
+        assert cluster.partition().eligible_leader_replicas == [2]
+        topic = assigning.TopicData(topic_id=cluster.partition().topic_id, partitions=[assigning.PartitionData()])
+        directories = [assigning.DirectoryData(id=directory, topics=[topic])]
+        request = AssignReplicasToDirsRequest(broker_id=1, broker_epoch=cluster.epochs[1], directories=directories)
+        await peer.ask(AssignReplicasToDirsResponse, request)
+        assert cluster.partition().eligible_leader_replicas == eligible
 
 
 async def test_what_a_leader_may_tell() -> None:

@@ -16,7 +16,7 @@ from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import PartitionChangeRecord, PartitionRecord
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, is_since
 from mockcontroller.decisions.partitions import change_builder
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, PartitionChange, PartitionContext
 from mockcontroller.exchange.api_error import ApiError
@@ -84,7 +84,8 @@ class PartitionChanges:
             partial(self._may_lead, found.partition),
             partial(choose_directory, self._node),
             self._min_isr(found.topic_id),
-            self._elr,
+            # Before Kafka 4.3, a directory assignment ignores the feature, which clears the partition's ELR.
+            self._elr and (not wish.directories or is_since(self._node.config.release, "4.3")),
             self._node.pending.features.metadata_version or 0,
         )
         return change_builder.build_change_record(found.partition, found.topic_id, wish, around)
