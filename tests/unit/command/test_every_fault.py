@@ -62,7 +62,7 @@ def test_one_that_does_wrong(tmp_path: Path, hasty: tuple[str, ...]) -> None:
     suite = ElementTree.parse(xml).getroot()
     assert (suite.get("tests"), suite.get("failures")) == ("3", "2")
     text = page.read_text("utf-8")
-    assert (text.count('class="point bad"'), text.count('class="point good"')) == (2, 1)
+    assert [text.count(f'badge {severity}" href') for severity in ("passed", "minor", "major")] == [1, 1, 1]
     assert "9990" in text
 
 
