@@ -66,14 +66,18 @@ def check_key(
     return code or (0 if is_coordinator(node, key, key_type) else int(ErrorCode.NOT_COORDINATOR))
 
 
-def describe_missing_groups(node: NodeState, context: RequestContext, group_ids: Iterable[str]) -> DeferredResult:
-    """Describe consumer, share or streams groups. None exist, since an offset commit creates a classic group."""
+def describe_missing_groups(
+    node: NodeState, context: RequestContext, group_ids: Iterable[str], feature: str
+) -> DeferredResult:
+    """Describe groups of the type that ``feature`` enables. None exist, since commits create classic groups."""
     response_type: Any = node.schema_set.response(context.request.api_key)
 
     def describe(group_id: str) -> Any:
         code = check_key(node, context, group_id, AclOperation.DESCRIBE, if_empty=ErrorCode.INVALID_GROUP_ID)
         message = None
-        if not code:
+        if not node.committed.features.get(feature, 0):
+            code = int(ErrorCode.UNSUPPORTED_VERSION)
+        elif not code:
             reason = "is a classic group" if group_id in node.raft.group_offsets else "does not exist"
             code, message = int(ErrorCode.GROUP_ID_NOT_FOUND), f"group {group_id} {reason}"
         return response_type.STRUCTS["DescribedGroup"](group_id=group_id, error_code=code, error_message=message)

@@ -18,4 +18,4 @@ def consumer_group_describe(node: NodeState, context: RequestContext) -> Deferre
     """No group uses this protocol, so clients fall back to DescribeGroups."""
     request = context.request.body
     assert isinstance(request, ConsumerGroupDescribeRequest)
-    return describe_missing_groups(node, context, request.group_ids)
+    return describe_missing_groups(node, context, request.group_ids, "group.version")

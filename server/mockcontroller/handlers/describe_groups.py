@@ -7,10 +7,12 @@ from kafkaproto.messages import DescribeGroupsRequest, DescribeGroupsResponse
 from kafkaproto.messages.describe_groups_response import DescribedGroup
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.broker_role.coordinator import (
     check_key,
 )
 from mockcontroller.broker_role.replicas import respond_paced
+from mockcontroller.decisions.release_changes import GROUP_CONFIGS
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
@@ -18,13 +20,8 @@ from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.state.node import NodeState
 
 _GROUP_NOT_FOUND_VERSION = 6
-_OPERATIONS = (
-    AclOperation.READ,
-    AclOperation.DELETE,
-    AclOperation.DESCRIBE,
-    AclOperation.DESCRIBE_CONFIGS,
-    AclOperation.ALTER_CONFIGS,
-)
+_OPERATIONS = (AclOperation.READ, AclOperation.DELETE, AclOperation.DESCRIBE)
+_CONFIG_OPERATIONS = (AclOperation.DESCRIBE_CONFIGS, AclOperation.ALTER_CONFIGS)
 
 
 @reads(ApiKey.DESCRIBE_GROUPS, listener="broker")
@@ -32,6 +29,7 @@ def describe_groups(node: NodeState, context: RequestContext) -> DeferredResult:
     """A known group is Empty, and any other is Dead."""
     request = context.request.body
     assert isinstance(request, DescribeGroupsRequest)
+    operations = _OPERATIONS + (_CONFIG_OPERATIONS if is_since(node.config.release, GROUP_CONFIGS) else ())
 
     def describe(group_id: str) -> DescribedGroup:
         result = DescribedGroup(group_id=group_id, error_code=check_key(node, context, group_id, AclOperation.DESCRIBE))
@@ -45,7 +43,7 @@ def describe_groups(node: NodeState, context: RequestContext) -> DeferredResult:
         elif request.include_authorized_operations:
             resource = AclPattern(AclResourceType.GROUP, group_id)
             result.authorized_operations = sum(
-                1 << operation for operation in _OPERATIONS if node.permits(context, operation, resource, quietly=True)
+                1 << operation for operation in operations if node.permits(context, operation, resource, quietly=True)
             )
         return result
 

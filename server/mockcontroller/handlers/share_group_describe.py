@@ -18,4 +18,4 @@ def share_group_describe(node: NodeState, context: RequestContext) -> DeferredRe
     """The mock has no share groups."""
     request = context.request.body
     assert isinstance(request, ShareGroupDescribeRequest)
-    return describe_missing_groups(node, context, request.group_ids)
+    return describe_missing_groups(node, context, request.group_ids, "share.version")

@@ -18,4 +18,4 @@ def streams_group_describe(node: NodeState, context: RequestContext) -> Deferred
     """The mock has no streams groups."""
     request = context.request.body
     assert isinstance(request, StreamsGroupDescribeRequest)
-    return describe_missing_groups(node, context, request.group_ids)
+    return describe_missing_groups(node, context, request.group_ids, "streams.version")

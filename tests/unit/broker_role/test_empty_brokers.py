@@ -128,6 +128,14 @@ def test_every_fault_compares_offsets(mock):
     ]
 
 
+@pytest.mark.parametrize(("release", "code", "operations"), [("3.9", 35, 328), ("4.4", 69, 3400)])
+def test_group_descriptions_depend_on_the_release(release, code, operations):
+    with running(release=release, broker_listen=ANYWHERE) as mock:
+        assert send(mock.bootstrap_server, "ConsumerGroupDescribe", 0, group_ids=["g"]).groups[0].error_code == code
+        response = send(mock.bootstrap_server, "DescribeGroups", 5, groups=["g"], include_authorized_operations=True)
+        assert response.groups[0].authorized_operations == operations
+
+
 def test_long_metadata_is_rejected(mock):
     assert [commit(mock.bootstrap_server, length, "é" * length) for length in (4096, 4097)] == [0, 12]
     assert fetch_offsets(mock.bootstrap_server) == [4096]
