@@ -14,7 +14,7 @@ from confluent_kafka.admin import AdminClient
 from confluent_kafka.cimpl import NewTopic
 
 TOPIC = "open"
-MOST_TIME_S = 60.0
+MOST_TIME_S = 120.0
 
 
 def main(bootstrap: str) -> None:

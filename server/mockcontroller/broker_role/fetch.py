@@ -41,14 +41,15 @@ def fetch_empty_partitions(node: NodeState, context: RequestContext, max_wait_s:
 
     async def poll() -> FetchResponse:
         deadline = trio.current_time() + min(request.max_wait_ms / 1000, max_wait_s)
-        offset = None
         while True:
-            if offset != node.committed.end_offset:
-                reader, offset = _Reader(node, context, request), node.committed.end_offset
-                topics = await collect_paced(reader.read_topic(topic) for topic in request.topics if topic.partitions)
-            if not reader.must_wait or trio.current_time() >= deadline:
-                return FetchResponse(responses=topics, node_endpoints=reader.list_leaders())
-            await trio.sleep_until(min(deadline, trio.current_time() + _RECHECK_S))
+            reader, offset = _Reader(node, context, request), node.committed.end_offset
+            topics = await collect_paced(reader.read_topic(topic) for topic in request.topics if topic.partitions)
+            while True:
+                if not reader.must_wait or trio.current_time() >= deadline:
+                    return FetchResponse(responses=topics, node_endpoints=reader.list_leaders())
+                await trio.sleep_until(min(deadline, trio.current_time() + _RECHECK_S))
+                if offset != node.committed.end_offset:
+                    break
 
     return DeferredResult(poll, lambda _, response: ReadResult(response))
 

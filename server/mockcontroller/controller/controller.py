@@ -20,7 +20,7 @@ offsets are lower than a real node's.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
 from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -50,6 +50,18 @@ if TYPE_CHECKING:
     from mockcontroller.options.listener_config import ListenerKind
     from mockcontroller.security import Authorizer
     from mockcontroller.state.committer import Committer
+
+
+class _PendingReply:
+    """Unlike a coroutine, it causes no warning if its connection is closed before it is awaited."""
+
+    __slots__ = ("_wait",)
+
+    def __init__(self, wait: Callable[[], Awaitable[Reply]]) -> None:
+        self._wait = wait
+
+    def __await__(self) -> Generator[object, None, Reply]:
+        return self._wait().__await__()
 
 
 class Controller:
@@ -190,12 +202,12 @@ class Controller:
         """
         dispatcher = self._dispatcher or self._begin_dispatcher()
         if not self._task.idle:
-            return self._task.ask(partial(dispatcher.answer_to, context))
+            return _PendingReply(partial(self._task.ask, partial(dispatcher.answer_to, context)))
         # The controller's task is idle, so its work may run here: see ``event_queue``.
         response = dispatcher.answer(context)
         if not isinstance(response, Promise):
             return response
-        return response.result if response.settled else self._task.wait(response)
+        return response.result if response.settled else _PendingReply(partial(self._task.wait, response))
 
     async def register_self(self, *endpoints: Endpoint) -> None:
         """Commit the node's own registration, with its advertised controller endpoints.

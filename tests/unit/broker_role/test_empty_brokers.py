@@ -6,10 +6,13 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.protocol.frames import Request
 from mockcontroller import running, running_cluster
+from mockcontroller.exchange import requests
 from mockcontroller.failure_points.cluster_state import Comparison, capture_state
 from mockcontroller.real_kafka.process import wait_until
 from tests.differential.steps import View, registered, unfenced
+from tests.unit.controller import harness
 from tests.unit.embedded.test_broker_listeners import ANYWHERE, metadata, port_of
 from tests.unit.storage.client import Client
 
@@ -161,6 +164,17 @@ def test_a_fetch_waits_unless_its_topic_is_deleted(mock):
         assert not waiting.done()
         send(server, "DeleteTopics", 5, topic_names=["t"], timeout_ms=1000)
         assert waiting.result(20) == 3
+
+
+@pytest.mark.filterwarnings("error")
+async def test_a_closed_connection_may_drop_a_pending_response():
+    header = messages.RequestHeader(request_api_key=16)
+    context = requests.RequestContext(
+        Request(header, 1, messages.ListGroupsRequest()), requests.Client("c", kind="broker")
+    )
+    async with harness.running() as peer:
+        peer.controller.answer(context)
+        assert (await peer.controller.answer(context)).body.groups == []
 
 
 def test_a_write_without_a_timeout_times_out(mock):
