@@ -102,7 +102,9 @@ def test_every_bundled_file_has_the_one_form() -> None:
 
 def test_every_bundled_facts_file_has_the_one_form() -> None:
     files = sorted(SCHEMAS.glob("releases/kafka-*.json"))
-    assert [file.stem for file in files] == ["kafka-4.0.2", "kafka-4.1.2", "kafka-4.2.1", "kafka-4.3.1", "kafka-4.4.0"]
+    assert [file.stem for file in files] == [
+        f"kafka-{release}" for release in ("3.9.1", "4.0.2", "4.1.2", "4.2.1", "4.3.1", "4.4.0")
+    ]
     for file in files:
         known = facts.read(file)
         assert known is not None

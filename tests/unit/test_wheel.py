@@ -97,7 +97,7 @@ def test_links_on_a_package_index_lead_to_the_files_of_the_release(installed: Pa
     links = {*re.findall(r"\]\((.*?)\)", metadata), *re.findall(r"^Project-URL: \w+, (.*)$", metadata, re.MULTILINE)}
     files = {link.removeprefix(f"{_URL}/blob/v{version}/") for link in links} - {_URL, f"{_URL}/issues"}
     assert {"docs", "CHANGELOG.md", "docs/installing.md"} <= files
-    assert [file for file in files if not (_ROOT / file).exists()] == []
+    assert [file for file in files if not (_ROOT / file.partition("#")[0]).exists()] == []
 
 
 def test_without_an_address_there_are_no_links(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -100,7 +100,7 @@ def test_a_uuid_is_22_characters() -> None:
     assert uuid_from_text("A" * 22) == uuid.UUID(int=0)
     assert uuid_from_text(uuid_to_text(ID)) == ID
     for text in ("", "A" * 21, "A" * 23, "A" * 21 + "!", "é" * 22, "A" * 20 + "=="):
-        with pytest.raises(ValueError, match="no uuid of 22"):
+        with pytest.raises(ValueError, match="not a UUID of 22"):
             uuid_from_text(text)
 
 
@@ -169,7 +169,7 @@ BROKEN: dict[str, tuple[type[Message], int, object, str, str]] = {
         0,
         {"controllerId": 1, "incarnationId": "x", "zkMigrationReady": True, "listeners": [], "features": []},
         "incarnationId",
-        "no uuid of 22",
+        "not a UUID of 22",
     ),
     "float beyond float64": (
         AlterClientQuotasRequest,

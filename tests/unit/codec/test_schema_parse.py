@@ -237,7 +237,7 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
         "Sample.A",
         "'x' is not a valid float64",
     ),
-    "default that is no uuid": (definition(field("A", "uuid", default="x")), "Sample.A", "'x' is not a UUID"),
+    "default that is not a UUID": (definition(field("A", "uuid", default="x")), "Sample.A", "'x' is not a UUID"),
     "default of an array": (
         definition(field("A", "[]int8", default="[1]")),
         "Sample.A",

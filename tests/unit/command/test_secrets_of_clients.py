@@ -89,7 +89,7 @@ def test_nothing_of_a_login_is_shown(form: str, tmp_path: Path) -> None:
         ["--sasl-user", f"alice={CANARY}", "--override", "listener.security.protocol.map=CONTROLLER:SSL"],
         ["--sasl-users", f"alice={CANARY}"],
         ["--override", CANARY],
-        ["--override", f"listener.name.x.ssl.key.password={CANARY}"],
+        ["--override", f"ssl.key.pasword={CANARY}"],
         ["--override", "listener.security.protocol.map=CONTROLLER:SSL", "--override", f"ssl.keystore.key={CANARY}"],
         ["--sasl-user", "a=b", "--override", f"listener.name.controller.plain.sasl.jaas.config={CANARY}"],
         ["--sasl-user", "a=b", "--override", f"sasl.jaas.config=x required password={CANARY};"],

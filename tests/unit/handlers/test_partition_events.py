@@ -164,7 +164,7 @@ async def test_a_directory_assignment_clears_the_elr_before_4_3(release, eligibl
         directories = [assigning.DirectoryData(id=directory, topics=[topic])]
         request = AssignReplicasToDirsRequest(broker_id=1, broker_epoch=cluster.epochs[1], directories=directories)
         await peer.ask(AssignReplicasToDirsResponse, request)
-        assert cluster.partition().eligible_leader_replicas == eligible
+        assert (cluster.partition().eligible_leader_replicas or []) == eligible
 
 
 async def test_what_a_leader_may_tell() -> None:

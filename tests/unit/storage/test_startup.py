@@ -376,7 +376,7 @@ def test_options_that_a_copy_contradicts(tmp_path: Path) -> None:
         assert refused(source=root, **given) == (f"--{name}: with --from, the copied log determines this")
     assert refused(source=root, cluster_id="x") == f"--cluster-id x: the cluster id of {root} is {CLUSTER_ID}"
     assert refused(source=root, release="4.2") == (
-        f"--release 4.2: release 4.2 runs metadata.version 7 to 30, not 33, which is finalized in {root}"
+        f"--release 4.2: release 4.2 supports metadata.version 7 to 30, not 33, which is finalized in {root}"
     )
 
 
@@ -385,7 +385,7 @@ def test_features_that_no_release_here_runs(tmp_path: Path) -> None:
     assert "supports metadata.version 7 to" in refused(source=root)
     assert "not 99, which is finalized there, and 4.4 is the newest release known here" in refused(source=root)
     root = cluster_directory(tmp_path / "b", more=[feature("quantum.version", 1)])
-    assert "runs quantum.version 0 to 0, not 1" in refused(source=root)
+    assert "supports quantum.version 0 to 0, not 1" in refused(source=root)
 
 
 @pytest.mark.parametrize("dynamic", [True, False])

@@ -159,7 +159,7 @@ def test_dry_run(node: Node) -> None:
         ("", "one of --standalone"),
         ("-I x", "id@host:port:directory"),
         ("-I 1@h:0:JEXY6aqzQY-32P5TStzaFg", "out of range"),
-        ("-I 1@h:1:short", "no uuid"),
+        ("-I 1@h:1:short", "not a UUID"),
         ("-I 1@h:1:JEXY6aqzQY-32P5TStzaFg,1@h:1:JEXY6aqzQY-32P5TStzaFg", "more than once"),
         ("-N -r 9.9", "3.3-IV3"),
         ("-N -r 4.5-IV0", "not yet stable"),
