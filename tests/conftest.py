@@ -17,7 +17,18 @@ settings.load_profile("untimed")
 
 browser = _browser.browser
 
-EXTENDED = ("tests/differential/", "tests/interop/", "tests/soak/", "tests/unit/docs/test_pages.py")
+EXTENDED = (
+    "tests/differential/",
+    "tests/interop/",
+    "tests/soak/",
+    "tests/unit/docs/test_pages.py",
+    "tests/unit/config/test_canary_cluster.py",
+    "tests/unit/config/test_canary_errors.py",
+    "tests/unit/docs/test_scenarios.py",
+    "tests/unit/failure_points/test_plugin.py",
+    "tests/unit/test_native_build.py",
+    "tests/unit/test_wheel.py",
+)
 ALWAYS_QUICK = ("tests/interop/test_mock_with_real_tools.py", "tests/interop/test_kafka_cluster_tool.py")
 
 

@@ -71,6 +71,7 @@ class _Broker:
         raft.dead.add(broker_id)
         await self.controller.append(PendingBatch.data(NoOpRecord()))
         await trio.sleep(_SESSION_S)
+        await trio.testing.wait_all_tasks_blocked()
 
     def learn(self, expected: Any, found: Any) -> None:
         """Remember which topics are the same."""

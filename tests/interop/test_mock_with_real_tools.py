@@ -170,6 +170,7 @@ def test_vanilla_42_has_no_key_94(make_mock_controller: MakeMockController, kafk
 
 
 @pytest.mark.parametrize("version", ["4.0.2", "4.1.2", "4.2.1", "4.3.1"])
+@pytest.mark.extended
 def test_older_tools(version: str, make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools) -> None:
     """S1: what tools of that release have works, against a node of the same and of the newest release."""
     # Up to 4.0 the client takes `unregister` to brokers only.

@@ -192,6 +192,7 @@ def test_what_brokers_hand_on_for_clients() -> None:
 
 
 @pytest.mark.parametrize("compression", [Compression.NONE, Compression.GZIP])
+@pytest.mark.extended
 def test_no_damage_brings_out_a_secret(compression: Compression) -> None:
     """C8: a configured password is in no view, whichever bit of the batch around it is another."""
     records = [ConfigRecord(resource_type=4, name=name, value=CANARY) for name in ("ssl.key.password", "my.own")]

@@ -61,6 +61,7 @@ def sample(tmp_path: Path) -> SchemaSet:
 # -- against the corpora
 
 
+@pytest.mark.extended
 def test_every_encoding_is_explained_to_its_end() -> None:
     """Each row of the corpus: no fault, no gap, nothing left over, and the values of the fields are Kafka's."""
     faults = []
@@ -87,6 +88,7 @@ def test_every_encoding_is_explained_to_its_end() -> None:
     assert not faults, report(faults)
 
 
+@pytest.mark.extended
 def test_every_damaged_message_breaks_off_where_decoding_does() -> None:
     faults = []
     for row in rows("mutated"):
