@@ -51,7 +51,7 @@ def answers_nothing(node: NodeState, context: RequestContext) -> ReadResult:
 def _own_registry() -> Iterator[None]:
     """What a test registers is gone after it; what the product registers, once for each process, is there before."""
     for key in ApiKey:
-        handler_of(key)
+        handler_of(key, "broker")
     # The tables themselves stay: what answers requests holds on to them.
     before = {listener: dict(known) for listener, known in HANDLERS.items()}
     yield
