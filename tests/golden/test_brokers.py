@@ -8,6 +8,7 @@ from __future__ import annotations
 import gzip
 import json
 import random
+import re
 import uuid
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -96,9 +97,14 @@ async def _broker(*others: int) -> AsyncIterator[_Broker]:
         nursery.cancel_scope.cancel()
 
 
-_DATA_PLANE = {0, 1, 2, 9, 11, 14, 21, 23, 24, 61, 78, 79, 88, 93}
-"""Apis for which a real broker looks first at partitions, versions and members, and the mock at none of these."""
-_VARYING = {"host", "port", "topicId", "leaderEpoch", "finalizedFeaturesEpoch"}
+_DATA_PLANE = {0, 11, 14, 24, 78, 79, 88, 93}
+"""APIs that need records or group members, which the mock rejects without validating the request."""
+_COORDINATOR_APIS = {8, 9, 10, 13, 15, 42, 47, 65, 69, 77, 89}
+"""The recorded broker was not a coordinator yet (errors 15 and 16), while the mock is one from the start.
+
+The broker differential test compares these with a loaded coordinator.
+"""
+_VARYING = {"sessionId", "host", "port", "topicId", "leaderEpoch", "finalizedFeaturesEpoch"}
 _OWN_WORDS = {"errorMessage", "documentation"}
 
 
@@ -128,7 +134,8 @@ async def test_answers(autojump_clock: trio.testing.MockClock) -> None:
                 found = await broker.answer(bytes.fromhex(row["request"]), row["api"], row["version"])
                 if row["api"] == _CREATE_TOPICS:
                     broker.learn(row["answer"], found)
-                if row["api"] not in _DATA_PLANE:
+                loading = row["api"] in _COORDINATOR_APIS and re.search(r"'errorCode': 1[56]\b", str(row["answer"]))
+                if row["api"] not in _DATA_PLANE and not loading:
                     assert _ours(found) == _ours(row["answer"]), row["case"]
                 # What a broker does beside its answer, such as to create a topic, is done before the next request.
                 await trio.testing.wait_all_tasks_blocked()
