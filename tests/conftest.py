@@ -22,6 +22,7 @@ EXTENDED = (
     "tests/interop/",
     "tests/soak/",
     "tests/unit/docs/test_pages.py",
+    "tests/unit/command/test_every_fault.py",
     "tests/unit/config/test_canary_cluster.py",
     "tests/unit/config/test_canary_errors.py",
     "tests/unit/docs/test_scenarios.py",

@@ -47,7 +47,7 @@ _REREGISTER = """
   The id must be registered, not active, not a voter, not in controller.quorum.voters, and not fetch for 10 s.
   It needs --bootstrap-controller, and the permissions ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster.
 
-with Kafka's own software alone, in a dynamic quorum:
+with Kafka's own software alone, in a dynamic quorum (docs/decommissioning.md covers static ones):
   Format an empty directory for the id with --no-initial-controllers, start a controller of the new release on it, and
   stop it once it has registered. Repeat that before each later upgrade."""
 

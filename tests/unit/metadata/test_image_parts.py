@@ -161,7 +161,7 @@ def test_a_change_of_a_partition_loses_no_field() -> None:
     """The image names each field, so this fails if a later release of Kafka adds one that it doesn't know."""
     before = PartitionRecord()
     for number, name in enumerate(PartitionRecord.FIELDS, 10):
-        setattr(before, name, number)
+        setattr(before, name, [number] if name in ("isr", "replicas") else number)
     before.topic_id, before.partition_id, before.directories = TOPIC, 0, [TOPIC]
 
     def changed(change: PartitionChangeRecord) -> dict[str, object]:
@@ -176,9 +176,10 @@ def test_a_change_of_a_partition_loses_no_field() -> None:
     assert changed(PartitionChangeRecord()) == same
     for name in set(PartitionChangeRecord.FIELDS) - {"topic_id", "partition_id"}:
         change = PartitionChangeRecord()
-        setattr(change, name, 99)
+        value = [99] if name in ("isr", "replicas") else 99
+        setattr(change, name, value)
         more = {"leader_epoch": before.leader_epoch + 1} if name == "leader" else {}
-        assert changed(change) == {**same, name: 99, **more}
+        assert changed(change) == {**same, name: value, **more}
 
 
 def test_a_removed_topic_takes_its_configs_along() -> None:

@@ -60,7 +60,7 @@ def run_action(directory, options):
     (directory / "bin/python").symlink_to(sys.executable)
     save(directory / "bin/mock-controller", f"#!{sys.executable}\nimport json, sys\nprint({ready})").chmod(0o700)
     script = yaml.safe_load((ROOT / "action.yml").read_text())["runs"]["steps"][0]["run"]
-    environment = {"OPTIONS": options, "folder": str(directory), "GITHUB_OUTPUT": str(directory / "output")}
+    environment = {"OPTIONS": options, "directory": str(directory), "GITHUB_OUTPUT": str(directory / "output")}
     command = ["bash", "-eo", "pipefail", "-c", script[script.index("mkfifo") :]]
     return subprocess.run(command, env=os.environ | environment, capture_output=True, text=True, check=False)
 
