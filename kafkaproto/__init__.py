@@ -24,63 +24,25 @@ from typing import TYPE_CHECKING as _TYPE_CHECKING
 from kafkaproto import _aliases, _compat
 
 if _TYPE_CHECKING:
-    from kafkaproto.bundled import (
-        decode as decode,
-    )
-    from kafkaproto.bundled import (
-        decode_prefix as decode_prefix,
-    )
-    from kafkaproto.bundled import (
-        decode_request as decode_request,
-    )
-    from kafkaproto.bundled import (
-        decode_response as decode_response,
-    )
-    from kafkaproto.bundled import (
-        encode as encode,
-    )
-    from kafkaproto.bundled import (
-        encode_request as encode_request,
-    )
-    from kafkaproto.bundled import (
-        encode_response as encode_response,
-    )
-    from kafkaproto.bundled import (
-        explain as explain,
-    )
-    from kafkaproto.bundled import (
-        explain_request as explain_request,
-    )
-    from kafkaproto.bundled import (
-        explain_response as explain_response,
-    )
-    from kafkaproto.bundled import (
-        from_json as from_json,
-    )
-    from kafkaproto.bundled import (
-        to_json as to_json,
-    )
-    from kafkaproto.errors import (
-        DecodeError as DecodeError,
-    )
-    from kafkaproto.errors import (
-        EncodeError as EncodeError,
-    )
-    from kafkaproto.errors import (
-        JsonFormError as JsonFormError,
-    )
-    from kafkaproto.errors import (
-        KafkaProtoError as KafkaProtoError,
-    )
-    from kafkaproto.errors import (
-        SchemaError as SchemaError,
-    )
-    from kafkaproto.errors import (
-        UnknownMessageError as UnknownMessageError,
-    )
-    from kafkaproto.errors import (
-        UnsupportedVersionError as UnsupportedVersionError,
-    )
+    from kafkaproto.bundled import decode as decode
+    from kafkaproto.bundled import decode_prefix as decode_prefix
+    from kafkaproto.bundled import decode_request as decode_request
+    from kafkaproto.bundled import decode_response as decode_response
+    from kafkaproto.bundled import encode as encode
+    from kafkaproto.bundled import encode_request as encode_request
+    from kafkaproto.bundled import encode_response as encode_response
+    from kafkaproto.bundled import explain as explain
+    from kafkaproto.bundled import explain_request as explain_request
+    from kafkaproto.bundled import explain_response as explain_response
+    from kafkaproto.bundled import from_json as from_json
+    from kafkaproto.bundled import to_json as to_json
+    from kafkaproto.errors import DecodeError as DecodeError
+    from kafkaproto.errors import EncodeError as EncodeError
+    from kafkaproto.errors import JsonFormError as JsonFormError
+    from kafkaproto.errors import KafkaProtoError as KafkaProtoError
+    from kafkaproto.errors import SchemaError as SchemaError
+    from kafkaproto.errors import UnknownMessageError as UnknownMessageError
+    from kafkaproto.errors import UnsupportedVersionError as UnsupportedVersionError
     from kafkaproto.explanation.rows import Explanation as Explanation
     from kafkaproto.messages.base import Message as Message
     from kafkaproto.messages.base import Struct as Struct

@@ -1,6 +1,6 @@
 """Numbers and names in Kafka's messages that the message definitions don't explain.
 
-Api keys and error codes are in ``protocol.api_keys`` and ``protocol.error_codes``, which are generated.
+API keys and error codes are in ``protocol.api_keys`` and ``protocol.error_codes``, which are generated.
 """
 
 from __future__ import annotations

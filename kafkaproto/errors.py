@@ -17,8 +17,7 @@ from functools import partial
 from typing import Any
 
 Location = tuple[str, int]
-"""The path of an invalid field, such as ``topics[3].name``, and its offset. The path is empty for the message itself.
-"""
+"""An invalid field's path, such as ``topics[3].name`` or empty for the message, and its offset."""
 
 
 class KafkaProtoError(Exception):

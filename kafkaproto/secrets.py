@@ -145,9 +145,7 @@ _HOLDERS = _MESSAGES | {secret.struct for secret in SECRETS}
 
 
 def secret_of(message: str, struct: str, field: str, within: str) -> Secret | None:
-    """The secret that this field is, if it is one. ``within`` is the name of the field that holds the struct, and empty
-    for the message itself.
-    """
+    """The field's kind of secret, if any. ``within`` names the parent field, and is empty at the top level."""
     found = _BY_FIELD.get((message, struct, field))
     return None if found is None or found.within not in ("", within) else found
 

@@ -122,8 +122,7 @@ class SchemaSet(MessageCodec):
     def request_decoder(self, frame: bytes) -> Callable[[bytes], Request]:
         """A function that decodes every request with the API key and version of this frame.
 
-        It is faster than ``decode_request``, and raises the same errors. The caller has to look at the API key and
-        version of each frame.
+        Faster than ``decode_request``, with the same errors. The caller checks each frame's API key and version.
         """
         read, read_in_parts = self._request_reader(frame), self._request_in_parts
 

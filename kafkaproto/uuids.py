@@ -30,9 +30,7 @@ def uuid_from_text(text: str) -> uuid.UUID:
 
 
 def random_uuid(source: random.Random) -> uuid.UUID:
-    """A version 4 uuid whose text does not begin with a dash. Kafka avoids this too, since tools would take such a text
-    for an option.
-    """
+    """A version 4 UUID. As in Kafka, it never starts with a dash, which tools would parse as an option."""
     while True:
         made = uuid.UUID(int=source.getrandbits(128), version=4)
         if made.bytes[0] >> 2 != _DASH:

@@ -81,7 +81,7 @@ def _uint16(data: bytes, at: int) -> int:
 def _from_ip(packet: Packet, at: int) -> Segment | None:
     data = packet.data
     version = data[at] >> 4
-    # What a network card cuts into packets itself has no length yet.
+    # With segmentation offload, the length is not set yet.
     to_the_end = packet.size - at
     if version == 4:
         length, fragment, protocol, hosts = _IPV4_HEADER.unpack_from(data, at)

@@ -49,7 +49,7 @@ class AdminClient(Blocking):
         return self._do(self._admin.describe_cluster, include_fenced_brokers=include_fenced_brokers)
 
     def api_versions(self, node: Node) -> NodeApiVersions:
-        """What that node supports. Not retried."""
+        """The node's supported APIs and features. Not retried."""
         return self._do(self._admin.api_versions, node)
 
     def unregister_broker(self, broker_id: int) -> None:

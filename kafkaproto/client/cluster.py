@@ -53,7 +53,7 @@ class ClusterAdmin(RequestRouter):
         return await self._call(attempt)
 
     async def api_versions(self, node: Node) -> NodeApiVersions:
-        """What that node supports. Not retried."""
+        """The node's supported APIs and features. Not retried."""
         deadline = trio.current_time() + self._config.default_api_timeout_ms / 1000
         return (await self._connected(node.address, deadline)).versions
 

@@ -121,6 +121,5 @@ def _reason(error: OSError) -> str:
     while isinstance(cause, BaseExceptionGroup) and cause.exceptions:
         cause = cause.exceptions[0]
     found = cause if isinstance(cause, OSError) else error
-    # The resolver's errors have negative numbers and their own texts. For all others, trio has put its own text in
-    # place of the operating system's.
+    # Resolver errors have negative numbers and their own messages; trio replaces all others.
     return os.strerror(found.errno) if found.errno and found.errno > 0 else found.strerror or str(found)

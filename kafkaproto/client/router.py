@@ -33,12 +33,7 @@ from kafkaproto.client.errors import (
     UnsupportedByServerError,
 )
 from kafkaproto.client.views import ClusterDescription, Node
-from kafkaproto.messages import (
-    DescribeClusterRequest,
-    DescribeClusterResponse,
-    MetadataRequest,
-    MetadataResponse,
-)
+from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.api_keys import ApiKey

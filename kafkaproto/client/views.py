@@ -49,7 +49,7 @@ class ApiRange:
 
 @dataclass(frozen=True, slots=True)
 class NodeApiVersions:
-    """What a node supports.
+    """A node's supported APIs and features.
 
     * ``apis`` has the version range of each API, by API key.
     * ``supported_features`` has the lowest and the highest level of each feature, by name.

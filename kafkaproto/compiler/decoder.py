@@ -26,7 +26,7 @@ Store = Callable[[str], str]
 
 
 class _Lead(NamedTuple):
-    """A text whose length was read already. The text itself is read together with the run after it."""
+    """A string whose length is known. It is read together with the following run."""
 
     length: str
     shift: int
@@ -84,7 +84,7 @@ class Reader:
         lines[start:start] = ["    " + line for line in self._prologue]
 
     def needs(self, line: str) -> None:
-        """Have this line at the start of the function."""
+        """Add this line to the function's prologue."""
         self._prologue[line] = None
 
     def size(self) -> str:
@@ -256,14 +256,12 @@ class Reader:
         return length
 
     def widen(self, first: str, of: Callable[..., object]) -> None:
-        """Read the rest of a varint, if it has more than its first byte. ``of`` is the function for this kind of
-        varint.
-        """
+        """Read the remaining bytes of a varint with the function ``of``."""
         with self.source.block(f"if {first} > 127:"):
             self.source.line(f"{first}, o = {self.source.use(of)}(data, o, {self.distance}, {first})")
 
     def text(self, node: nodes.Text, store: Store, name: str) -> str:
-        """Read a text. Returns the local variable with its length."""
+        """Read a string. Returns the local variable with its length."""
         length = self.length(node.compact, "h", name, of=runtime.long_length)
         self._lead = _Lead(length, int(node.compact), node.nullable, store, name)
         return length

@@ -16,9 +16,7 @@ if TYPE_CHECKING:
     from kafkaproto.compiler.encoder import Writer
 
 _MOST_LENGTHS = 4
-"""The most arrays of numbers in one segment. There is a function for each combination of their lengths, so there should
-not be too many.
-"""
+"""The limit for numeric arrays in a segment, since each combination of their lengths gets a function."""
 
 
 def array(writer: Writer, node: nodes.Array, expression: str, name: str) -> None:

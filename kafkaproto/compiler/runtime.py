@@ -106,7 +106,7 @@ def unknown_tags(data: bytes, o: int, d: int, count: int) -> tuple[tuple[Unknown
 
 
 class TextThen(dict[int, Callable[[bytes, int], tuple[Any, ...]]]):
-    """Functions that read a text, and the fields of fixed size after it.
+    """Functions that read a string and the fixed-size fields after it.
 
     The keys are the lengths of the text as they are written, which is with ``shift`` added.
     """

@@ -40,9 +40,7 @@ _RESERVED = frozenset(vars(builtins)) | frozenset(vars(runtime)) | {"data", "o",
 
 
 class TooDeep(Exception):  # noqa: N818 - a decision, not an error
-    """No function can be compiled for this layout, mostly since it would have too many nested blocks. The reference
-    codec is used instead.
-    """
+    """The layout cannot be compiled, usually for its nesting depth, so the reference codec is used."""
 
 
 def plus(expression: str, number: int) -> str:
@@ -65,11 +63,7 @@ class Source:
 
     def __init__(self) -> None:
         self.lines: list[str] = []
-        self.names: dict[str, Any] = {
-            "MALFORMED": JAVA_MALFORMED,
-            "Refused": Refused,
-            "new": object.__new__,
-        }
+        self.names: dict[str, Any] = {"MALFORMED": JAVA_MALFORMED, "Refused": Refused, "new": object.__new__}
         self.functions: list[list[str]] = []
         self.sections: dict[str, nodes.TagSection] = {}
         """The tag sections by the names of the functions that read them."""

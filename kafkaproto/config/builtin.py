@@ -100,7 +100,7 @@ def broker_synonym(config: str, part: str = "topic", release: str | None = None)
 def broker_fallbacks(topic_config: str) -> Mapping[str, int]:
     """Fallback broker configs for a synonym without a value, in order of precedence.
 
-    They have other units. The number says how many milliseconds one unit is.
+    The number is the milliseconds per unit.
     """
     fact = config_facts("topic").get(topic_config)
     return {fallback["name"]: fallback["ms"] for fallback in fact.get("broker_fallbacks", ())} if fact else {}
@@ -246,9 +246,7 @@ _SPECIAL = {
 
 
 def _bounded(fact: Mapping[str, Any], validator: Validator | None) -> Validator | None:
-    """The validator, together with the limits that the defaults of broker configs set for the config of a group
-    (KIP-1008).
-    """
+    """A group config's validator, with the bounds from the default broker configs (KIP-1008)."""
     requested = [] if validator is None else [validator]
     for key, bound in (("at_least_config", validators.at_least), ("at_most_config", validators.at_most)):
         if key in fact:

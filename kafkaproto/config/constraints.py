@@ -120,10 +120,7 @@ EXAMPLES = Constraints(
             source="Kafka 4.4: the controller rejects it below 4.3-IV0 (ConfigurationControlManager)",
         ),
         Constraint(
-            "cordoned.log.dirs",
-            30,
-            validators.anything(),
-            source="Kafka 4.4: cordoned log directories require 4.3-IV0",
+            "cordoned.log.dirs", 30, validators.anything(), source="Kafka 4.4: cordoned log directories require 4.3-IV0"
         ),
         Constraint("log.segment.bytes", 30, validators.at_least(16 << 20), source=ILLUSTRATIVE),
         Constraint("segment.bytes", 30, validators.at_least(16 << 20), "topic", source=ILLUSTRATIVE),

@@ -59,8 +59,7 @@ def parse(pattern: str) -> Any:
 class Pattern:
     """A pattern that a whole text has to match.
 
-    Raises ``ValueError`` for an invalid pattern, and for the few patterns that can't be followed in one pass
-    over a text.
+    Raises ``ValueError`` if the pattern is invalid or cannot be matched in linear time.
     """
 
     def __init__(self, pattern: str) -> None:

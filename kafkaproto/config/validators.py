@@ -108,7 +108,7 @@ def non_empty() -> Validator:
 def regex(pattern: str, rule: str = "") -> Validator:
     """A string that fully matches a pattern in Python's ``re`` syntax. Rejects null.
 
-    Raises ``ValueError`` for a text that is not a valid pattern, and for the few patterns that `Pattern` does not take.
+    Raises ``ValueError`` if `Pattern` rejects the pattern.
     """
     # Imported here, since few need patterns.
     from kafkaproto.config.patterns import Pattern

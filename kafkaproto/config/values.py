@@ -84,7 +84,7 @@ TRIMMED = "".join(map(chr, range(0x21)))
 """The characters that Java's ``String.trim`` removes."""
 
 _BLANKS = " \t\n\x0b\f\r"
-"""What Java's ``\\s`` matches. These may stand around the commas of a list."""
+"""Java's whitespace class, which may surround the commas of a list."""
 
 _WHOLE = re.compile(r"[+-]?\d+")
 _MOST_DIGITS = 19

@@ -82,9 +82,7 @@ def _framed(
 
 
 def _hidden_from(schema: MessageSchema) -> int | None:
-    """Where the hidden part of unread bytes begins. They are hidden if the message may hold secrets, since it isn't
-    known which fields they are.
-    """
+    """The offset from which undecoded bytes are hidden, because the message may hold secrets."""
     return 0 if may_hold_secrets(schema.name) else None
 
 

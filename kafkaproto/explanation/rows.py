@@ -195,12 +195,7 @@ class Explanation:
             "size": len(self.data),
             "rows": [row.to_json(show_secrets=show_secrets) for row in self.rows],
             "fault": None if fault is None else {"path": fault.path, "offset": fault.offset, "reason": fault.reason},
-            "rest": {
-                "offset": self.end,
-                "length": len(rest),
-                "raw": shown.hex(),
-                "hidden": len(rest) - len(shown),
-            }
+            "rest": {"offset": self.end, "length": len(rest), "raw": shown.hex(), "hidden": len(rest) - len(shown)}
             if rest
             else None,
         }

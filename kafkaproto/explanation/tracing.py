@@ -1,4 +1,4 @@
-"""Has the reference codec read bytes, and makes a row of each thing that it reports."""
+"""Decodes with the reference codec, and builds a row for each traced value."""
 
 from __future__ import annotations
 
@@ -14,15 +14,7 @@ from kafkaproto.explanation.types import TypeTable
 from kafkaproto.layout import nodes
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.reference.primitives import (
-    UVARINT,
-    BoundedArray,
-    Fault,
-    Input,
-    NullableStruct,
-    Sized,
-    attribute_path,
-)
+from kafkaproto.reference.primitives import UVARINT, BoundedArray, Fault, Input, NullableStruct, Sized, attribute_path
 from kafkaproto.reference.tag_section import Tag, TagSection
 from kafkaproto.reference.tree import construct_of
 from kafkaproto.secrets import may_hold_secrets, secret_of
@@ -163,11 +155,7 @@ class _Tracer(Input):
         return ".".join(step for step in (self.part, path) if step)
 
 
-_TYPES = {
-    Kind.TAG_COUNT: "unsigned varint",
-    Kind.TAG: "tag and size",
-    Kind.UNKNOWN_TAG: "unknown",
-}
+_TYPES = {Kind.TAG_COUNT: "unsigned varint", Kind.TAG: "tag and size", Kind.UNKNOWN_TAG: "unknown"}
 
 
 _CONTROL = re.compile(r"[\x00-\x1f\x7f]")

@@ -1,4 +1,4 @@
-"""``python -m kafkaproto.generate [--check]``: write the generated files, or say which differ from what they should be.
+"""``python -m kafkaproto.generate [--check]``: write the generated files, or list the outdated ones.
 
 Exit codes: 0 all is as it should be, 1 (``--check`` only) something drifted.
 """

@@ -20,15 +20,7 @@ from kafkaproto.layout.nodes import (
     TagSection,
     Text,
 )
-from kafkaproto.schema.model import (
-    ArrayType,
-    DefaultForm,
-    FieldSpec,
-    MessageSchema,
-    Primitive,
-    StructSpec,
-    StructType,
-)
+from kafkaproto.schema.model import ArrayType, DefaultForm, FieldSpec, MessageSchema, Primitive, StructSpec, StructType
 
 _BLANKS = {DefaultForm.EMPTY_ARRAY: Blank.EMPTY_ARRAY, DefaultForm.NEW_STRUCT: Blank.NEW_STRUCT}
 _SCALARS = {

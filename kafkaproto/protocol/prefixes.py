@@ -119,9 +119,7 @@ def encode_coordinator_key(codec: Codec, message: Message) -> bytes:
 
 
 def coordinator_key_type(data: bytes) -> int:
-    """The type of a coordinator's key. Each coordinator has its own numbers: 0 is a share snapshot, a transaction, or
-    an old offset.
-    """
+    """A coordinator record's key type. The numbers differ between coordinators."""
     return _read_int16(data, 0, "type")
 
 

@@ -20,13 +20,7 @@ from typing import ClassVar
 
 from kafkaproto.records.backend import P, Programs, read_metadata, read_records
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT, Compression, TooLargeError, decompress
-from kafkaproto.records.errors import (
-    BatchCutShortError,
-    BatchError,
-    ChecksumError,
-    DecompressedSizeError,
-    MagicError,
-)
+from kafkaproto.records.errors import BatchCutShortError, BatchError, ChecksumError, DecompressedSizeError, MagicError
 from kafkaproto.records.record import Record
 from kafkaproto.records.record_decoder import MIN_RECORD
 

@@ -4,8 +4,7 @@
 * snappy has the framing of xerial's Java library. It is read without a frame too.
 * lz4 has frames with independent blocks, since Kafka rejects linked ones.
 
-What is decompressed has an exact limit. Never more than that many bytes are kept, and reaching the limit costs time and
-memory in proportion to it.
+Decompression has an exact size limit, which also bounds its time and memory.
 """
 
 from __future__ import annotations

@@ -153,12 +153,7 @@ def metadata_batch(
 
 
 def control_batch(
-    messages: Iterable[Message],
-    *,
-    base_offset: int,
-    leader_epoch: int,
-    timestamp: int,
-    codec: SchemaSet | None = None,
+    messages: Iterable[Message], *, base_offset: int, leader_epoch: int, timestamp: int, codec: SchemaSet | None = None
 ) -> bytes:
     """A batch of control records with these messages."""
     records = [encode_control_record(message, codec) for message in messages]

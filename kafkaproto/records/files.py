@@ -20,7 +20,7 @@ UNFINISHED = ".part"
 
 
 def open_private(path: Path | str, flags: int) -> int:
-    """Open a file. If the flags create it, only its owner gets rights to it.
+    """Open a file. A new file is accessible only to its owner.
 
     ``open`` takes this function as its opener.
     """
@@ -56,7 +56,7 @@ def write_atomically(path: Path, data: bytes) -> None:
 
 
 def make_directory(folder: Path) -> None:
-    """Make a directory and those above it, if they are missing. A directory that exists keeps its rights."""
+    """Create a directory and its parents. An existing one keeps its permissions."""
     if not folder.exists():
         make_directory(folder.parent)
         folder.mkdir(mode=0o700, exist_ok=True)

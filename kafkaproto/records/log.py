@@ -1,7 +1,7 @@
 """The log of one partition: a directory of segments, which can be read from any offset and appended to.
 
-Kafka needs only the segments to go on with such a directory. The module ``state_files`` is about the files beside them.
-There must be only one writer at a time, and none while a running node has the directory open.
+Kafka needs only the segments; ``state_files`` handles the other files. A directory may have only one writer, and a
+running node counts as one.
 """
 
 from __future__ import annotations

@@ -18,12 +18,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import BinaryIO, NamedTuple, Self
 
-from kafkaproto.messages import (
-    KRaftVersionRecord,
-    SnapshotFooterRecord,
-    SnapshotHeaderRecord,
-    VotersRecord,
-)
+from kafkaproto.messages import KRaftVersionRecord, SnapshotFooterRecord, SnapshotHeaderRecord, VotersRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.prefixes import ControlRecordType, encode_metadata_record
 from kafkaproto.records.batch_builder import encode_batch

@@ -1,7 +1,7 @@
 """Converts between message objects and the containers of the construct tree.
 
-If the version lacks a field, the object gets the field's default. When such a field is set and the message is written,
-it is left out or refused. A tagged field with its default value is left out.
+A field that the version lacks decodes as its default, and is omitted or rejected when encoding. A tagged field with its
+default value is omitted.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Classes = Mapping[str, type[Struct]]
 
 
 def default_value(default: nodes.Default, struct: str, classes: Classes) -> Any:
-    """The value of a field that isn't set. Lists and structs are made anew."""
+    """A field's default. Each call creates new lists and structs."""
     if default is nodes.Blank.EMPTY_ARRAY:
         return []
     if default is nodes.Blank.NEW_STRUCT:
@@ -69,8 +69,7 @@ class Writer:
     def to_container(self, node: nodes.Node, value: Any, path: str = "") -> Any:
         """Convert a value.
 
-        Raises ``EncodeError`` if there is no struct where one belongs, and ``UnsupportedVersionError`` if a field is
-        set that the version lacks.
+        Raises ``EncodeError`` for a missing struct, and ``UnsupportedVersionError`` for a field of another version.
         """
         if isinstance(node, nodes.Array) and isinstance(node.element, nodes.Struct) and isinstance(value, list | tuple):
             return [self.to_container(node.element, item, f"{path}[{index}]") for index, item in enumerate(value)]

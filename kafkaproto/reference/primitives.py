@@ -1,7 +1,7 @@
 """The types of Kafka's protocol as classes for the library ``construct``.
 
-They check all lengths against the bytes that are there. For a wrong value they raise ``Fault`` with the offset where
-the value begins. ``path`` is the one that ``construct`` passes along, with ``[i]`` added for the elements of an array.
+They check every length against the remaining bytes, and raise ``Fault`` with an invalid value's offset. ``path`` is
+that of ``construct``, with ``[i]`` added for array elements.
 """
 
 from __future__ import annotations
@@ -127,7 +127,7 @@ class Value(Number):
 
 
 _MOST_SHOWN = 10**40
-"""Error messages don't show larger integers, since Python refuses to write those of thousands of digits."""
+"""Errors omit larger integers, since Python cannot format thousands of digits."""
 
 INT8 = Number(cs.Int8sb, Scalar.INT8)
 INT16 = Number(cs.Int16sb, Scalar.INT16)
@@ -223,7 +223,7 @@ def blob(compact: bool, nullable: bool) -> Sized:
 
 
 class BoundedArray(_Subconstruct):
-    """Elements after their count. The count is refused if it is more than the bytes left, or than ``MAX_ELEMENTS``."""
+    """A count and its elements. A count above the remaining bytes or ``MAX_ELEMENTS`` is rejected."""
 
     def __init__(self, compact: bool, nullable: bool, element: Any) -> None:
         super().__init__(element)
@@ -308,7 +308,7 @@ class Uuid(_Adapter):
 def attribute_path(path: str) -> str:
     """Turn the path of construct, ``(parsing) -> topics[3] -> name``, into attributes, ``topics[3].name``.
 
-    Steps that begin with an underscore are left out, since they are no attributes of the message.
+    Steps with a leading underscore are omitted, since they are not message attributes.
     """
     return ".".join(step for step in path.split(" -> ")[1:] if not step.startswith("_"))
 

@@ -13,7 +13,7 @@ TAGGED = "_tagged"
 
 
 class Tag(NamedTuple):
-    """What is before each tagged field: its tag, and the size that its value is said to have."""
+    """The header of a tagged field: its tag and declared size."""
 
     number: int
     size: int
@@ -25,11 +25,10 @@ class TagSection(ConstructBase):
     ``fields`` has the attribute and the construct for each tag that this version defines. ``elsewhere`` has the tags
     that only other versions define.
 
-    Reading is as in Kafka. Tags may come in any order. If a known one is repeated, the last one counts. The value of a
-    known one may have another size than the stated one. A tag from ``elsewhere`` is refused.
+    As in Kafka, tags may come in any order, the last duplicate wins, and a known tag's declared size is ignored. A tag
+    from ``elsewhere`` is rejected.
 
-    Tags are written in ascending order. Unknown ones are refused if they have another order, or if this version defines
-    them.
+    Tags are written in ascending order. Unknown ones that are unordered or defined in this version are rejected.
     """
 
     def __init__(self, fields: dict[int, tuple[str, Any]], elsewhere: frozenset[int]) -> None:

@@ -47,9 +47,7 @@ _MECHANISM_CONFIGS = (
     "sasl.server.callback.handler.class",
     "connections.max.reauth.ms",
 )
-"""Configs that may be set for one SASL mechanism of a listener (``DynamicBrokerConfig.LISTENER_MECHANISM_CONFIGS`` in
-Kafka 4.4).
-"""
+"""Configs of a listener's SASL mechanism (Kafka's ``DynamicBrokerConfig.LISTENER_MECHANISM_CONFIGS``)."""
 
 
 def listener_suffix(name: str) -> str:

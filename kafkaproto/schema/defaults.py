@@ -1,4 +1,4 @@
-"""Reads the default of a field. Definitions write it as a text, a number, a bool or null."""
+"""Parses a field's default, which is a string, number, bool or null."""
 
 from __future__ import annotations
 

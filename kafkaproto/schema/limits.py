@@ -10,22 +10,16 @@ MAX_CHARACTERS = 1024 * 1024
 """Characters of one definition, which is in memory as a whole. Kafka's longest has 13,220."""
 
 MAX_NAME = 255
-"""Characters of a name, or of a text that is a default. Both are repeated wherever their struct is used. Kafka's
-longest has 45, and the name of a Java class can't be longer than this limit.
-"""
+"""Characters of a name or string default: Java's limit for class names. Kafka's longest has 45."""
 
 MAX_DEPTH = 32
 """How deep structs may be within structs. Each level takes a nested call, which Python limits. Kafka has 6."""
 
 MAX_FIELDS = 5_000
-"""Fields of a message. The fields of a struct are counted wherever it is used, since the compiled code has them each
-time. Kafka has 100.
-"""
+"""Fields of a message, counting a struct at each use as the compiled code does. Kafka's largest has 100."""
 
 MAX_SOURCE_CHARACTERS = 16 * 1024 * 1024
 """Characters of all definitions from one source. A jar of 1 MB can unpack to 1 GB. Kafka has 0.7 million."""
 
 MAX_SOURCE_FIELDS = 200_000
-"""Fields of all definitions from one source, counted per version, as when two sets are compared. A Kafka release has
-7,362.
-"""
+"""Fields of all definitions from one source, counted per version. A Kafka release has 7,362."""

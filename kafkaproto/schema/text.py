@@ -10,9 +10,7 @@ from kafkaproto.errors import SchemaError
 _COMMENT_OR_STRING = re.compile(
     r"""(?P<comment>//[^\n]*+|/\*.*?\*/)|"[^"\\\n]*+(?:\\.[^"\\\n]*+)*+"?|/\*.*+""", re.DOTALL
 )
-"""A string or a comment also matches if its end is missing. So the search never begins again within it, which would
-take too long for a large text.
-"""
+"""An unterminated string or comment matches too, which keeps the search linear."""
 
 
 def without_comments(text: str) -> str:
@@ -48,8 +46,7 @@ def load_object(text: str, file: str) -> dict[str, object]:
 def line_of(text: str, names: tuple[str, ...]) -> int | None:
     """The line, counted from 1, of the field that the last of ``names`` is. The others are the structs around it.
 
-    Parsed JSON has no positions. So each name is looked for in the text as the value of a ``"name"``, after the one
-    before. Names are repeated so rarely in a definition that this finds the right field.
+    Parsed JSON has no positions, so this searches the source for each ``"name"`` value in turn.
     """
     clean, position, line = without_comments(text), 0, None
     for name in names:

@@ -1,8 +1,7 @@
 """A mock of Kafka's active KRaft controller, for real clients and real nodes.
 
-``running(...)`` and ``arunning(...)`` start one inside a program, as a context manager for code without and with trio;
-``running_cluster(...)`` and ``arunning_cluster(...)`` start several nodes of one quorum.  ``every_fault(...)``
-tries a client with every fault at each of its requests.  The command is ``mock-controller``; the pytest fixtures are in
+``running`` and ``arunning`` embed one in synchronous or trio code, and ``running_cluster`` and ``arunning_cluster`` a
+quorum. ``every_fault`` injects each fault at each request of a client. The pytest fixtures are in
 ``mockcontroller.testing.plugin``.
 """
 

@@ -58,7 +58,7 @@ def terminal_width() -> int | None:
 def print_lines(lines: Iterable[Sequence[tuple[str, str]]], *, in_pages: bool = True) -> None:
     """Print each line of (style, text) segments. What a terminal would obey is escaped.
 
-    What is longer than a terminal goes through the user's pager, unless it comes bit by bit and not ``in_pages``.
+    Output longer than the terminal goes through the user's pager, if ``in_pages`` is set.
     """
     lines = iter(lines)
     height = shutil.get_terminal_size().lines if in_pages and sys.stdout.isatty() else 0

@@ -26,14 +26,7 @@ from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import add_format
 from kafkaproto.tools.inspect.capture_text import OutdatedClients, capture_lines, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
-from kafkaproto.tools.inspect.command_input import (
-    TOOL,
-    InputError,
-    UsageError,
-    add_input,
-    read_bytes,
-    read_traffic,
-)
+from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError, add_input, read_bytes, read_traffic
 from kafkaproto.tools.inspect.command_subject import (
     add_subject,
     data_word,

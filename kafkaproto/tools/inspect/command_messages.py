@@ -16,13 +16,7 @@ from kafkaproto.removed_versions import LABEL, is_removed, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import TOOL, UsageError, add_input, read_bytes, read_json
-from kafkaproto.tools.inspect.command_subject import (
-    add_subject,
-    data_word,
-    read_response,
-    read_subject,
-    select_schemas,
-)
+from kafkaproto.tools.inspect.command_subject import add_subject, data_word, read_response, read_subject, select_schemas
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.runner import json_text, print_error
 

@@ -1,4 +1,4 @@
-"""What differs between two sets of definitions, as far as it matters on the wire.
+"""The wire-relevant differences between two sets of definitions.
 
 Type, API key, versions and listeners of each message are compared, and the layout of each version that both sets have.
 A version that only the second set has is compared with the version before it in that set. Descriptions are not

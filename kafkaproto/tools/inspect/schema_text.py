@@ -157,12 +157,7 @@ def default_text(default: nodes.Default | DefaultForm) -> str:
 
 def layout_json(layout: nodes.Layout) -> dict[str, JsonValue]:
     """One version as JSON, for programs. Fields are in their order, and nested as they are."""
-    return {
-        "name": layout.message,
-        "version": layout.version,
-        "flexible": layout.flexible,
-        **_struct_json(layout.root),
-    }
+    return {"name": layout.message, "version": layout.version, "flexible": layout.flexible, **_struct_json(layout.root)}
 
 
 def _struct_json(struct: nodes.Struct) -> dict[str, JsonValue]:

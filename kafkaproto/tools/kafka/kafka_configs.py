@@ -107,8 +107,7 @@ async def _describe(admin: ConfigsAdmin, arguments: argparse.Namespace) -> int:
 
 
 async def _may_exist(admin: ConfigsAdmin, arguments: argparse.Namespace) -> bool:
-    # With ``--all``, Kafka's own tool asks for the configs at once, and waits 60 s if a node isn't listed. So nodes are
-    # always looked up here.
+    # Always look the node up: with ``--all``, Kafka's tool waits 60 s for an unlisted one.
     if not arguments.entity or (arguments.all and arguments.entity_type not in NODES):
         return True
     if arguments.entity_type == GROUPS and arguments.bootstrap_server is not None:

@@ -25,9 +25,7 @@ def add_all_options(parser: argparse.ArgumentParser) -> None:
 
 
 def add_options(group: argparse._ActionsContainer, options: Iterable[Option]) -> None:
-    """Add these options. Those that the user doesn't give are not in the parsed namespace, since the table has the
-    defaults.
-    """
+    """Add these options. Omitted ones stay out of the namespace, since the table has the defaults."""
     for option in options:
         arguments = dict(_FORMS[option.type.form])
         if option.metavar:

@@ -54,11 +54,7 @@ def _print(report: UpgradeReport, form: str) -> int:
 
 def build_parser() -> argparse.ArgumentParser:
     """The parser for the command's arguments."""
-    parser = OneLineParser(
-        prog=PROGRAM,
-        description=_DESCRIPTION,
-        allow_abbrev=False,
-    )
+    parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, allow_abbrev=False)
     add_bootstrap(parser).add_argument("--from", dest="source", metavar="DIR", type=Path,
                         help="instead of a running cluster, the metadata directory of a controller: the one that "
                         "holds __cluster_metadata-0, a copy or archive of it, or a snapshot")  # fmt: skip

@@ -74,12 +74,7 @@ broker lifecycle:
 
 def build_parser() -> argparse.ArgumentParser:
     """The options. Those that a file may give have no default."""
-    parser = OneLineParser(
-        prog=PROGRAM,
-        description=_DESCRIPTION,
-        epilog=_EPILOG,
-        allow_abbrev=False,
-    )
+    parser = OneLineParser(prog=PROGRAM, description=_DESCRIPTION, epilog=_EPILOG, allow_abbrev=False)
     parser.add_argument("--bootstrap-controller", "-C", metavar="HOST:PORT,...",
                         help="bootstrap controllers; default: those in --config, if they are on loopback and "
                         "identify themselves as mock-controller")  # fmt: skip

@@ -31,7 +31,7 @@ NODES = ("broker", "controller")
 _LEFT_OUT = re.compile(
     r".*\.class(\.name)?|(kafka\.)?metrics?\.reporters|security\.providers|remote\.log\.storage\.system\.enable"
 )
-"""What is not taken from a file of a real node, besides what is replaced: what loads classes.
+"""Properties of a real node's file that are dropped because they load classes.
 
 They may be missing here, or work on what belongs to the real cluster, as those of a remote storage do.  An authorizer
 would deny everything to the clients here, since the listener knows no users.
@@ -112,8 +112,8 @@ def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> Joini
     found = {} if options.config is None else read_properties(options.config)
     properties = {name: value for name, value in found.items() if not _LEFT_OUT.fullmatch(name)}
     kept = [directory / META_PROPERTIES_FILE for directory in options.data_dir]
-    said = [options.node_id, *(read_meta_properties(path).node_id for path in kept if path.exists())]
-    node_id = next((candidate for candidate in said if candidate is not None), None)
+    given = [options.node_id, *(read_meta_properties(path).node_id for path in kept if path.exists())]
+    node_id = next((candidate for candidate in given if candidate is not None), None)
     if node_id is None:
         node_id = ServerProperties(ResolvedProperties(found)).node_id
     if node_id is None:
@@ -130,10 +130,10 @@ def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> Joini
 
 
 def _run(node: JoiningNode) -> int:
-    told = threading.Event()
+    reported = threading.Event()
 
     def end(_number: int, _frame: FrameType | None) -> None:
-        told.set()
+        reported.set()
         # This ends a start that is under way too.
         node.terminate()
 
@@ -151,10 +151,10 @@ def _run(node: JoiningNode) -> int:
             print_line(json.dumps(ready))
             node.wait()
     except Exception:
-        if told.is_set():
+        if reported.is_set():
             return 0
         raise
-    return 0 if told.is_set() else EXIT_FAILED
+    return 0 if reported.is_set() else EXIT_FAILED
 
 
 if __name__ == "__main__":

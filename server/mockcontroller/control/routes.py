@@ -284,11 +284,7 @@ async def forget_requests(clusters: Clusters, number: int) -> None:
 
 @_serves("GET", "/clusters/{number}/records")
 async def list_records(
-    clusters: Clusters,
-    number: int,
-    type: str | None = None,
-    offset: int = 0,
-    wait: float = 0,
+    clusters: Clusters, number: int, type: str | None = None, offset: int = 0, wait: float = 0
 ) -> list[RecordShape]:
     """List the committed metadata records from an offset on, optionally of one type.
 

@@ -13,12 +13,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 import trio
 
 from mockcontroller.embedded.handle import _AsyncHandle, _Handle, _SyncHandle
-from mockcontroller.embedded.node import (
-    AsyncMockController,
-    MockController,
-    MockNode,
-    bootstrap_server_of,
-)
+from mockcontroller.embedded.node import AsyncMockController, MockController, MockNode, bootstrap_server_of
 from mockcontroller.embedded.portal import call_directly, open_portal
 from mockcontroller.embedded.request_history import ReceivedRequests
 from mockcontroller.node.cluster import Cluster

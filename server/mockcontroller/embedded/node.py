@@ -28,17 +28,9 @@ def bootstrap_server_of(addresses: Iterable[Address]) -> str:
 
 
 class MockNode(_Handle):
-    """A mock controller that is running. Its methods may be called from the code that it was started for, at any
-    time.
-    """
+    """A running mock controller. The code that started it may call its methods at any time."""
 
-    def __init__(
-        self,
-        cluster: Cluster,
-        node_id: int,
-        received: ReceivedRequests,
-        in_its_run: Portal,
-    ) -> None:
+    def __init__(self, cluster: Cluster, node_id: int, received: ReceivedRequests, in_its_run: Portal) -> None:
         """Made by `running`, `arunning` and `start`. ``in_its_run`` calls a function where the node runs."""
         super().__init__(cluster, in_its_run, node_id if cluster.plan.several else None)
         self._store = cluster.plan.store

@@ -71,9 +71,7 @@ class RequestContext:
 
     @property
     def api_name(self) -> str:
-        """The name in Kafka's definitions, like ``DescribeCluster``. That of key 94 depends on the node's
-        definitions.
-        """
+        """The API's name, such as ``DescribeCluster``. For key 94 it depends on the node's definitions."""
         return self.request.body.NAME.removesuffix("Request")
 
 

@@ -10,11 +10,7 @@ from kafkaproto.messages.alter_replica_log_dirs_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.replicas import (
-    LOG_DIR,
-    TopicAccess,
-    respond_paced,
-)
+from mockcontroller.broker_role.replicas import LOG_DIR, TopicAccess, respond_paced
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads

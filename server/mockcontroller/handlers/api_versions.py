@@ -34,9 +34,7 @@ from mockcontroller.state.node import NodeState
 
 SOFTWARE_FIRST_VERSION = 3
 MINIMUM_ZERO_FIRST_VERSION = 4
-"""From this version on, features whose lowest level is 0 are listed. Older clients fail if they get one
-(KAFKA-17492).
-"""
+"""Features with a minimum level of 0 are listed from this version on; older clients fail on them (KAFKA-17492)."""
 DESTINATION_FIRST_VERSION = 5
 
 _SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9.-]*[a-zA-Z0-9])?")

@@ -6,8 +6,7 @@ Errors, in this order:
 2. NOT_CONTROLLER (41) if the node is not active.
 3. STALE_BROKER_EPOCH (77) if the broker is not registered, or not with this epoch.
 
-A broker has caught up once it has read its own registration. Then it is unfenced, unless it asks to be fenced. It leads
-partitions that had no leader, if it may.
+A broker that has read its own registration is unfenced if it wants, and leads the leaderless partitions it can.
 
 A broker that leads nothing may shut down at once. Otherwise its partitions get new leaders, and it may shut down when
 the heartbeats of all other brokers show that they have read those changes (kafka-behaviour § 12).
@@ -23,11 +22,7 @@ from collections.abc import Iterator
 from enum import Enum, auto
 
 from kafkaproto.constants import AclOperation
-from kafkaproto.messages import (
-    BrokerHeartbeatRequest,
-    BrokerHeartbeatResponse,
-    BrokerRegistrationChangeRecord,
-)
+from kafkaproto.messages import BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationChangeRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode

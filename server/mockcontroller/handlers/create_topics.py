@@ -42,11 +42,7 @@ from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.handlers.describe_configs import (
-    Configured,
-    TopicDefaults,
-    find_topic_defaults,
-)
+from mockcontroller.handlers.describe_configs import Configured, TopicDefaults, find_topic_defaults
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.metadata.configs import Resource

@@ -12,11 +12,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Mapping
 
-from kafkaproto.messages import (
-    InitProducerIdRequest,
-    InitProducerIdResponse,
-    ProduceRequest,
-)
+from kafkaproto.messages import InitProducerIdRequest, InitProducerIdResponse, ProduceRequest
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode

@@ -9,8 +9,7 @@ If a filter has a code that is UNKNOWN (0), the connection is closed. Errors for
 
 A single filter gets INVALID_REQUEST (42) for a code that doesn't exist.
 
-What the other filters match is deleted in one batch. An ACL that several filters match is in the results of each.
-Success has no message.
+The other filters' matches are deleted in one batch, and listed for each filter. Success has no message.
 """
 
 from __future__ import annotations

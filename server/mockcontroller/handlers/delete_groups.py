@@ -7,9 +7,7 @@ from kafkaproto.messages import DeleteGroupsRequest, DeleteGroupsResponse
 from kafkaproto.messages.delete_groups_response import DeletableGroupResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.coordinator import (
-    check_key,
-)
+from mockcontroller.broker_role.coordinator import check_key
 from mockcontroller.broker_role.replicas import respond_paced
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext

@@ -9,11 +9,7 @@ from kafkaproto.messages.delete_records_response import DeleteRecordsPartitionRe
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.metadata_cache import INTERNAL_TOPICS
-from mockcontroller.broker_role.replicas import (
-    TopicAccess,
-    find_dynamic_config,
-    respond_paced,
-)
+from mockcontroller.broker_role.replicas import TopicAccess, find_dynamic_config, respond_paced
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads

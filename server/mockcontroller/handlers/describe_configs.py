@@ -1,7 +1,6 @@
 """DescribeConfigs, key 32, versions 1–4, both listeners. KIP-133, KIP-226, KIP-412, KIP-569, KIP-714, KIP-848.
 
-If one resource has a type that this api does not describe, all of them get INVALID_REQUEST (42). Errors of one
-resource, in this order:
+An unsupported resource type fails all resources with INVALID_REQUEST (42). Errors of one resource, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31), or the same for a topic (29) or group (30), without DESCRIBE_CONFIGS.
 2. INVALID_TOPIC_EXCEPTION (17) for a name that no topic can have, and UNKNOWN_TOPIC_OR_PARTITION (3) for a topic that
@@ -10,9 +9,8 @@ resource, in this order:
    groups without a name. With ``--static-configs`` every registered broker is described, by the configs that it
    reported.
 
-The default of all brokers has only what was set. Every other resource has all configs of Kafka 4.4.0, but no internal
-ones that were not set. Each has its source and, if asked for, what else it could come from. If the request names no
-configs, all are meant.
+The cluster default lists only its set values. Other resources list every config except unset internal ones, with
+sources and optionally synonyms. A request without names selects all.
 
 Sensitive and undefined configs have null values. The response comes from the committed image. Unlike a real node's, it
 is sorted by name and has documentation only for user-defined configs.
@@ -101,13 +99,13 @@ def _describe_resources(
     odd = next((resource for resource in resources if not is_known_type(node, resource)), None)
     # A request may name thousands of resources, and most are alike.
     described: dict[tuple[Resource, Configured], list[DescribeConfigsResourceResult]] = {}
-    for asked, resource in zip(request.resources, resources, strict=True):
+    for requested, resource in zip(request.resources, resources, strict=True):
         result = DescribeConfigsResult(
             error_message="", resource_type=resource.type, resource_name=resource.name, configs=[]
         )
-        names = frozenset(asked.configuration_keys or ())
+        names = frozenset(requested.configuration_keys or ())
         try:
-            _check_asked(node, context, resource, odd)
+            _check_requested(node, context, resource, odd)
             identity = _identity(node, resource)
             if identity not in described:
                 described[identity] = _described(node, request, *identity)
@@ -118,12 +116,12 @@ def _describe_resources(
         yield result
 
 
-def _check_asked(node: NodeState, context: RequestContext, resource: Resource, odd: Resource | None) -> None:
+def _check_requested(node: NodeState, context: RequestContext, resource: Resource, odd: Resource | None) -> None:
     if odd is not None:
         raise ApiError(ErrorCode.INVALID_REQUEST, f"unsupported resource type {odd.type}")
-    refusal = check_permission(node, context, resource, AclOperation.DESCRIBE_CONFIGS)
-    if refusal is not None:
-        raise ApiError(*refusal)
+    rejection = check_permission(node, context, resource, AclOperation.DESCRIBE_CONFIGS)
+    if rejection is not None:
+        raise ApiError(*rejection)
 
 
 def _result(entry: Entry, synonyms: bool, documentation: bool) -> DescribeConfigsResourceResult:
@@ -161,10 +159,7 @@ def _identity(node: NodeState, resource: Resource) -> tuple[Resource, Configured
 
 
 def _described(
-    node: NodeState,
-    request: DescribeConfigsRequest,
-    resource: Resource,
-    configured: Configured,
+    node: NodeState, request: DescribeConfigsRequest, resource: Resource, configured: Configured
 ) -> list[DescribeConfigsResourceResult]:
     if resource.type == ConfigResourceType.BROKER_LOGGER:
         return list(describe_loggers(node, resource))
@@ -203,8 +198,8 @@ def _entries(node: NodeState, resource: Resource, own: Mapping[str, str]) -> Ite
     if broker is None or not node.config.configs.static_configs:
         text = f"node {node.node_id} describes only itself and the cluster defaults, not broker {resource.name}"
         raise ApiError(ErrorCode.INVALID_REQUEST, text)
-    told = {name: value for name, value in broker.static_configs if value is not None}
-    return _node_configs(node, image.configs, broker.broker_id, told).entries()
+    reported = {name: value for name, value in broker.static_configs if value is not None}
+    return _node_configs(node, image.configs, broker.broker_id, reported).entries()
 
 
 def describe_own_configs(node: NodeState, configs: Configs) -> NodeConfigs:

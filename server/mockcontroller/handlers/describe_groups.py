@@ -8,9 +8,7 @@ from kafkaproto.messages.describe_groups_response import DescribedGroup
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
-from mockcontroller.broker_role.coordinator import (
-    check_key,
-)
+from mockcontroller.broker_role.coordinator import check_key
 from mockcontroller.broker_role.replicas import respond_paced
 from mockcontroller.decisions.release_changes import GROUP_CONFIGS
 from mockcontroller.decisions.results import DeferredResult

@@ -13,11 +13,7 @@ from kafkaproto.messages.describe_log_dirs_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.replicas import (
-    LOG_DIR,
-    is_broker,
-    respond_paced,
-)
+from mockcontroller.broker_role.replicas import LOG_DIR, is_broker, respond_paced
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads

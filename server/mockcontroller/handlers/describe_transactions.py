@@ -7,10 +7,7 @@ from kafkaproto.messages import DescribeTransactionsRequest, DescribeTransaction
 from kafkaproto.messages.describe_transactions_response import TransactionState
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.coordinator import (
-    TRANSACTION,
-    check_key,
-)
+from mockcontroller.broker_role.coordinator import TRANSACTION, check_key
 from mockcontroller.broker_role.replicas import respond_paced
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext

@@ -7,9 +7,7 @@ from kafkaproto.messages import LeaveGroupRequest, LeaveGroupResponse
 from kafkaproto.messages.leave_group_response import MemberResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.coordinator import (
-    check_key,
-)
+from mockcontroller.broker_role.coordinator import check_key
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads

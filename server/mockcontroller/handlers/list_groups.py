@@ -6,9 +6,7 @@ from kafkaproto.constants import AclOperation, AclResourceType
 from kafkaproto.messages import ListGroupsRequest, ListGroupsResponse
 from kafkaproto.messages.list_groups_response import ListedGroup
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.broker_role.coordinator import (
-    is_coordinator,
-)
+from mockcontroller.broker_role.coordinator import is_coordinator
 from mockcontroller.broker_role.replicas import respond_paced
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext

@@ -8,10 +8,7 @@ from kafkaproto.messages.offset_commit_request import OffsetCommitRequestTopic
 from kafkaproto.messages.offset_commit_response import OffsetCommitResponsePartition, OffsetCommitResponseTopic
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.coordinator import (
-    authorize_key,
-    is_coordinator,
-)
+from mockcontroller.broker_role.coordinator import authorize_key, is_coordinator
 from mockcontroller.broker_role.replicas import TopicAccess, respond_paced
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext

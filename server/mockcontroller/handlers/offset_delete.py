@@ -8,9 +8,7 @@ from kafkaproto.messages.offset_delete_request import OffsetDeleteRequestTopic
 from kafkaproto.messages.offset_delete_response import OffsetDeleteResponsePartition, OffsetDeleteResponseTopic
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.coordinator import (
-    check_key,
-)
+from mockcontroller.broker_role.coordinator import check_key
 from mockcontroller.broker_role.replicas import TopicAccess, respond_paced
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext

@@ -16,9 +16,7 @@ from kafkaproto.messages.offset_fetch_response import (
     OffsetFetchResponseTopics,
 )
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.broker_role.coordinator import (
-    check_key,
-)
+from mockcontroller.broker_role.coordinator import check_key
 from mockcontroller.broker_role.metadata_cache import may_describe
 from mockcontroller.broker_role.replicas import NO_EPOCH, TopicAccess, respond_paced
 from mockcontroller.decisions.results import DeferredResult

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 from kafkaproto.messages import StreamsGroupDescribeRequest
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.broker_role.coordinator import (
-    describe_missing_groups,
-)
+from mockcontroller.broker_role.coordinator import describe_missing_groups
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads

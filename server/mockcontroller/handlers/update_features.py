@@ -140,7 +140,7 @@ def _text(report: Report, *, dry_run: bool) -> str:
 
 
 def _joined(head: str, parts: Sequence[str], separator: str) -> str:
-    """Join the parts to a text that fits into a string of the protocol.
+    """Join the parts, within the protocol's string limit.
 
     If it is too long, each part is cut, so that none is missing.
     """
@@ -152,7 +152,7 @@ def _joined(head: str, parts: Sequence[str], separator: str) -> str:
 
 
 def _within(text: str, most: int, cut: str) -> str:
-    """The text in at most so many bytes. If it is longer, it is cut and ends with ``cut``, which always stays whole."""
+    """Truncate the text to this many bytes, ending with ``cut``."""
     data = text.encode("utf-8", "replace")
     if len(data) <= most:
         return text

@@ -129,9 +129,7 @@ class Connection:
         self._correlation_id = 0
         self._readers: dict[bytes, Callable[[bytes], Request]] = {}
         self.unsupported_version = False
-        """Whether the current request is an ApiVersions request of an unsupported version. Its body can't be read then,
-        and has the default values.
-        """
+        """Whether the current request is ApiVersions in an unsupported version. Its body then has defaults."""
 
     @property
     def state(self) -> ConnectionState:

@@ -108,10 +108,7 @@ class Server:
         return {session.peer for session in self._sessions}
 
     async def serve(
-        self,
-        listeners: Sequence[OpenListener],
-        *,
-        task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
+        self, listeners: Sequence[OpenListener], *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
         """Serve connections until `stop`, then close the listeners and finish the received requests.
 
@@ -275,9 +272,7 @@ class Server:
 
 
 def _accept_at_once(listener: trio.abc.Listener[trio.abc.Stream]) -> trio.SocketStream | None:
-    """Accept a connection without waiting. ``None`` if there is none, or if there was an error, which the next
-    ``listener.accept()`` then raises.
-    """
+    """Accept a pending connection, or return ``None``. The next ``listener.accept()`` raises any error."""
     if not isinstance(listener, trio.SocketListener):
         return None
     plain = socket.socket(fileno=listener.socket.fileno())
@@ -298,9 +293,7 @@ def _with_lowest_number(stream: trio.SocketStream) -> trio.SocketStream:
 
 
 def peer_name(stream: trio.abc.Stream) -> str:
-    """The client's address, such as ``127.0.0.1:40123`` or ``[::1]:40123``. It is ``?`` if the stream has none, or if
-    the client is gone.
-    """
+    """The client's address, such as ``127.0.0.1:40123``, or ``?`` if it is unknown."""
     if not isinstance(stream, trio.SocketStream):
         return "?"
     try:

@@ -125,9 +125,7 @@ def quote(text: str) -> str:
 
 
 def format_record(record: Struct) -> str:
-    """The record on one line. Features are ``name: min-max``, and uuids as Kafka writes them. Bytes are only
-    counted.
-    """
+    """The record on one line, with features as ``name: min-max`` and bytes as their length."""
     return f"{type(record).__name__}({_format_fields(record)})"
 
 

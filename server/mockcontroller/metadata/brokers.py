@@ -176,9 +176,7 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
         self._offsets.pop(record.broker_id, None)
 
     def change(self, record: BrokerRegistrationChangeRecord) -> None:
-        """Replay the record, which changes what it names. Without log directories it doesn't change these, as in
-        Kafka.
-        """
+        """Replay the record. As in Kafka, an empty list of log directories leaves them unchanged."""
         found = self._current(record.broker_id, record.broker_epoch)
         if found is None:
             return

@@ -26,9 +26,7 @@ class Record(NamedTuple):
 
 
 class PendingBatch(NamedTuple):
-    """Records to append as one batch. Control records never share a batch with others (Kafka's batch attribute
-    0x20).
-    """
+    """Records to append as one batch. Control records get their own (batch attribute 0x20)."""
 
     records: tuple[Record, ...]
     control: bool = False

@@ -18,9 +18,7 @@ from kafkaproto.protocol.levels import (
 )
 
 STATIC_CONFIGS_VERSION = 5
-"""The version of RegisterBrokerRecord that has static configs, by the draft KIP. No release of Kafka reads it, and no
-metadata.version requires it.
-"""
+"""The draft KIP's RegisterBrokerRecord version with static configs. No Kafka release reads it."""
 
 _PARTITION = ((ELIGIBLE_LEADER_REPLICAS_LEVEL, 2), (DIRECTORY_ASSIGNMENT_LEVEL, 1))
 

@@ -16,9 +16,7 @@ class ImageSection(ABC):
     __slots__ = ()
 
     REPLAYS: ClassVar[Mapping[str, Callable[[Any, Any], object]]] = {}
-    """The methods that replay records, by the names of the records. Records that are about other parts too are not
-    here.
-    """
+    """The replay methods by record name, except for records that also affect other sections."""
 
     @abstractmethod
     def clone(self) -> ImageSection:

@@ -289,11 +289,7 @@ def _has_elr(partition: PartitionRecord) -> bool:
 
 def _without_elr(old: PartitionRecord) -> PartitionRecord:
     fields = {name: getattr(old, name) for name in messages.PartitionRecord.FIELDS}
-    fields |= {
-        "partition_epoch": old.partition_epoch + 1,
-        "eligible_leader_replicas": None,
-        "last_known_elr": None,
-    }
+    fields |= {"partition_epoch": old.partition_epoch + 1, "eligible_leader_replicas": None, "last_known_elr": None}
     return messages.PartitionRecord(**fields)
 
 

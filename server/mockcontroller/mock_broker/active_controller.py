@@ -11,13 +11,7 @@ from collections.abc import Mapping
 
 import trio
 
-from kafkaproto.client import (
-    Address,
-    AdminError,
-    ClientConfig,
-    Connection,
-    UnsupportedByServerError,
-)
+from kafkaproto.client import Address, AdminError, ClientConfig, Connection, UnsupportedByServerError
 from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.connect import Connector, open_connection, open_stream
 from kafkaproto.messages.base import Message

@@ -22,13 +22,7 @@ from typing import TypeVar
 
 import trio
 
-from kafkaproto.client import (
-    AdminError,
-    ClientError,
-    DeadlineError,
-    NodeUnreachableError,
-    NotReadyError,
-)
+from kafkaproto.client import AdminError, ClientError, DeadlineError, NodeUnreachableError, NotReadyError
 from kafkaproto.client.connect import Connector, open_stream
 from kafkaproto.client.errors import error_name
 from kafkaproto.messages import BrokerHeartbeatRequest, BrokerHeartbeatResponse
@@ -120,9 +114,7 @@ class MockBroker:
         self._stale = False
 
     def stop(self, timeout_s: float) -> None:
-        """Begin a controlled shutdown. `run` ends after ``timeout_s`` at the latest, which a second call may
-        shorten.
-        """
+        """Begin a controlled shutdown. `run` ends within ``timeout_s``, which a second call may shorten."""
         self._stopping.set()
         self._registering.cancel()
         self._scope.deadline = min(self._scope.deadline, trio.current_time() + timeout_s)

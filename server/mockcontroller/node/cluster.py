@@ -70,12 +70,7 @@ class _Running(NamedTuple):
 class Cluster:
     """`start_in` may be called once."""
 
-    def __init__(
-        self,
-        plan: Plan,
-        *,
-        on_request: Callable[[int, RequestContext], None] | None = None,
-    ) -> None:
+    def __init__(self, plan: Plan, *, on_request: Callable[[int, RequestContext], None] | None = None) -> None:
         """``on_request`` gets each request before the controller does, with the id of the receiving node."""
         self.plan = plan
         self._changes: Notifier | None = None

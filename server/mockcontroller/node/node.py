@@ -108,10 +108,7 @@ class Node:
         return node_id in state.raft.members or state.registered_by.get(node_id) in self.server.peers
 
     async def run(
-        self,
-        listeners: Sequence[OpenListener],
-        *,
-        task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
+        self, listeners: Sequence[OpenListener], *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
         """Serve until `stop` is called, and close the listeners, whatever happens.
 

@@ -1,4 +1,4 @@
-"""Turns options into what is started: nodes, limits, addresses and, if there is a directory, the log in it.
+"""Turns options into a plan: nodes, limits, addresses and the stored log.
 
 The command and the functions for programs both come here, so an option means the same for both. The modules that read
 and write a disk are imported only for ``--data-dir`` and for copies of other clusters.
@@ -73,10 +73,8 @@ class Plan(NamedTuple):
     def of(cls, options: Mapping[str, Any]) -> Plan:
         """Build a plan from options, named by their Python keywords.
 
-        ``None`` stands for an option that wasn't given. Raises ``OptionError`` or another ValueError, with one line of
-        text, if no mock can be made from the options, and ``DirectoryError`` if a directory can't be used. If there is
-        a directory, this blocks until it is read. For ``--from-controller`` it runs trio, so it must not be called in a
-        trio run, and raises ``ClientError`` if that cluster can't be read.
+        ``None`` means an omitted option. Raises a ValueError for invalid options, ``DirectoryError`` or
+        ``ClientError``. It blocks while it loads a log, and with ``--from-controller`` must be called outside trio.
         """
         given = {name: value for name, value in with_scenario(options).items() if value is not None}
         check(given)

@@ -69,7 +69,7 @@ class ListenerAddresses(NamedTuple):
 def for_lookup(host: str) -> str | bytes | None:
     """The host as ``getaddrinfo`` takes it. It is ``None`` if there is none.
 
-    Python encodes a text as an international name, and loads tables for that. Bytes spare an IPv4 address the time.
+    Passing bytes avoids loading the IDNA tables for an IPv4 address.
     """
     try:
         socket.inet_pton(socket.AF_INET, host)

@@ -6,11 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.options.listener_config import (
-    ListenerAddresses,
-    ListenerConfig,
-    ListenerKind,
-)
+from mockcontroller.options.listener_config import ListenerAddresses, ListenerConfig, ListenerKind
 from mockcontroller.options.table import OptionError, default_of, flag
 
 _SHORT_FORMS: tuple[tuple[ListenerKind, str, str], ...] = (

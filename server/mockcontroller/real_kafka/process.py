@@ -49,11 +49,11 @@ def random_uuid() -> str:
 
 
 def wait_until(condition: Callable[[], bool], what: str) -> None:
-    """Ask again and again until it is so. NodeFailedError, naming `what`, after READY_TIMEOUT_S."""
+    """Poll until the condition holds. Raises NodeFailedError, naming `what`, after READY_TIMEOUT_S."""
     deadline = time.monotonic() + READY_TIMEOUT_S
     while not condition():
         if time.monotonic() > deadline:
-            raise NodeFailedError(f"{what}: not so after {READY_TIMEOUT_S:.0f} s")
+            raise NodeFailedError(f"{what}: timed out after {READY_TIMEOUT_S:.0f} s")
         time.sleep(POLL_S)
 
 
@@ -79,7 +79,7 @@ class RealNode:
         self.host = "127.0.0.1"
         self._fixed_port = port
         self.port = port
-        self._own_folder = folder is None
+        self._own_directory = folder is None
         self.folder = Path(tempfile.mkdtemp(prefix=f"kafka-{self.role}-{node_id}-")) if folder is None else folder
         self.data_folder = self.folder / "data"
         self.log_file = self.folder / "node.log"
@@ -150,7 +150,7 @@ class RealNode:
         """Choose a port where none was given, and write server.properties."""
         self.port = self._fixed_port or free_port()
         self.folder.mkdir(parents=True, exist_ok=True)
-        # What an earlier try logged says nothing about this one.
+        # Ignore the log of earlier attempts.
         self.log_file.unlink(missing_ok=True)
         config = self.folder / "server.properties"
         config.write_text("".join(f"{join_key_value(key, value)}\n" for key, value in self.properties().items()))
@@ -259,7 +259,7 @@ class RealNode:
     def end(self, timeout: float | None = None) -> None:
         """`stop`, and remove the directory unless it was given."""
         self.stop(STOP_TIMEOUT_S if timeout is None else timeout)
-        if self._own_folder:
+        if self._own_directory:
             shutil.rmtree(self.folder, ignore_errors=True)
 
     def __str__(self) -> str:

@@ -64,11 +64,11 @@ MANAGED_PROPERTIES = re.compile(
     r"process\.roles|node\.id|broker\.id|.*listeners?(\..*)?|security\.inter\.broker\.protocol|controller\.quorum\.(voters|"
     r"bootstrap\.servers)|log\.dirs?|metadata\.log\.dir"
 )
-"""What is never taken from given properties: who the node is, where it listens and keeps its data, whom it joins."""
+"""Properties that are always replaced: identity, listeners, directories and quorum."""
 
 
 class Quorum(NamedTuple):
-    """What a node has to know of the controllers that it joins.
+    """The settings that a node needs to join a quorum.
 
     ``active`` is the address of the one that leads now. ``found_by`` is the line of server.properties.
     """
@@ -87,7 +87,7 @@ class Quorum(NamedTuple):
 def find_quorum(bootstrap_controller: str) -> Quorum:
     """Ask a controller at ``HOST:PORT``, or one of several with commas between.
 
-    Raises ``NodeFailedError`` if none responds, if there is no leader, or if it may not be asked.
+    Raises ``NodeFailedError`` without a response, a leader or permission.
     """
     addresses = [Address.parse(entry) for entry in bootstrap_controller.split(",")]
     for at, address in enumerate(addresses):
@@ -102,7 +102,7 @@ def find_quorum(bootstrap_controller: str) -> Quorum:
 def _quorum_at(address: Address, bootstrap: str) -> Quorum:
     cluster = send_request(address, DescribeClusterRequest(endpoint_type=2), 1, DescribeClusterResponse)
     if cluster.error_code:
-        raise NodeFailedError(f"{address} doesn't say which cluster it belongs to: {_name(cluster.error_code)}")
+        raise NodeFailedError(f"{address} does not report its cluster id: {_name(cluster.error_code)}")
     leader = next((broker for broker in cluster.brokers if broker.broker_id == cluster.controller_id), None)
     if leader is None:
         raise NodeFailedError(f"{address} knows no active controller")
@@ -183,13 +183,11 @@ def _text(value: object) -> str:
 class JoiningNode(RealNode):
     """A broker that is ready once it is unfenced, or a controller that is ready once it is registered.
 
-    ``properties`` are further lines of server.properties. Those that would say who the node is, where it listens and
-    whom it joins have no effect, and neither do directories that they name. With ``data_dirs`` the node reuses what
-    is there, and leaves it at its end.
+    ``properties`` extend server.properties, except for identity, listeners, quorum and directories. Existing data in
+    ``data_dirs`` is reused and kept.
 
-    The fetched metadata has its own directory. What is in ``data_dirs`` may have come with a copy.  A
-    node that started on them would join the controllers that they name (§8), and take the real one's place there.  So a
-    broker fetches them again whenever it is made, and a controller goes on with its own.
+    Metadata gets its own directory: with a copied log from ``data_dirs``, the node would join the original cluster in
+    the real node's place (§8). A broker refetches it each time, and a controller keeps its own.
     """
 
     def __init__(
@@ -218,8 +216,8 @@ class JoiningNode(RealNode):
         self._given = {
             name: value for name, value in (properties or {}).items() if not MANAGED_PROPERTIES.fullmatch(name)
         }
-        self._data_folders = [directory.resolve() for directory in data_dirs] or [self.data_folder]
-        self._metadata_folder = (self.folder if role == "broker" else self._data_folders[0]) / "metadata"
+        self._data_directories = [directory.resolve() for directory in data_dirs] or [self.data_folder]
+        self._metadata_directory = (self.folder if role == "broker" else self._data_directories[0]) / "metadata"
 
     def properties(self) -> dict[str, str]:
         own = "PLAINTEXT" if self.role == "broker" else self.quorum.listener
@@ -233,8 +231,8 @@ class JoiningNode(RealNode):
             "controller.listener.names": self.quorum.listener,
             "listener.security.protocol.map": ",".join(f"{name}:{protocol}" for name, protocol in protocols.items()),
             self.quorum.found_by[0]: self.quorum.found_by[1],
-            "log.dirs": ",".join(map(str, self._data_folders)),
-            "metadata.log.dir": str(self._metadata_folder),
+            "log.dirs": ",".join(map(str, self._data_directories)),
+            "metadata.log.dir": str(self._metadata_directory),
         }
 
     def format_options(self) -> list[str]:
@@ -242,21 +240,21 @@ class JoiningNode(RealNode):
 
     def format(self) -> None:
         self.configure()
-        for folder in self._data_folders:
-            if (folder / METADATA_PARTITION).exists():
+        for directory in self._data_directories:
+            if (directory / METADATA_PARTITION).exists():
                 raise NodeFailedError(
-                    f"{folder / METADATA_PARTITION} names the controllers of the cluster that it comes from, and the "
+                    f"{directory / METADATA_PARTITION} names the controllers of its original cluster, and the "
                     f"{self.role} would join them. If this is a copy, remove that directory from it"
                 )
         if self.role == "controller":
-            if not (self._metadata_folder / META_PROPERTIES_FILE).exists():
+            if not (self._metadata_directory / META_PROPERTIES_FILE).exists():
                 self.format_data()
             return
-        for folder in (*self._data_folders, self._metadata_folder):
-            if not (folder / META_PROPERTIES_FILE).exists():
-                folder.mkdir(parents=True, exist_ok=True)
+        for directory in (*self._data_directories, self._metadata_directory):
+            if not (directory / META_PROPERTIES_FILE).exists():
+                directory.mkdir(parents=True, exist_ok=True)
                 meta = MetaProperties(self.cluster_id, self.node_id, uuid_from_text(random_uuid()))
-                write_meta_properties(folder / META_PROPERTIES_FILE, meta)
+                write_meta_properties(directory / META_PROPERTIES_FILE, meta)
 
     def readiness(self) -> str:
         own = Address(self.host, self.port)
@@ -264,7 +262,7 @@ class JoiningNode(RealNode):
             # Until it has read the log, it would respond to DescribeCluster with an error, and log that as its own.
             send_request(own, ApiVersionsRequest(), 0, ApiVersionsResponse)
         at, endpoint_type = (own, 1) if self.role == "broker" else (self.quorum.active, 2)
-        answer = send_request(at, DescribeClusterRequest(endpoint_type=endpoint_type), 1, DescribeClusterResponse)
-        if answer.error_code:
-            return f"DescribeCluster returns {_name(answer.error_code)}"
-        return "" if self.node_id in [broker.broker_id for broker in answer.brokers] else "it is not listed yet"
+        response = send_request(at, DescribeClusterRequest(endpoint_type=endpoint_type), 1, DescribeClusterResponse)
+        if response.error_code:
+            return f"DescribeCluster returns {_name(response.error_code)}"
+        return "" if self.node_id in [broker.broker_id for broker in response.brokers] else "it is not listed yet"

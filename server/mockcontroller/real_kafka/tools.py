@@ -4,8 +4,8 @@
     done = tools.cluster("cluster-id", "--bootstrap-controller", "127.0.0.1:9093")
     done.returncode, done.stdout, done.stderr
 
-The jars of a release are fetched once per cache directory, even if several processes ask at the same time. After that
-neither Maven nor a network is needed. If the machine lacks something, `KafkaUnavailable` is raised.
+A release's jars are downloaded once per cache directory, even by concurrent processes. A missing prerequisite raises
+`KafkaUnavailable`.
 
 No node is started here, and the caller judges what a tool prints and its exit code. Calls block, so trio code makes
 them in a worker thread.
@@ -107,7 +107,7 @@ class KafkaUnavailable(Exception):  # noqa: N818 - a state of the machine; tests
 
 @dataclass(frozen=True, slots=True)
 class Completed:
-    """What one run of a tool did. `args` starts with the main class; `seconds` is wall-clock time."""
+    """The result of a tool run. `args` starts with the main class; `seconds` is wall-clock time."""
 
     args: tuple[str, ...]
     returncode: int
@@ -117,7 +117,7 @@ class Completed:
 
 
 class RunOptions(TypedDict, total=False):
-    """What each way of running a tool takes by keyword."""
+    """The keyword options of a tool run."""
 
     timeout: float
     """Seconds; TOOL_TIMEOUT_S unless given."""
@@ -253,15 +253,15 @@ class KafkaDistribution:
 
     @classmethod
     def _open(cls, version: str, cache: Path) -> KafkaDistribution | None:
-        folder = cache / f"kafka-{version}"
-        lib = folder / "lib"
+        directory = cache / f"kafka-{version}"
+        lib = directory / "lib"
         main = ("kafka_2.13", "kafka-tools", "kafka-clients")
         if not all((lib / f"{name}-{version}.jar").is_file() for name in main):
             return None
         # Sorted: the order of a directory differs between file systems, and with it which class would win.
         # Kafka 3.x depends on a second logging binding, which would take precedence and print nothing.
         jars = sorted(jar for jar in lib.glob("*.jar") if not jar.name.startswith("slf4j-reload4j"))
-        return cls(version, folder, tuple(jars))
+        return cls(version, directory, tuple(jars))
 
 
 @contextmanager
@@ -303,12 +303,12 @@ def _fetch_by_maven(version: str, target: Path) -> None:
         lib.parent.rename(target)
 
 
-def _maven(maven: str, version: str, folder: Path, goal: str, *options: str) -> None:
+def _maven(maven: str, version: str, directory: Path, goal: str, *options: str) -> None:
     command = [maven, "--batch-mode", f"{_DEPENDENCY_PLUGIN}:{goal}", *options]
-    log, started = folder / "maven.log", time.monotonic()
+    log, started = directory / "maven.log", time.monotonic()
     try:
         with log.open("wb") as output:
-            process = subprocess.Popen(command, cwd=folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+            process = subprocess.Popen(command, cwd=directory, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
     except OSError as error:
         raise KafkaUnavailable("mvn", f"{maven} can't be run: {error}") from error
     try:
@@ -332,7 +332,7 @@ def _explain_maven_failure(version: str, output: str) -> tuple[str, str]:
     """What is missing, and the part of Maven's output that says why."""
     lines = [line.partition("[ERROR]")[2].strip() for line in output.splitlines() if "[ERROR]" in line]
     absent = re.search(r"Could not find artifact \S+", output)
-    # The name alone says it: the line around it repeats every artifact asked for and every address tried.
+    # Keep only the name; the full line lists every artifact and address.
     reason = absent[0] if absent else next(filter(None, lines), output.strip()[:300] or "no output")
     if "java" in output.lower() and "JAVA_HOME" in output:
         return "java", reason
@@ -347,7 +347,7 @@ class KafkaTools:
     """
 
     def __init__(self, version: str, *, cache: Path | None = None) -> None:
-        # Java first: without it there is no use in a download.
+        # Check for Java before downloading anything.
         self.java = find_java()
         self.distribution = KafkaDistribution.fetch(version, cache=cache)
         self.version = version
@@ -362,7 +362,7 @@ class KafkaTools:
         """The command line that runs a main class. What it logs at `log_level` or above goes to stderr."""
         return [
             str(self.java),
-            # A tool lives about a second: compiling hard or collecting in parallel never pays.
+            # A tool runs for about a second, too short for an optimizing JIT or parallel GC.
             "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto", f"-Xmx{heap_mb}m",
             "-Dfile.encoding=UTF-8", "-Duser.language=en",
             f"-Dorg.slf4j.simpleLogger.defaultLogLevel={log_level}",

@@ -335,7 +335,7 @@ class Raft:
             member.look_for_leader()
 
     def vote(self, candidate: tuple[int, uuid.UUID]) -> bool:
-        """Whether a candidate elsewhere has the vote in this epoch. The first one that asks for it gets it.
+        """Whether a remote candidate gets this epoch's vote, which goes to the first request.
 
         Raises ``OSError``, without granting the vote, if it cannot be persisted.
         """

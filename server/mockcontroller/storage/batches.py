@@ -66,7 +66,7 @@ class BatchReader:
                 continue
             kind = known.get(value[:_PREFIX])
             if kind is not None:
-                # This is the fast way. If anything is invalid, `_first` decodes the record again and says what.
+                # The fast path. On failure, `_first` decodes the record again to report the cause.
                 try:
                     message, size = decode(kind[0], kind[1], value, _PREFIX)
                 except DecodeError:

@@ -22,11 +22,7 @@ class DiskCommitter:
     """
 
     def __init__(
-        self,
-        log: DiskLog,
-        following: Committer | None = None,
-        *,
-        flushed: Callable[[], None] = lambda: None,
+        self, log: DiskLog, following: Committer | None = None, *, flushed: Callable[[], None] = lambda: None
     ) -> None:
         """``flushed`` is called after each successful flush."""
         self._log = log

@@ -3,9 +3,8 @@
     live = read_cluster("127.0.0.1:9093")
     live.loaded.image, live.runs(9990)
 
-It begins with the newest snapshot, and goes on until it has everything that is committed. What was replayed stays when
-another controller leads: only committed records are replayed, and the new leader has those too. If the leader has
-dropped what comes next, or replaces the snapshot while it is read, the read starts again with the next snapshot.
+It reads the newest snapshot and then all committed records, across leader changes. If the leader has deleted the next
+records or the snapshot, it restarts from the new snapshot.
 """
 
 from __future__ import annotations

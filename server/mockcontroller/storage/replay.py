@@ -74,8 +74,7 @@ class LoadResult:
 class Replay:
     """First the snapshot, if there is one, and then the log.
 
-    ``where`` is what errors name, and ``report`` is called after each batch. Raises ``LoadError``, which says what
-    can't be replayed, and where.
+    ``report`` is called after each batch. Raises ``LoadError``, which names ``where``.
     """
 
     def __init__(
@@ -190,9 +189,7 @@ class Replay:
 
 @contextlib.contextmanager
 def pause_gc() -> Iterator[None]:
-    """Switches the garbage collector off. Loading makes no reference cycles, and to look for them takes an eighth of
-    the time.
-    """
+    """Disable the garbage collector, which would take an eighth of the time although loading creates no cycles."""
     enabled = gc.isenabled()
     gc.disable()
     try:

@@ -254,9 +254,8 @@ def real_broker(
     """Start real brokers that have a mock as their controller: ``real_broker(mock, version="4.2.1",
     log_retention_ms=1000)``.
 
-    The call returns when the broker is unfenced; its ``bootstrap`` is for clients. Its properties are those of
-    server.properties, with ``_`` for ``.``. The brokers end with the test, and a test that fails has their logs in its
-    report.
+    Returns once the broker is unfenced; clients use its ``bootstrap``. Keywords are server properties with ``_`` for
+    ``.``. The brokers stop with the test, and their logs appear in a failure's report.
     """
     # Depending on the mock factories makes the mocks stop after their brokers.
     yield from _real_nodes(request, kafka_tools, "broker", 1)

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class Role(StrEnum):
-    """What a node is to the cluster."""
+    """A node's role in the cluster."""
 
     ACTIVE = "active controller"
     VOTER = "voter"
@@ -44,7 +44,7 @@ class Role(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class UpgradeContext:
-    """What the image does not say.
+    """The inputs besides the image.
 
     * ``voters`` are the live voters.
     * ``behaviour`` is how API key 94 is handled.
@@ -118,7 +118,7 @@ class Blocker:
 
     @property
     def text(self) -> str:
-        """One line for people."""
+        """A one-line description."""
         return _text([self])
 
     @property
@@ -154,8 +154,7 @@ class Blocker:
 class Report:
     """``obstacles`` are in the order of a controller's checks.
 
-    ``skipped`` are the decommissioned controllers, which were not asked. ``omissions`` are the configs that could not
-    be looked at.
+    ``skipped`` are the decommissioned controllers, and ``omissions`` the configs that could not be checked.
     """
 
     updates: tuple[Update, ...]
@@ -168,7 +167,7 @@ class Report:
         return bool(self.obstacles)
 
     def texts(self) -> list[str]:
-        """What blocks, for people: one text for each of the groups."""
+        """One description per group of blockers."""
         return [_text(alike) for alike in self.groups()]
 
     def groups(self) -> list[list[Blocker]]:
@@ -183,7 +182,7 @@ class Report:
 
     @property
     def or_more(self) -> str:
-        """What follows a number of obstacles, for people: nothing, unless there may be more than the report names."""
+        """The suffix for the obstacle count if the list may be incomplete."""
         return "" if len(self.obstacles) < OBSTACLES_MAX else " or more"
 
     def lines(self) -> Iterator[str]:
@@ -246,9 +245,9 @@ def _text(alike: Sequence[Blocker]) -> str:
 def find_blockers(situation: FeatureContext, updates: Sequence[Update], around: UpgradeContext) -> Report:
     """Make the whole report. It has no obstacles if the updates can be made."""
     obstacles = []
-    for refusal in islice(find_rejections(situation, updates), OBSTACLES_MAX):
-        role = _role(situation, refusal, around)
-        obstacles.append(Blocker(refusal.update, refusal, role, _remedy(situation, refusal, role, around)))
+    for rejection in islice(find_rejections(situation, updates), OBSTACLES_MAX):
+        role = _role(situation, rejection, around)
+        obstacles.append(Blocker(rejection.update, rejection, role, _remedy(situation, rejection, role, around)))
     change, found = _audited(situation, updates, around.rules)
     if change is None or found is None:
         return Report(tuple(updates), tuple(obstacles), situation.skipped())
@@ -271,15 +270,15 @@ def _audited(
     return change, None if change is None else audit(situation.image, rules, change.level)
 
 
-def _role(situation: FeatureContext, refusal: Rejection, around: UpgradeContext) -> Role | None:
-    node_id = refusal.node_id
-    if node_id is None or refusal.cause is Cause.UNKNOWN_FEATURE:
+def _role(situation: FeatureContext, rejection: Rejection, around: UpgradeContext) -> Role | None:
+    node_id = rejection.node_id
+    if node_id is None or rejection.cause is Cause.UNKNOWN_FEATURE:
         return None
-    if refusal.cause is Cause.LOCAL:
+    if rejection.cause is Cause.LOCAL:
         return Role.ACTIVE
-    if refusal.cause is Cause.BROKER:
+    if rejection.cause is Cause.BROKER:
         return _broker_role(situation.image, node_id)
-    if refusal.cause is Cause.NOT_REGISTERED:
+    if rejection.cause is Cause.NOT_REGISTERED:
         return Role.STATIC
     return around.role_of(node_id)
 
@@ -291,17 +290,17 @@ def _broker_role(image: Image, broker_id: int | None) -> Role | None:
     return Role.FENCED_BROKER if broker.fenced else Role.BROKER
 
 
-def _remedy(situation: FeatureContext, refusal: Rejection, role: Role | None, around: UpgradeContext) -> str:
-    node_id, at, quorum = refusal.node_id, around.connection, situation.image.quorum
+def _remedy(situation: FeatureContext, rejection: Rejection, role: Role | None, around: UpgradeContext) -> str:
+    node_id, at, quorum = rejection.node_id, around.connection, situation.image.quorum
     if role is None:
-        return "" if refusal.needs is None else f"first, or with it: {remedies.upgrade_feature(*refusal.needs, at)}"
+        return "" if rejection.needs is None else f"first, or with it: {remedies.upgrade_feature(*rejection.needs, at)}"
     upgrade = "start it with a release that supports the level"
     if role is Role.ACTIVE:
         return "run a release that supports the level on the controllers"
     if role in (Role.BROKER, Role.FENCED_BROKER):
         return f"{upgrade}, or if it is gone: {remedies.unregister_broker(node_id, at)}"
     if role is Role.STATIC:
-        return _static_remedy(situation, refusal)
+        return _static_remedy(situation, rejection)
     retire = remedies.retire(around.behaviour, situation.level(METADATA_VERSION), node_id, at)
     if role is Role.OBSERVER:
         return f"{upgrade}, or stop it and then: {retire}"
@@ -330,8 +329,8 @@ def _config_remedy(image: Image, finding: Finding, at: remedies.Connection) -> s
     return f"give it another value, or: {delete}"
 
 
-def _static_remedy(situation: FeatureContext, refusal: Rejection) -> str:
-    marked = "; it is decommissioned" if refusal.node_id in situation.image.registrations else ""
+def _static_remedy(situation: FeatureContext, rejection: Rejection) -> str:
+    marked = "; it is decommissioned" if rejection.node_id in situation.image.registrations else ""
     return (
         "start it, so that it registers, or remove its id from controller.quorum.voters on every node and restart "
         f"them{marked}"

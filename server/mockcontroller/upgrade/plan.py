@@ -13,12 +13,7 @@ from typing import Any
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord, FeatureLevelRecord, UnregisterControllerRecord
 from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
-from kafkaproto.protocol.releases import (
-    ELIGIBLE_LEADER_REPLICAS_VERSION,
-    KRAFT_VERSION,
-    METADATA_VERSION,
-    format_level,
-)
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION, METADATA_VERSION, format_level
 from mockcontroller.decisions.features.validation import FeatureContext, Update, can_downgrade
 from mockcontroller.decisions.release_changes import FEATURE_EFFECTS, MINIMUM_LEVEL
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS

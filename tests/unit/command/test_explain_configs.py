@@ -16,8 +16,8 @@ from tests.unit.storage.samples import fingerprints
 from tests.unit.storage.test_configs_on_disk import BAD, PASSWORD, PYTHON, alter, fill, upgrade
 
 SECRET_RULE = 'CONSTRAINTS.append(Constraint("ssl.key.password", 31, at_least(8)))\n'
-NOT_TOLD = "broker 1 did not tell the values of ssl.key.password, which are sensitive: they are not audited for level"
-SILENT = "broker 2 told no static configs: they are not audited for level"
+NOT_TOLD = "broker 1 did not report the values of ssl.key.password, which are sensitive: they are not audited for level"
+SILENT = "broker 2 reported no static configs: they are not audited for level"
 
 
 @pytest.fixture

@@ -200,8 +200,9 @@ def test_configs_are_named_with_what_mends_them() -> None:
          "start a broker with the id 7, as no such node is registered, then: " + delete),
     ]  # fmt: skip
     assert [*found.lines()][-2:] == [
-        "broker 1 did not tell the values of ssl.key.password, which are sensitive: they are not audited for level 29",
-        "broker 2 told no static configs: they are not audited for level 29",
+        "broker 1 did not report the values of ssl.key.password, which are sensitive: "
+        "they are not audited for level 29",
+        "broker 2 reported no static configs: they are not audited for level 29",
     ]
     # While eligible leader replicas are finalized, this one can't be taken away.
     found = checked(configured(**{"eligible.leader.replicas": 1}))
@@ -227,8 +228,8 @@ def test_configs_as_json() -> None:
     assert (both["static"], both["rules"]) == (False, ["must be at least 1", "must be at least 8"])
     assert value["notAudited"] == [
         {"nodeId": 1, "names": ["ssl.key.password"],
-         "reason": "did not tell the values of ssl.key.password, which are sensitive"},
-        {"nodeId": 2, "names": None, "reason": "told no static configs"},
+         "reason": "did not report the values of ssl.key.password, which are sensitive"},
+        {"nodeId": 2, "names": None, "reason": "reported no static configs"},
     ]  # fmt: skip
 
 

@@ -1,9 +1,8 @@
 """Checks all configs before metadata.version changes: is every value allowed at the new level?
 
-Static configs are those that brokers reported at registration. Fenced brokers count too. Dynamic configs are those in
-ConfigRecords. Each value is looked at by itself, even if another one overrides it.
+It covers the static configs that brokers registered, fenced or not, and all dynamic ones, even if overridden.
 
-What can't be looked at is named too: brokers that reported no configs, and values that were not reported.
+It also lists the brokers and values that were not reported, and so could not be checked.
 """
 
 from __future__ import annotations
@@ -77,15 +76,15 @@ class Omission(NamedTuple):
     @property
     def reason(self) -> str:
         if not self.names:
-            return "told no static configs"
-        return f"did not tell the values of {', '.join(self.names)}, which are sensitive"
+            return "reported no static configs"
+        return f"did not report the values of {', '.join(self.names)}, which are sensitive"
 
     def as_json(self) -> dict[str, object]:
         return {"nodeId": self.broker_id, "names": list(self.names) or None, "reason": self.reason}
 
 
 class Audit(NamedTuple):
-    """Everything that blocks a change of metadata.version, and what could not be looked at."""
+    """The violations that block a metadata.version change, and what could not be checked."""
 
     findings: tuple[Finding, ...]
     omissions: tuple[Omission, ...]

@@ -1,4 +1,4 @@
-"""What IncrementalAlterConfigs and AlterConfigs have in common: their checks, and the records that they write.
+"""The validation and records shared by IncrementalAlterConfigs and AlterConfigs.
 
 These are the checks of one resource, in the order that was measured on real 4.4.0 controllers:
 
@@ -7,10 +7,8 @@ These are the checks of one resource, in the order that was measured on real 4.4
 3. CLUSTER_AUTHORIZATION_FAILED (31), or the same for a topic (29) or group (30), without ALTER_CONFIGS permission.
 4. NOT_CONTROLLER (41) for the whole request, if the node is not active and a resource has passed the checks so far.
 5. What the operation itself rejects.
-6. INVALID_CONFIG (40) while eligible leader replicas are finalized, if min.insync.replicas is altered for one broker,
-   or taken away from the cluster.
-7. INVALID_REQUEST (42) for a broker's id that is no number from 0 on, and for a topic, a group or a subscription to
-   metrics without a name.
+6. INVALID_CONFIG (40) with ELR enabled, if min.insync.replicas is altered for a broker or deleted cluster-wide.
+7. INVALID_REQUEST (42) for an invalid broker id, or an unnamed topic, group or metrics subscription.
 8. INVALID_TOPIC_EXCEPTION (17) for a name that no topic can have.
 9. INVALID_CONFIG (40) for bad values of a topic, a group or a subscription. Those of a topic are checked each by itself
    and then together. For a config that no subscription has, and for an interval that is out of range, it is
@@ -89,20 +87,17 @@ def build_result(
     lost = Decision([node.not_controller()] * len(resources))
     waits = None in decision.refusals
     return ControllerResult(
-        respond(_results(resources, decision)),
-        decision.batches,
-        waits=waits,
-        lost=respond(_results(resources, lost)),
+        respond(_results(resources, decision)), decision.batches, waits=waits, lost=respond(_results(resources, lost))
     )
 
 
 def _results(resources: Sequence[Resource], decision: Decision) -> Iterator[Result]:
     found = {
-        (resource, None if resource.type in decision.merged else place): refusal
-        for place, (resource, refusal) in enumerate(zip(resources, decision.refusals, strict=True))
+        (resource, None if resource.type in decision.merged else place): rejection
+        for place, (resource, rejection) in enumerate(zip(resources, decision.refusals, strict=True))
     }
-    for (resource, _), refusal in found.items():
-        code, text = (ErrorCode.NONE, None) if refusal is None else refusal
+    for (resource, _), rejection in found.items():
+        code, text = (ErrorCode.NONE, None) if rejection is None else rejection
         yield resource, int(code), text
 
 
@@ -120,33 +115,33 @@ def decide(
     ``loggers`` alters the levels of loggers at that place. It is ``None`` for the request that can't do so.
     """
     counts = Counter(resources)
-    refusals: list[Refusal | None] = []
-    asked: list[int] = []
+    rejections: list[Refusal | None] = []
+    requested: list[int] = []
     for place, resource in enumerate(resources):
         if loggers is not None and resource.type == ConfigResourceType.BROKER_LOGGER:
-            refusals.append(loggers(place))
+            rejections.append(loggers(place))
             continue
-        refusal = _refusal_at_once(node, context, resource, counts[resource])
-        refusals.append(refusal)
-        if refusal is None:
-            asked.append(place)
-    if asked and not node.is_active:
+        rejection = _rejection_at_once(node, context, resource, counts[resource])
+        rejections.append(rejection)
+        if rejection is None:
+            requested.append(place)
+    if requested and not node.is_active:
         return Decision([node.not_controller()] * len(resources))
     records: list[ConfigRecord] = []
-    for place in asked:
+    for place in requested:
         resource = resources[place]
         try:
             found = list(_records(node.pending.configs.get(resource, {}), resource, wanted(place)))
             _check_result(node, resource, found)
             records += found
         except ApiError as error:
-            refusals[place] = error.refusal
+            rejections[place] = error.refusal
     if len(records) > RECORDS_MAX:
         return Decision([TOO_MANY_RECORDS] * len(resources))
     batches = (
         (PendingBatch.data(*records, *build_clear_elr_records(node, records)),) if records and not validate_only else ()
     )
-    return Decision(refusals, batches, KNOWN_TYPES if loggers is None else PARTS)
+    return Decision(rejections, batches, KNOWN_TYPES if loggers is None else PARTS)
 
 
 def build_clear_elr_records(node: NodeState, records: Iterable[ConfigRecord]) -> list[ClearElrRecord]:
@@ -168,16 +163,16 @@ def is_known_type(node: NodeState, resource: Resource) -> bool:
     return resource.type in KNOWN_TYPES
 
 
-def _refusal_at_once(node: NodeState, context: RequestContext, resource: Resource, count: int) -> Refusal | None:
+def _rejection_at_once(node: NodeState, context: RequestContext, resource: Resource, count: int) -> Refusal | None:
     """Make the checks that come before the one whether the node is active."""
     if not is_known_type(node, resource):
         return ErrorCode.UNSUPPORTED_VERSION, f"there is no resource type {resource.type}"
     if count > 1:
         return ErrorCode.INVALID_REQUEST, "the resource appears twice in the request"
-    refusal = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
-    if refusal is None and resource.type == ConfigResourceType.BROKER_LOGGER:
+    rejection = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
+    if rejection is None and resource.type == ConfigResourceType.BROKER_LOGGER:
         return ErrorCode.INVALID_REQUEST, "levels of loggers are not altered by this request"
-    return refusal
+    return rejection
 
 
 def check_permission(
@@ -188,7 +183,7 @@ def check_permission(
     pattern = CLUSTER if protected == AclResourceType.CLUSTER else AclPattern(protected, resource.name)
     if node.permits(context, operation, pattern):
         return None
-    return code, f"the principal may not do this to configs of the {what}"
+    return code, f"the principal lacks permission for the configs of the {what}"
 
 
 _BY_CLUSTER = (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, "cluster", AclResourceType.CLUSTER)
@@ -196,9 +191,7 @@ _AUTHORIZED_BY: Mapping[int, tuple[ErrorCode, str, AclResourceType]] = {
     ConfigResourceType.TOPIC: (ErrorCode.TOPIC_AUTHORIZATION_FAILED, "topic", AclResourceType.TOPIC),
     ConfigResourceType.GROUP: (ErrorCode.GROUP_AUTHORIZATION_FAILED, "group", AclResourceType.GROUP),
 }
-"""By type of resource: error code, noun, and the type that ACLs for it have. For all other types the ACLs of the
-cluster count.
-"""
+"""The error code, noun and ACL resource type by config resource type. Other types use the cluster's ACLs."""
 
 
 def _records(current: Mapping[str, str], resource: Resource, values: NewValues) -> Iterator[ConfigRecord]:
@@ -213,7 +206,7 @@ def _check_result(node: NodeState, resource: Resource, records: Sequence[ConfigR
     if eligible_replicas and resource.type == ConfigResourceType.BROKER:
         for record in records:
             if record.name == MIN_INSYNC_REPLICAS and (resource.name or record.value is None):
-                what = "of one broker can't be altered" if resource.name else "of the cluster can't be taken away"
+                what = "of one broker can't be altered" if resource.name else "of the cluster can't be deleted"
                 text = f"{MIN_INSYNC_REPLICAS} {what} while {ELIGIBLE_LEADER_REPLICAS_VERSION} is finalized"
                 raise ApiError(ErrorCode.INVALID_CONFIG, text)
     if resource == NO_TOPIC:
@@ -253,7 +246,7 @@ def check_name(resource: Resource) -> None:
 def check_values(node: NodeState, resource: Resource, result: Mapping[str, str], changed: Mapping[str, str]) -> None:
     """Raise ``ApiError`` for a bad value.
 
-    With validation on, only values that change are looked at. Otherwise all are, but for those of brokers.
+    With validation on, only changed values are checked. Otherwise all are, except broker configs.
     """
     settings = node.config.configs
     broker = resource.type == ConfigResourceType.BROKER
@@ -286,7 +279,7 @@ def check_values(node: NodeState, resource: Resource, result: Mapping[str, str],
 def _check_together(known: ConfigDef, result: Mapping[str, str], looked_at: Mapping[str, str]) -> None:
     """Raise ``ApiError`` if values of a topic contradict each other, or this node can't have them.
 
-    What was set for brokers while they run doesn't matter.
+    Dynamic broker configs are ignored.
     """
     if not looked_at.keys().isdisjoint(_LAGS):
         texts = [result.get(name) or known.keys[name].default_text or "" for name in _LAGS]

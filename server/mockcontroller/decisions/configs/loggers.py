@@ -1,7 +1,7 @@
 """The loggers of a node. To DescribeConfigs and IncrementalAlterConfigs they are resources of type 8 (KIP-412).
 
-They are the loggers of Python's ``logging`` below ``mockcontroller``, which itself stands for Kafka's ``root``. Levels
-have Kafka's names. They belong to the process, so the log of the cluster has nothing about them.
+These are Python's loggers below ``mockcontroller``, which corresponds to Kafka's ``root``. Levels have Kafka's names,
+apply to the whole process, and are not in the metadata log.
 
 A resource whose name is not the node's own id is rejected with INVALID_REQUEST (42). Then each change is checked:
 
@@ -61,9 +61,9 @@ def alter_loggers(
     node: NodeState, context: RequestContext, resource: Resource, changes: Sequence[AlterableConfig], *, dry_run: bool
 ) -> Refusal | None:
     """Make all changes or none. Returns the error, if there is one."""
-    refusal = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
-    if refusal is not None:
-        return refusal
+    rejection = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
+    if rejection is not None:
+        return rejection
     try:
         _check_node(node, resource)
         found = list_loggers()
@@ -86,7 +86,7 @@ def _check_node(node: NodeState, resource: Resource) -> None:
 
 def _check_change(change: AlterableConfig, found: Mapping[str, logging.Logger]) -> None:
     if change.config_operation not in (ConfigOperation.SET, ConfigOperation.DELETE):
-        raise ApiError(ErrorCode.INVALID_REQUEST, "a level is set or deleted")
+        raise ApiError(ErrorCode.INVALID_REQUEST, "a level can only be set or deleted")
     if change.name not in found:
         raise ApiError(ErrorCode.INVALID_CONFIG, f"there is no logger {change.name}")
     if change.config_operation == ConfigOperation.DELETE:

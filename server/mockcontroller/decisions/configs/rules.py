@@ -38,7 +38,7 @@ class ConfigRules(NamedTuple):
         return self.topic if resource_type == ConfigResourceType.TOPIC else self.broker
 
     def violations(self, resource_type: int, name: str, value: str, metadata_version: int | None) -> list[Violation]:
-        """The rules that the value breaks. Without a metadata.version only Kafka's own rules are looked at.
+        """The rules that the value violates. Without a metadata.version, only Kafka's own apply.
 
         A config that has no definition breaks none.
         """

@@ -113,7 +113,7 @@ class NodeConfigs:
             yield self._entry(name, self.in_force(name), self.candidates(name))
 
     def default_entries(self) -> Iterator[Entry]:
-        """What was set for all brokers."""
+        """The cluster-wide dynamic broker configs."""
         for name, value in sorted(self._defaults.items()):
             yield self._entry(name, value, [Candidate(name, value, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG)])
 
@@ -171,9 +171,9 @@ class NodeConfigs:
                 yield Entry(name, key, found[0].value if found else key.default_text, found)
 
     def candidates(self, name: str) -> list[Candidate]:
-        """What the broker config could be, under its own name or a synonym.
+        """The candidate values of a broker config, including its synonyms.
 
-        What was set comes first, and the default last.
+        In order of precedence, with the default last.
         """
         suffix = listener_suffix(name)
         names = (name, suffix) if suffix else synonyms(name)
@@ -269,7 +269,7 @@ def _is_a_listeners_own(name: str) -> bool:
 def _parsed(configs: ConfigDef, key: ConfigKey, text: str) -> str | None:
     """The value as Kafka writes it, after it has read the text.
 
-    A broker may have been started with a text that can't be read. That stays as it is.
+    A static value may be unparsable, and is then kept unchanged.
     """
     if key.is_sensitive:
         return text
@@ -280,7 +280,7 @@ def _parsed(configs: ConfigDef, key: ConfigKey, text: str) -> str | None:
 
 
 def _times(value: str, unit: int) -> str:
-    """The number in the text, times ``unit``. A text that isn't a number counts as 0."""
+    """The value times ``unit``. A non-numeric value counts as 0."""
     if unit == 1:
         return value
     try:

@@ -56,9 +56,7 @@ def _level_records(situation: FeatureContext, updates: Sequence[Update]) -> Iter
 
 
 def _safety_records(configs: Configs, updates: Sequence[Update]) -> Iterator[ConfigRecord]:
-    """With eligible leader replicas the cluster's min.insync.replicas must be known to the controllers, and no broker
-    may have its own (KIP-966).
-    """
+    """ELR requires a cluster-wide min.insync.replicas, and forbids per-broker values (KIP-966)."""
     if not any(update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION and update.level > 0 for update in updates):
         return
     if MIN_INSYNC_REPLICAS not in configs.get(ALL_BROKERS, {}):

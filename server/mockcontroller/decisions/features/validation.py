@@ -190,12 +190,12 @@ def find_rejections(situation: FeatureContext, updates: Sequence[Update]) -> Ite
     """
     wanted = sort_updates(updates)
     proposed = {**situation.image.features, **{update.feature: update.level for update in wanted}}
-    asked = list(_asked(situation))
+    requested = list(_requested(situation))
     for update in wanted:
         found = False
-        for refusal in _unsupported(asked, update):
+        for rejection in _unsupported(requested, update):
             found = True
-            yield refusal
+            yield rejection
         if not found:
             yield from _against_rules(situation, update, proposed)
 
@@ -218,13 +218,13 @@ def _spread(text: str) -> int:
     return value ^ (value >> 16)
 
 
-def _unsupported(asked: Sequence[_Asked], update: Update) -> Iterator[Rejection]:
+def _unsupported(requested: Sequence[_Asked], update: Update) -> Iterator[Rejection]:
     if update.upgrade_type not in _UPGRADE_TYPES:
         yield Rejection(update, Cause.UPGRADE_TYPE)
     elif update.level < 0:
         yield Rejection(update, Cause.LEVEL)
     else:
-        for cause, node_id, ranges in asked:
+        for cause, node_id, ranges in requested:
             supported = None if ranges is None else ranges.get(update.feature, LACKS_IT)
             if supported is None or not supported[0] <= update.level <= supported[1]:
                 yield Rejection(update, cause, node_id, supported)
@@ -238,7 +238,7 @@ class _Asked(NamedTuple):
     supported: Mapping[str, tuple[int, int]] | None
 
 
-def _asked(situation: FeatureContext) -> Iterator[_Asked]:
+def _requested(situation: FeatureContext) -> Iterator[_Asked]:
     """In the order of the checks."""
     yield _Asked(Cause.LOCAL, situation.node_id, situation.facts.feature_ranges())
     for broker_id, broker in situation.image.brokers.items():
@@ -290,7 +290,7 @@ def _check_dependencies(situation: FeatureContext, update: Update, proposed: Map
     else:
         lowest = situation.facts.metadata_versions[0].level
         if update.level >= 1 and proposed.get(METADATA_VERSION, 0) < lowest:
-            # Kafka looks at this before the feature's own dependencies, and before it comes to metadata.version.
+            # Kafka checks this before the feature's dependencies and before metadata.version.
             yield _depends(situation.facts, update, (METADATA_VERSION, lowest))
             return
         for needs in _dependencies(situation.facts, update).items():

@@ -195,9 +195,7 @@ def _elected(
 
 
 def _last_known(old: PartitionRecord, named: int | None, around: PartitionContext) -> list[int]:
-    """The last leader of a partition that has none, so that it can lead again. ``named`` is the leader in the
-    record.
-    """
+    """The last leader of a leaderless partition, so that it can lead again. ``named`` is the record's leader."""
     before = old.last_known_elr or []
     if not around.elr or named is None:
         return before

@@ -1,4 +1,4 @@
-"""What the APIs between nodes of a quorum have in common: their checks, and how they name the leader."""
+"""The validation and leader endpoints shared by the Raft APIs."""
 
 from __future__ import annotations
 
@@ -37,16 +37,16 @@ def respond_as_voter(
 ) -> ControllerResult:
     """Handle Vote, BeginQuorumEpoch or EndQuorumEpoch, whose messages are alike.
 
-    ``decide`` gets what the request says of the log, and returns what the response does. The leader is added.
+    ``decide`` maps the request's partition to the response's, to which the leader is added.
     """
     request: Any = context.request.body
     response: Any = response_type()
-    asked = [
+    requested = [
         (topic.topic_name, [partition.partition_index for partition in topic.partitions]) for topic in request.topics
     ]
-    refusal = check_metadata_partition(node, request.cluster_id, asked)
-    if refusal is not None:
-        response.error_code = int(refusal)
+    rejection = check_metadata_partition(node, request.cluster_id, requested)
+    if rejection is not None:
+        response.error_code = int(rejection)
         return ControllerResult.refuses(response)
     found = decide(request.topics[0].partitions[0])
     found.leader_id, found.leader_epoch = node.leader_id, node.epoch
@@ -75,7 +75,7 @@ def check_new_epoch(node: NodeState, epoch: int) -> ErrorCode | None:
 
 
 def check_epoch(node: NodeState, epoch: int) -> ErrorCode | None:
-    """74 for an epoch that is over, and 75 for one that this node has not heard of."""
+    """74 for a past epoch, and 75 for an unknown one."""
     if epoch == node.epoch:
         return None
     return ErrorCode.FENCED_LEADER_EPOCH if epoch < node.epoch else ErrorCode.UNKNOWN_LEADER_EPOCH

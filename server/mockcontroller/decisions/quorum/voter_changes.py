@@ -87,7 +87,7 @@ def report_no_majority(node: NodeState, voters: Sequence[Voter]) -> Refusal | No
 
 def find_first_error(*refusals: Refusal | None) -> Refusal | None:
     """The first error, in the order of the checks. All checks were made, since they are cheap."""
-    return next((refusal for refusal in refusals if refusal is not None), None)
+    return next((rejection for rejection in refusals if rejection is not None), None)
 
 
 def endpoints(listeners: Iterable[AddListener | UpdateListener]) -> tuple[tuple[str, str, int], ...]:

@@ -110,8 +110,8 @@ async def test_registrations_are_audited(rules: Path, caplog: pytest.LogCaptureF
                 assert part in caplog.text
             assert more in text
         assert len(peer.records) == before
-        assert "broker 3 told no static configs" in caplog.text
-        assert "broker 1 did not tell the values of ssl.key.password" in caplog.text
+        assert "broker 3 reported no static configs" in caplog.text
+        assert "broker 1 did not report the values of ssl.key.password" in caplog.text
         assert CANARY not in caplog.text + text
         # Another feature is none of its business.
         assert await register(peer, telling(1, ("num.io.threads", "8"))) in (0, 101)
