@@ -200,8 +200,10 @@ def test_configs_are_named_with_what_mends_them() -> None:
          "start a broker with the id 7, as no such node is registered, then: " + delete),
     ]  # fmt: skip
     assert [*found.lines()][-2:] == [
-        "broker 1 did not report the values of ssl.key.password, which are sensitive: "
-        "they are not audited for level 29",
+        (
+            "broker 1 did not report the values of ssl.key.password, which are sensitive: "
+            "they are not audited for level 29"
+        ),
         "broker 2 reported no static configs: they are not audited for level 29",
     ]
     # While eligible leader replicas are finalized, this one can't be taken away.
