@@ -135,7 +135,15 @@ def test_what_the_sanitizers_report_is_an_error(checkout: Checkout) -> None:
     program = f"import subprocess, sys; subprocess.run([sys.executable, '-c', '{_PICK.format(4)}'])"
     (checkout.folder / "test_pick.py").write_text(f"def test_pick():\n    {program}\n", encoding="utf-8")
     done = checkout.run(
-        sys.executable, "-m", "scripts.native.sanitize", "test_pick.py", PYTEST_DISABLE_PLUGIN_AUTOLOAD="1"
+        sys.executable,
+        "-m",
+        "scripts.native.sanitize",
+        "-c",
+        os.devnull,
+        "--rootdir",
+        ".",
+        "test_pick.py",
+        PYTEST_DISABLE_PLUGIN_AUTOLOAD="1",
     )
     assert "1 passed" in done.stdout, done.stderr
     assert done.returncode == 1
