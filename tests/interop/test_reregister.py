@@ -7,6 +7,7 @@ import trio
 
 from kafkaproto.client.registrations import RegistrationReader, Registrations
 from kafkaproto.tools.kafka import kafka_features
+from mockcontroller.real_kafka.process import wait_until
 from tests.unit.tools.in_process import run
 
 from .conftest import NEWEST
@@ -56,11 +57,13 @@ def test_a_running_observer_and_a_leftover_static_voter(make_real_controller):
     leader = make_real_controller(NEWEST, 1)
     observer = make_real_controller(NEWEST, 2, join=leader)
     assert_rejected(leader, 2, "is fetching")
+    first_registration = trio.run(read_registrations, leader)[1]
     observer.kill()
     leader.kill()
     with (leader.folder / "server.properties").open("a") as file:
         file.write(f"controller.quorum.voters=1@{leader.bootstrap},2@{observer.bootstrap}\n")
     leader.restart()
+    wait_until(lambda: trio.run(read_registrations, leader)[1] != first_registration, "the leader's new registration")
     assert_rejected(leader, 2, "is in controller.quorum.voters")
 
 
