@@ -38,7 +38,7 @@ def test_the_examples_run(command: str, environment: dict[str, str], tmp_path: P
     # There the checkout's packages are out of sight.
     for name in ("tests", "pyproject.toml"):
         (tmp_path / name).symlink_to(ROOT / name)
-    steps = {command: ROOT, "pip install hypothesis pytest pytest-trio": ROOT, examples: tmp_path}
+    steps = {command: ROOT, "pip install hypothesis pytest pytest-timeout pytest-trio": ROOT, examples: tmp_path}
     for words, folder in steps.items():
         done = subprocess.run(
             ["sh", "-euc", words], cwd=folder, env=environment, capture_output=True, text=True, check=False
