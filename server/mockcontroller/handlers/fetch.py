@@ -12,7 +12,8 @@ last epoch above its own.
 Without a leader, the response waits for one, up to the request's max wait. A resigned real leader responds at once, but
 only briefly; nodes retry without backoff, a thousand times a second.
 
-Every response, even an error, has the leader and its endpoint; without them real nodes exit or spin. A success has:
+Every response, even an error, has the leader and, from version 17, its endpoint; without them real nodes exit or spin.
+A success has:
 
 * a snapshot's id, for a node that begins at offset 0, or before the log does, or with a log that is lost;
 * the diverging epoch, for a node whose log isn't a beginning of this one;
@@ -60,6 +61,9 @@ MOST_BYTES = 1_048_576
 MOST_WAIT_S = 30.0
 """Real nodes wait 0.5 s. A vanished client holds its connection until the response is sent."""
 
+_FIRST_VERSION_WITH_ENDPOINTS = 17
+"""Version 16 has the field too, but only brokers fill it there."""
+
 logger = logging.getLogger("mockcontroller.handlers")
 
 
@@ -72,8 +76,9 @@ def fetch(node: NodeState, context: RequestContext) -> ControllerResult | Deferr
     rejection = check_metadata_partition(node, request.cluster_id, requested)
     if rejection is not None:
         return ControllerResult.refuses(FetchResponse(error_code=int(rejection)))
+    version = context.request.api_version
     wanted = request.topics[0].partitions[0]
-    found = _find(node, request, wanted)
+    found = _find(node, version, request, wanted)
     if found is not None:
         return found
 
@@ -81,8 +86,8 @@ def fetch(node: NodeState, context: RequestContext) -> ControllerResult | Deferr
         await node.raft.replication.growth.wait(min(request.max_wait_ms / 1000, MOST_WAIT_S))
 
     def then(node: NodeState, _: None) -> ControllerResult:
-        found = _find(node, request, wanted, waited=True)
-        return found if isinstance(found, ControllerResult) else _responses(node)
+        found = _find(node, version, request, wanted, waited=True)
+        return found if isinstance(found, ControllerResult) else _respond(node, version)
 
     return DeferredResult(happened, then)
 
@@ -94,7 +99,7 @@ def fetch_from_broker(node: NodeState, context: RequestContext) -> ReadResult | 
 
 
 def _find(
-    node: NodeState, request: FetchRequest, wanted: FetchPartition, *, waited: bool = False
+    node: NodeState, version: int, request: FetchRequest, wanted: FetchPartition, *, waited: bool = False
 ) -> ControllerResult | DeferredResult | None:
     """The response, a function that reads it, or ``None`` if there is nothing new."""
     offset, raft = wanted.fetch_offset, node.raft
@@ -103,17 +108,17 @@ def _find(
     if nobody_leads and request.max_wait_ms and not waited:
         return None
     if rejection is not None:
-        return _responses(node, error_code=int(rejection), high_watermark=-1)
+        return _respond(node, version, error_code=int(rejection), high_watermark=-1)
     if offset == 0 or raft.log.begins_after(offset, wanted.last_fetched_epoch):
         newest = raft.replication.snapshots.newest()
         if newest is not None:
-            return _responses(node, snapshot_id=SnapshotId(end_offset=newest.end_offset, epoch=newest.epoch))
+            return _respond(node, version, snapshot_id=SnapshotId(end_offset=newest.end_offset, epoch=newest.epoch))
     if 0 < wanted.last_fetched_epoch < raft.first_epoch and not 0 <= wanted.high_watermark < UNKNOWN_HIGH_WATERMARK:
         # A node that starts with a log that is lost. It drops that for a snapshot, and reads the voters in it; after
         # a diverging epoch it would drop its log too, but never learn where the controllers are.
         last = raft.log.end_of_epoch(node.epoch).epoch
         taken = raft.replication.snapshots.take(node.committed, last, node.now_ms)
-        return _responses(node, snapshot_id=SnapshotId(end_offset=taken.end_offset, epoch=taken.epoch))
+        return _respond(node, version, snapshot_id=SnapshotId(end_offset=taken.end_offset, epoch=taken.epoch))
     common = raft.log.end_of_epoch(wanted.last_fetched_epoch)
     if common.epoch != wanted.last_fetched_epoch or common.offset < offset:
         if common.offset < wanted.high_watermark < UNKNOWN_HIGH_WATERMARK:
@@ -122,7 +127,7 @@ def _find(
                 "mock stops; restart the node, or keep the log with --data-dir",
                 request.replica_state.replica_id,
             )
-        return _responses(node, diverging_epoch=EpochEndOffset(epoch=common.epoch, end_offset=common.offset))
+        return _respond(node, version, diverging_epoch=EpochEndOffset(epoch=common.epoch, end_offset=common.offset))
     replica_id = max(request.replica_id, request.replica_state.replica_id)
     if replica_id >= 0:
         raft.fetched(replica_id, wanted.replica_directory_id, offset, node.live_voters(), node.now_ms)
@@ -131,10 +136,10 @@ def _find(
     if not isinstance(records, bytes):
         return DeferredResult(
             partial(trio.to_thread.run_sync, records, limiter=raft.replication.readers),
-            lambda node, records: _responses(node, records=records),
+            lambda node, records: _respond(node, version, records=records),
         )
     if records or not request.max_wait_ms or wanted.high_watermark < node.committed.end_offset:
-        return _responses(node, records=records)
+        return _respond(node, version, records=records)
     return None
 
 
@@ -147,8 +152,9 @@ def _rejection(node: NodeState, request: FetchRequest, wanted: FetchPartition) -
     return rejection
 
 
-def _responses(
+def _respond(
     node: NodeState,
+    version: int,
     *,
     error_code: int = 0,
     high_watermark: int | None = None,
@@ -168,6 +174,7 @@ def _responses(
     if diverging_epoch is not None:
         found.diverging_epoch = diverging_epoch
     topic = FetchableTopicResponse(topic_id=METADATA_TOPIC_ID, partitions=[found])
-    return ControllerResult.at_once(
-        FetchResponse(responses=[topic], node_endpoints=leader_endpoints(node, NodeEndpoint))
-    )
+    response = FetchResponse(responses=[topic])
+    if version >= _FIRST_VERSION_WITH_ENDPOINTS:
+        response.node_endpoints = leader_endpoints(node, NodeEndpoint)
+    return ControllerResult.at_once(response)
