@@ -84,6 +84,11 @@ NAMES = {
     "kafkaproto.client.connect": {"raise_if_login_wanted": "raise_if_sasl_required"},
     "kafkaproto.client.features": {"UpgradeType": "kafkaproto.constants:UpgradeType"},
     "kafkaproto.client.oauth_tokens": {"token_login": "build_token_credentials"},
+    "kafkaproto.client.quorum": {
+        "METADATA_TOPIC": "kafkaproto.constants:METADATA_TOPIC",
+        "Replica": "kafkaproto.client.quorum_info:Replica",
+        "read_quorum": "kafkaproto.client.quorum_info:read_quorum",
+    },
     "kafkaproto.client.sasl_handshake": {"log_in": "authenticate"},
     "kafkaproto.client.sasl_mechanisms": {
         "Login": "SaslCredentials",

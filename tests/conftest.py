@@ -62,3 +62,11 @@ def _logging_as_it_was() -> Iterator[None]:
     root.setLevel(level)
     own.setLevel(own_level)
     logging.raiseExceptions = True
+
+
+@pytest.fixture
+def short_guard_waits(monkeypatch):
+    """Shorten the waits of ``--reregister``."""
+    monkeypatch.setattr("kafkaproto.client.decommission.SILENCE_S", 0.02)
+    monkeypatch.setattr("kafkaproto.client.decommission.READ_BACK_S", 0)
+    monkeypatch.setattr("kafkaproto.client.observer._WAIT_MS", 0)

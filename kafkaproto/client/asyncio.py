@@ -9,12 +9,12 @@ Written by ``make generate`` from the client for trio, `kafkaproto.client.AdminC
 from __future__ import annotations
 
 import uuid
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kafkaproto.client.configs import ConfigChange, ConfigEntry, Resource
 from kafkaproto.client.errors import AdminError
 from kafkaproto.client.features import FeatureUpdate
-from kafkaproto.client.quorum import QuorumInfo, RaftEndpoint
+from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint
 from kafkaproto.client.quotas import ClientQuota
 from kafkaproto.client.router import R
 from kafkaproto.client.thread_bridge import Asyncio
@@ -52,6 +52,10 @@ class AdminClient(Asyncio):
         """The node's supported APIs and features. Not retried."""
         return await self._do(self._admin.api_versions, node)
 
+    async def find_active_controller(self) -> Node:
+        """The active controller, with the address at which this client reaches it. Needs bootstrap controllers."""
+        return await self._do(self._admin.find_active_controller)
+
     async def unregister_broker(self, broker_id: int) -> None:
         """Delete a broker's registration. The error can be BROKER_ID_NOT_REGISTERED."""
         return await self._do(self._admin.unregister_broker, broker_id)
@@ -65,21 +69,36 @@ class AdminClient(Asyncio):
         return await self._do(self._admin.unregister_controller, controller_id)
 
     async def decommission_controller(
-        self, controller_id: int, *, reregister: bool = False, dry_run: bool = False
+        self,
+        controller_id: int,
+        *,
+        reregister: bool = False,
+        dry_run: bool = False,
+        assume_stopped: bool = False,
+        on_progress: Callable[[str], object] | None = None,
+        on_warning: Callable[[str], object] | None = None,
     ) -> Decommission | None:
         """Exclude a controller from all feature decisions (KAFKA-20295), with API key 94.
 
         The registration is deleted, or marked and still listed. The errors are INVALID_REQUEST for the active
-        controller and for voters, CONTROLLER_ID_NOT_REGISTERED, and UNSUPPORTED_VERSION below metadata.version 3.7-IV0
-        (4.4-IV2 on stock 4.4). Raises ``UnsupportedByServerError`` if the cluster does not have the API.
+        controller and, on the fork, for static voters, CONTROLLER_ID_NOT_REGISTERED, and UNSUPPORTED_VERSION below
+        metadata.version 3.7-IV0 (4.4-IV2 on stock 4.4). Raises ``UnsupportedByServerError`` if the cluster does not
+        have the API. ``on_warning`` is called before the request if the target is a voter or is fetching.
 
         With ``reregister``, a cluster that cannot serve key 94 gets a registration with ranges that the node never had,
         which Apache Kafka does not endorse. The client first checks that the controller is stopped and no voter
         (``GuardError``), and returns what it checked and wrote; ``dry_run`` writes nothing. This takes about 15 s, and
-        needs bootstrap controllers and ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster.
+        needs bootstrap controllers and ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster. ``on_progress`` gets
+        a line for each check. ``assume_stopped`` overrides doubt, but never evidence that the controller is running.
         """
         return await self._do(
-            self._admin.decommission_controller, controller_id, reregister=reregister, dry_run=dry_run
+            self._admin.decommission_controller,
+            controller_id,
+            reregister=reregister,
+            dry_run=dry_run,
+            assume_stopped=assume_stopped,
+            on_progress=on_progress,
+            on_warning=on_warning,
         )
 
     async def describe_scram_credentials(self, user: str | None = None) -> Mapping[str, Mapping[str, int]]:

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection
+from dataclasses import replace
 from typing import Any
 
 import trio
 
+from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS
 from kafkaproto.client.errors import (
     AdminError,
     ClientError,
@@ -15,8 +17,9 @@ from kafkaproto.client.errors import (
     OutcomeUnknownError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.router import BROKERS, CONTROLLERS, RequestRouter, find_written_api, is_retriable
+from kafkaproto.client.router import RequestRouter, is_retriable
 from kafkaproto.client.views import ClusterDescription, Decommission, Node, NodeApiVersions
+from kafkaproto.client.write_journal import find_written_api
 from kafkaproto.messages import (
     DescribeClusterRequest,
     UnregisterBrokerRequest,
@@ -55,7 +58,21 @@ class ClusterAdmin(RequestRouter):
     async def api_versions(self, node: Node) -> NodeApiVersions:
         """The node's supported APIs and features. Not retried."""
         deadline = trio.current_time() + self._config.default_api_timeout_ms / 1000
-        return (await self._connected(node.address, deadline)).versions
+        if self.known_cluster_id is None and node not in self._discovery.book.nodes:
+            # The caller chose this address, and there is no id to compare with.
+            return (await self._discovery.pool.connect(node.address, deadline)).versions
+        return (await self._connect_to_node(node, deadline)).versions
+
+    async def find_active_controller(self) -> Node:
+        """The active controller, with the address at which this client reaches it. Needs bootstrap controllers."""
+        if self._endpoint_type == BROKERS:
+            raise ConfigError("find_active_controller", "requires bootstrap controllers")
+
+        async def attempt(deadline: float) -> Node:
+            connection = await self._for_writing(deadline)
+            return Node(self._discovery.book.leader_id, *connection.address)
+
+        return await self._call(attempt)
 
     async def unregister_broker(self, broker_id: int) -> None:
         """Delete a broker's registration. The error can be BROKER_ID_NOT_REGISTERED."""
@@ -80,49 +97,92 @@ class ClusterAdmin(RequestRouter):
         The errors are CONTROLLER_ID_NOT_REGISTERED, INVALID_REQUEST for the active controller, and UNSUPPORTED_VERSION
         below metadata.version 4.4-IV2. Raises ``UnsupportedByServerError`` if the cluster does not have the request.
         """
+        await self._unregister_controller(controller_id, on_warning=None)
 
+    async def _unregister_controller(self, controller_id: int, on_warning: Callable[[str], object] | None) -> None:
         async def observe(deadline: float) -> Verifier | None:
+            if on_warning is not None:
+                await self._warn_if_in_use(controller_id, on_warning, deadline)
             if self._endpoint_type == BROKERS:
                 raise ClientError("brokers don't list controllers")
-            listed = any(node.id == controller_id for node in self._nodes)
+            listed = any(node.id == controller_id for node in self._discovery.book.nodes)
             return (lambda: self._is_unlisted(controller_id)) if listed else None
 
         # Finding the active controller again refreshes the list of registered ones.
-        self._active = None
+        self._leader.forget()
+        self._discovery.retired_ids.add(controller_id)
         request = UnregisterControllerRequest(controller_id=controller_id)
         await self._change(request, UnregisterControllerResponse, ErrorCode.CONTROLLER_ID_NOT_REGISTERED, observe)
 
+    async def _warn_if_in_use(self, controller_id: int, warn: Callable[[str], object], deadline: float) -> None:
+        """The fork marks dynamic voters and running observers, and stock 4.4 unregisters them. Never raises."""
+        try:
+            quorum = await self._read_quorum(deadline)
+        except UnsupportedByServerError:
+            # A cluster without DescribeQuorum has no quorum to endanger.
+            return
+        except ClientError as error:
+            warn(f"cannot check whether controller {controller_id} is a voter or is running: {error}")
+            return
+        findings = []
+        if any(voter.replica_id == controller_id for voter in quorum.voters):
+            findings.append("is a voter")
+        if quorum.is_fetching(controller_id):
+            findings.append("is fetching the metadata log")
+        # Every release rejects the active controller.
+        if findings and controller_id != quorum.leader_id:
+            warn(
+                f"node {controller_id} {' and '.join(findings)}. Once it is decommissioned, finalizing a level that it "
+                "does not support can stop it. Restarting it before that undoes the mark."
+            )
+
     async def decommission_controller(
-        self, controller_id: int, *, reregister: bool = False, dry_run: bool = False
+        self,
+        controller_id: int,
+        *,
+        reregister: bool = False,
+        dry_run: bool = False,
+        assume_stopped: bool = False,
+        on_progress: Callable[[str], object] | None = None,
+        on_warning: Callable[[str], object] | None = None,
     ) -> Decommission | None:
         """Exclude a controller from all feature decisions (KAFKA-20295), with API key 94.
 
         The registration is deleted, or marked and still listed. The errors are INVALID_REQUEST for the active
-        controller and for voters, CONTROLLER_ID_NOT_REGISTERED, and UNSUPPORTED_VERSION below metadata.version 3.7-IV0
-        (4.4-IV2 on stock 4.4). Raises ``UnsupportedByServerError`` if the cluster does not have the API.
+        controller and, on the fork, for static voters, CONTROLLER_ID_NOT_REGISTERED, and UNSUPPORTED_VERSION below
+        metadata.version 3.7-IV0 (4.4-IV2 on stock 4.4). Raises ``UnsupportedByServerError`` if the cluster does not
+        have the API. ``on_warning`` is called before the request if the target is a voter or is fetching.
 
         With ``reregister``, a cluster that cannot serve key 94 gets a registration with ranges that the node never had,
         which Apache Kafka does not endorse. The client first checks that the controller is stopped and no voter
         (``GuardError``), and returns what it checked and wrote; ``dry_run`` writes nothing. This takes about 15 s, and
-        needs bootstrap controllers and ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster.
+        needs bootstrap controllers and ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster. ``on_progress`` gets
+        a line for each check. ``assume_stopped`` overrides doubt, but never evidence that the controller is running.
         """
         if not reregister:
             if dry_run:
                 raise ConfigError("dry_run", "requires reregister")
-            await self.unregister_controller(controller_id)
+            if assume_stopped:
+                raise ConfigError("assume_stopped", "requires reregister")
+            await self._unregister_controller(controller_id, on_warning)
             return None
         if self._endpoint_type == BROKERS:
             raise ConfigError("reregister", "requires bootstrap controllers: brokers can't check the guards")
         from kafkaproto.client.decommission import Decommissioner
 
         async with Decommissioner(**self._arguments()) as decommissioner:
-            return await decommissioner.run(controller_id, dry_run=dry_run)
+            return await decommissioner.run(
+                controller_id, dry_run=dry_run, assume_stopped=assume_stopped, on_progress=on_progress
+            )
 
     def _arguments(self) -> dict[str, Any]:
-        """The arguments for another client of the same controllers."""
+        """The arguments for another client of the same cluster."""
+        addresses = list(self._bootstrap)
+        if self._leader.address is not None:
+            addresses.append(self._leader.address)
         return {
-            "bootstrap_controllers": [str(address) for address in (*self._bootstrap, self._active) if address],
-            "config": self._config,
+            "bootstrap_controllers": [str(address) for address in addresses],
+            "config": replace(self._config, expect_cluster_id=self._discovery.identity.cluster_id),
             "connect": self._connect,
             "schema_set": self._set,
             "on_retry": self._on_retry,
@@ -195,10 +255,8 @@ class ClusterAdmin(RequestRouter):
 
     async def _observe_log(self, broker_id: int, deadline: float) -> Verifier:
         """Controllers don't list brokers, so note the end of the log and later look for the record after it."""
-        from kafkaproto.client.quorum import read_quorum
-
         connection = await self._for_writing(deadline)
-        quorum = await read_quorum(connection, deadline)
+        quorum = await self._read_quorum(deadline)
         if quorum.high_watermark < 0:
             raise NotReadyError(connection.address, "the new leader has no high watermark yet")
 

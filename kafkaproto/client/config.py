@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from kafkaproto.client.errors import ConfigError
+from kafkaproto.constants import SecurityProtocol
+from kafkaproto.protocol.addresses import AddressMap, AddressMappings
 
 if TYPE_CHECKING:
     import ssl
@@ -29,7 +31,7 @@ _NUMBERS: Mapping[str, str] = {
 # ignored.
 _WITHOUT_EFFECT = frozenset(
     {
-        "auto.include.jmx.reporter", "bootstrap.controllers", "bootstrap.servers", "client.dns.lookup",
+        "auto.include.jmx.reporter", "bootstrap.controllers", "bootstrap.servers",
         "connections.max.idle.ms", "enable.metrics.push", "metadata.max.age.ms",
         "metadata.recovery.rebootstrap.trigger.ms", "metadata.recovery.strategy", "metric.reporters",
         "metrics.num.samples", "metrics.recording.level", "metrics.sample.window.ms", "receive.buffer.bytes",
@@ -37,7 +39,8 @@ _WITHOUT_EFFECT = frozenset(
         "socket.connection.setup.timeout.max.ms",
     }
 )  # fmt: skip
-_ONLY_CLIENTS = ("client.id", "sasl.mechanism", "sasl.oauthbearer.header.urlencode", "security.protocol")
+_DNS_LOOKUP = "client.dns.lookup"
+_ONLY_CLIENTS = ("client.id", _DNS_LOOKUP, "sasl.mechanism", "sasl.oauthbearer.header.urlencode", "security.protocol")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,6 +61,15 @@ class ClientConfig:
     """The maximum number of retries within ``default_api_timeout_ms``."""
     max_frame_bytes: int = 104_857_600
     """The maximum response size, without the length prefix."""
+    connect_to: AddressMappings = ()
+    """Where to dial advertised addresses: ``{"kafka-0:9090": "127.0.0.1:19090"}``, or ``ADVERTISED=LOCAL`` entries.
+
+    TLS still verifies the advertised name. The value is stored as a tuple of entries.
+    """
+    expect_cluster_id: str | None = None
+    """The id that every node must have. By default, it is that of the first bootstrap node that responds."""
+    resolve_canonical_names: bool = False
+    """Whether a bootstrap node's certificate may have the host's canonical name instead (``client.dns.lookup``)."""
     tls: ssl.SSLContext | None = None
     """Connections use TLS with this context. Without one they are plaintext."""
     login: SaslCredentials | None = None
@@ -66,6 +78,11 @@ class ClientConfig:
     """Names in the properties that Kafka's admin client does not have. They have no effect."""
 
     def __post_init__(self) -> None:
+        try:
+            # A tuple keeps the config immutable and hashable.
+            object.__setattr__(self, "connect_to", AddressMap.parse(self.connect_to).format_entries())
+        except ValueError as error:
+            raise ConfigError("connect_to", str(error)) from None
         for field in fields(self):
             value = getattr(self, field.name)
             if isinstance(value, int) and value < 0:
@@ -75,6 +92,13 @@ class ClientConfig:
                 "default.api.timeout.ms",
                 f"{self.default_api_timeout_ms} is below request.timeout.ms, which is {self.request_timeout_ms}",
             )
+
+    @property
+    def security_protocol(self) -> SecurityProtocol:
+        """The protocol that ``tls`` and ``login`` amount to."""
+        if self.login is None:
+            return SecurityProtocol.PLAINTEXT if self.tls is None else SecurityProtocol.SSL
+        return SecurityProtocol.SASL_PLAINTEXT if self.tls is None else SecurityProtocol.SASL_SSL
 
     @classmethod
     def from_properties(cls, properties: Mapping[str, str], file: str = "") -> ClientConfig:
@@ -87,14 +111,24 @@ class ClientConfig:
 
         values = ResolvedProperties(properties)
         try:
-            numbers = {field: _number(name, values[name]) for name, field in _NUMBERS.items() if name in values}
+            numbers: dict[str, Any] = {
+                field: _number(name, values[name]) for name, field in _NUMBERS.items() if name in values
+            }
             if "default_api_timeout_ms" not in numbers and "request_timeout_ms" in numbers:
                 # As in Kafka, a longer request timeout extends the default API timeout.
                 numbers["default_api_timeout_ms"] = max(cls().default_api_timeout_ms, numbers["request_timeout_ms"])
             client_id = values.get("client.id", "").strip() or cls().client_id
             tls, login = _security(values)
             unknown = tuple(name for name in values if not _is_known(name))
-            return cls(client_id=client_id, tls=tls, login=login, unknown_settings=unknown, **numbers)
+            canonical = values.get(_DNS_LOOKUP, "").strip() == "resolve_canonical_bootstrap_servers_only"
+            return cls(
+                client_id=client_id,
+                resolve_canonical_names=canonical,
+                tls=tls,
+                login=login,
+                unknown_settings=unknown,
+                **numbers,
+            )
         except InvalidValue as error:
             name, reason = error.config, error.rule
         except ConfigError as error:

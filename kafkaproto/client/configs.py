@@ -17,9 +17,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, fields
 
 from kafkaproto.client.cluster import ClusterAdmin
-from kafkaproto.client.connection import Connection
+from kafkaproto.client.cluster_description import BROKERS
+from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ProtocolError, UnsupportedByServerError
-from kafkaproto.client.router import BROKERS, check
 from kafkaproto.constants import ConfigOperation, ConfigResourceType, ConfigSource
 from kafkaproto.messages import (
     DescribeConfigsRequest,
@@ -235,7 +235,7 @@ class ConfigsAdmin(ClusterAdmin):
         async def attempt(deadline: float) -> Sequence[str]:
             found: set[str] = set()
             for node in (await self._describe(deadline)).nodes:
-                connection = await self._connected(node.address, deadline)
+                connection = await self._connect_to_node(node, deadline)
                 response = await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
                 check(name, response.error_code, None, connection)
                 found |= {group.group_id for group in response.groups}

@@ -25,6 +25,7 @@ from kafkaproto.client.errors import (
 )
 from kafkaproto.client.tls import raise_refusal
 from kafkaproto.client.views import NodeApiVersions
+from kafkaproto.client.write_journal import note_sending
 from kafkaproto.errors import DecodeError
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.base import Message
@@ -197,6 +198,7 @@ class Connection:
         frame = self._set.encode_request(
             message, version, correlation_id=correlation_id, client_id=self._config.client_id
         )
+        note_sending(message)
         try:
             with trio.fail_at(min(deadline, trio.current_time() + self._config.request_timeout_ms / 1000)):
                 got = await self._send_and_receive(frame, name)
@@ -255,6 +257,12 @@ class Connection:
             raise ProtocolError(self.address, f"{name} version {version}: {error}") from error
         # Bytes left over are ignored, as Kafka's clients do.
         return response.body
+
+
+def check(api: str, code: int, message: str | None, connection: Connection) -> None:
+    """Raise ``AdminError`` if the response of that API has an error code."""
+    if code:
+        raise AdminError(api, code, message, connection.address)
 
 
 def _first_error(frame: bytes) -> int:

@@ -12,14 +12,19 @@ class ClientError(KafkaProtoError):
 
     outcome_unknown = False
     """Whether the call may have made its change: a response was lost, or the leader resigned or timed out."""
+    note = ""
+    """Whose address failed, and how to reach that node."""
 
     def _describe(self) -> str:
         return super().__str__()
 
     def __str__(self) -> str:
-        if not self.outcome_unknown:
-            return self._describe()
-        return f"{self._describe().rstrip('. ')}; the outcome is unknown: check whether the change was made"
+        text = self._describe()
+        if self.note:
+            text = f"{text.rstrip('. ')}; {self.note}"
+        if self.outcome_unknown:
+            text = f"{text.rstrip('. ')}; the outcome is unknown: check whether the change was made"
+        return text
 
 
 class OutcomeUnknownError(ClientError):
@@ -72,6 +77,28 @@ class ConnectionLostError(NodeUnreachableError):
 
     def _describe(self) -> str:
         return f"no response to {self.api} from {self.address}: {self.reason}"
+
+
+class WrongNodeError(NodeUnreachableError):
+    """``address`` leads to another node of the cluster than the one that is needed."""
+
+    def __init__(self, address: Address) -> None:
+        super().__init__(address, "it leads to another node")
+        self.args = (address,)
+
+    def _describe(self) -> str:
+        return f"{self.address} leads to another node of the cluster"
+
+
+class ClusterIdError(ClientError):
+    """``address`` belongs to another cluster, or its cluster id can't be verified. Nothing was changed there."""
+
+    def __init__(self, address: Address, reason: str) -> None:
+        self.address, self.reason = address, reason
+        super().__init__(address, reason)
+
+    def _describe(self) -> str:
+        return f"{self.address} {self.reason}"
 
 
 class AuthenticationError(ClientError):

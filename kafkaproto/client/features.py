@@ -12,9 +12,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from kafkaproto.client.cluster import ClusterAdmin
+from kafkaproto.client.connection import check
 from kafkaproto.client.errors import AdminError, UnsupportedByServerError
-from kafkaproto.client.quorum import read_quorum
-from kafkaproto.client.router import check
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.constants import UpgradeType
 from kafkaproto.messages import UpdateFeaturesRequest, UpdateFeaturesResponse
@@ -55,7 +54,7 @@ class FeaturesAdmin(ClusterAdmin):
         """Whether kraft.version 1 is in effect. Kafka 3.9 and 4.0 accept that level and stay static."""
 
         async def attempt(deadline: float) -> bool:
-            quorum = await read_quorum(await self._for_writing(deadline), deadline)
+            quorum = await self._read_quorum(deadline)
             return any(voter.directory_id.int for voter in quorum.voters)
 
         return await self._call(attempt)

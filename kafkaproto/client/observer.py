@@ -8,39 +8,31 @@ The requests carry no replica id, so the quorum doesn't list this observer. All 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, TypeVar
 
-from kafkaproto.client.connection import Connection
-from kafkaproto.client.errors import AdminError, ClientError, NotReadyError, ProtocolError, UnsupportedByServerError
-from kafkaproto.client.quorum import QuorumAdmin, QuorumInfo
-from kafkaproto.client.router import CONTROLLERS, check
-from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
+from kafkaproto.client.connection import Connection, check
+from kafkaproto.client.discovery import Discovery
+from kafkaproto.client.errors import ClientError, NotReadyError, ProtocolError
+from kafkaproto.client.quorum import QuorumAdmin
+from kafkaproto.client.raft_fetch import check_log_permission, get_partition, send_fetch
+from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.messages import (
-    DescribeClusterRequest,
-    DescribeClusterResponse,
-    FetchRequest,
-    FetchResponse,
     FetchSnapshotRequest,
     FetchSnapshotResponse,
 )
-from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
-from kafkaproto.messages.fetch_response import PartitionData
 from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, TopicSnapshot
 from kafkaproto.messages.fetch_snapshot_request import SnapshotId as WantedSnapshot
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.snapshot import SnapshotId
+
+T = TypeVar("T")
 
 FETCH_BYTES = 8 * 1024 * 1024
 """The maximum response size. A larger batch is still returned whole."""
 _WAIT_MS = 500
 """How long the leader waits if it has nothing new."""
-
-_NOT_YET = 0
-"""An epoch before the first one. A node rejects it and returns the current epoch."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,35 +62,33 @@ class SnapshotGoneError(ClientError):
 class MetadataObserver(QuorumAdmin):
     """An admin client that reads the log of controllers. Its other calls go to the leader too."""
 
+    _FINDS_LEADER_BY_FETCH = True
+
     def __init__(self, bootstrap_controllers: str | Iterable[str], **options: Any) -> None:
         super().__init__(bootstrap_controllers=bootstrap_controllers, **options)
-        self.leader_id = -1
-        """The last known leader."""
-        self._epoch = _NOT_YET
-        self._addresses: dict[int, Address] = {}
 
-    async def describe_metadata_quorum(self) -> QuorumInfo:
-        quorum = await super().describe_metadata_quorum()
-        if len(quorum.listeners()) == 1:
-            # With several listeners, only Fetch shows which one this client uses.
-            endpoints = {voter_id: listeners[0] for voter_id, listeners in quorum.endpoints.items() if listeners}
-            self._learn_addresses(
-                {voter_id: Address(listeners.host, listeners.port) for voter_id, listeners in endpoints.items()}
-            )
-        return quorum
+    @property
+    def discovery(self) -> Discovery:
+        """For connections to the cluster's other nodes."""
+        return self._discovery
 
-    async def cluster_id(self) -> str | None:
-        """``None`` below metadata.version 3.7-IV0, where controllers don't return it."""
+    @property
+    def leader_id(self) -> int:
+        """The last known leader, or -1."""
+        return self._discovery.book.leader_id
 
-        async def attempt(deadline: float) -> str | None:
-            connection = await self._for_writing(deadline)
-            if connection.version_of(DescribeClusterRequest) == 0:
-                return None
-            request = DescribeClusterRequest(endpoint_type=CONTROLLERS)
-            response = await connection.request(request, DescribeClusterResponse, deadline)
-            return None if response.error_code else response.cluster_id
+    async def ask_leader(self, ask: Callable[[Connection, float], Awaitable[T]]) -> T:
+        """Call ``ask`` with a connection to the leader and the deadline, and retry like any other call."""
+
+        async def attempt(deadline: float) -> T:
+            return await ask(await self._for_writing(deadline), deadline)
 
         return await self._call(attempt)
+
+    async def cluster_id(self) -> str | None:
+        """The cluster's id. ``None`` below metadata.version 3.7-IV0 or without ALTER, unless it is known otherwise."""
+        await self.ask_leader(self._discovery.learn_from)
+        return self._discovery.identity.cluster_id
 
     async def fetch(self, offset: int, last_epoch: int) -> Fetched:
         """What follows in the log after ``offset``, where the last batch before it was written in ``last_epoch``.
@@ -108,7 +98,16 @@ class MetadataObserver(QuorumAdmin):
 
         async def attempt(deadline: float) -> Fetched:
             connection = await self._for_writing(deadline)
-            found = await self._fetch(connection, offset, last_epoch, deadline)
+            response = await send_fetch(
+                connection,
+                deadline,
+                epoch=self._leader.epoch,
+                offset=offset,
+                last_epoch=last_epoch,
+                max_wait_ms=_WAIT_MS,
+                max_bytes=FETCH_BYTES,
+            )
+            found = get_partition(response, connection)
             check("Fetch", found.error_code, None, connection)
             if found.diverging_epoch.epoch >= 0:
                 raise ProtocolError(connection.address, f"its log diverges before offset {offset}")
@@ -128,7 +127,7 @@ class MetadataObserver(QuorumAdmin):
         async def attempt(deadline: float) -> tuple[bytes, int]:
             connection = await self._for_writing(deadline)
             wanted = PartitionSnapshot(
-                current_leader_epoch=self._epoch,
+                current_leader_epoch=self._leader.epoch,
                 snapshot_id=WantedSnapshot(end_offset=snapshot.end_offset, epoch=snapshot.epoch),
                 position=position,
             )
@@ -136,7 +135,7 @@ class MetadataObserver(QuorumAdmin):
                 max_bytes=FETCH_BYTES, topics=[TopicSnapshot(name=METADATA_TOPIC, partitions=[wanted])]
             )
             response = await connection.request(request, FetchSnapshotResponse, deadline)
-            _check_permission("FetchSnapshot", response.error_code, connection)
+            check_log_permission("FetchSnapshot", response.error_code, connection)
             found = [partition for topic in response.topics for partition in topic.partitions]
             # Real controllers return UNKNOWN_SERVER_ERROR for every cause.
             if response.error_code or not found or found[0].error_code or not found[0].unaligned_records:
@@ -144,49 +143,3 @@ class MetadataObserver(QuorumAdmin):
             return found[0].unaligned_records, found[0].size
 
         return await self._call(attempt)
-
-    async def _find_active(self, deadline: float) -> Address:
-        connection = await self._any(deadline)
-        if ApiKey.METADATA in connection.versions.apis:
-            reason = "it is a broker, not a controller; give it as a bootstrap server"
-            raise UnsupportedByServerError(connection.address, "Fetch of the metadata log", reason)
-        await self._learn_leader(connection, deadline)
-        # Controllers before 3.9 don't return the leader's address. If this one doesn't lead, the next one is asked.
-        return self._addresses.get(self.leader_id, connection.address)
-
-    async def _learn_leader(self, connection: Connection, deadline: float) -> None:
-        self._epoch = _NOT_YET
-        found = await self._fetch(connection, 0, 0, deadline)
-        if found.current_leader.leader_id < 0:
-            raise NotReadyError(connection.address, "no controller leads")
-        self.leader_id, self._epoch = found.current_leader.leader_id, found.current_leader.leader_epoch
-
-    async def _fetch(self, connection: Connection, offset: int, last_epoch: int, deadline: float) -> PartitionData:
-        wanted = FetchPartition(current_leader_epoch=self._epoch, fetch_offset=offset, last_fetched_epoch=last_epoch)
-        request = FetchRequest(
-            max_wait_ms=_WAIT_MS,
-            max_bytes=FETCH_BYTES,
-            topics=[FetchTopic(topic=METADATA_TOPIC, topic_id=METADATA_TOPIC_ID, partitions=[wanted])],
-        )
-        response = await connection.request(request, FetchResponse, deadline)
-        _check_permission("Fetch", response.error_code, connection)
-        check("Fetch", response.error_code, None, connection)
-        self._learn_addresses(
-            {endpoint.node_id: Address(endpoint.host, endpoint.port) for endpoint in response.node_endpoints}
-        )
-        found = [partition for topic in response.responses for partition in topic.partitions]
-        if len(found) != 1:
-            raise ProtocolError(connection.address, f"Fetch has {len(found)} partitions instead of 1")
-        return found[0]
-
-    def _learn_addresses(self, addresses: Mapping[int, Address]) -> None:
-        """Keep them as fallbacks for the bootstrap addresses."""
-        self._addresses |= addresses
-        self._order += [address for address in addresses.values() if address not in self._order]
-
-
-def _check_permission(api: str, code: int, connection: Connection) -> None:
-    """Raise an ``AdminError`` that names the missing permission, which the response does not."""
-    if code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
-        reason = "reading the metadata log needs the permission CLUSTER_ACTION on the cluster"
-        raise AdminError(api, code, reason, connection.address)

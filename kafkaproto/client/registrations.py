@@ -6,14 +6,12 @@ the number of topics.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import cast
 
-from kafkaproto.client.cluster import ClusterAdmin
+from kafkaproto.client.committed_batches import read_committed
 from kafkaproto.client.errors import ClientError
-from kafkaproto.client.observer import MetadataObserver, SnapshotGoneError
+from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.errors import DecodeError
 from kafkaproto.messages import (
     BrokerRegistrationChangeRecord,
@@ -26,10 +24,10 @@ from kafkaproto.messages import (
     UnregisterControllerRecord,
 )
 from kafkaproto.messages.base import Message
-from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.prefixes import METADATA_FRAME_VERSION, decode_metadata_record
-from kafkaproto.records import BatchCutShortError, RecordBatch, iter_batches
+from kafkaproto.records import RecordBatch
 from kafkaproto.records.snapshot import SnapshotId
+from kafkaproto.sets import SchemaSet
 
 _RECORDS: tuple[type[Message], ...] = (
     BrokerRegistrationChangeRecord, FeatureLevelRecord, FenceBrokerRecord, RegisterBrokerRecord,
@@ -37,7 +35,6 @@ _RECORDS: tuple[type[Message], ...] = (
 )  # fmt: skip
 _PREFIXES = tuple(bytes([METADATA_FRAME_VERSION, cast("int", record.schema().api_key)]) for record in _RECORDS)
 _BROKER_PREFIX = _PREFIXES[_RECORDS.index(RegisterBrokerRecord)]
-_MAX_STALLS = 20
 
 
 @dataclass(slots=True)
@@ -71,62 +68,48 @@ class Registrations:
 
 
 class RegistrationReader(MetadataObserver):
-    """Follows the registrations in the leader's log. Needs ALTER and CLUSTER_ACTION on the cluster."""
+    """Follows the registrations in the leader's log. Needs CLUSTER_ACTION on the cluster."""
 
     async def catch_up(self, state: Registrations) -> Registrations:
         """Advance ``state`` to the high watermark. Returns a new object if a snapshot had to be loaded."""
-        stalls = 0
-        while stalls < _MAX_STALLS:
-            start = state.end_offset
-            fetched = await self.fetch(start, state.epoch)
-            try:
-                if fetched.snapshot is not None:
-                    stalls += 1
-                    with suppress(SnapshotGoneError):
-                        state = await self._load_snapshot(fetched.snapshot)
-                    continue
-                for batch in _complete_batches(fetched.records):
-                    if batch.last_offset < fetched.high_watermark:
-                        self._replay(batch, state)
-                        state.end_offset, state.epoch = batch.last_offset + 1, batch.leader_epoch
-            except DecodeError as error:
-                raise ClientError(f"invalid metadata log after offset {state.end_offset}: {error}") from error
-            if state.end_offset >= fetched.high_watermark:
-                return state
-            stalls += state.end_offset == start
-        raise ClientError(f"reading the metadata log makes no progress at offset {state.end_offset}")
+        consumer = _RegistrationConsumer(state, self._set)
+        try:
+            await read_committed(self, consumer, state.end_offset, state.epoch)
+        except DecodeError as error:
+            raise ClientError(f"invalid metadata log after offset {consumer.state.end_offset}: {error}") from error
+        return consumer.state
 
-    async def _load_snapshot(self, snapshot: SnapshotId) -> Registrations:
-        state = Registrations(snapshot.end_offset, snapshot.epoch)
-        position, size, pending = 0, 1, b""
-        while position < size:
-            chunk, size = await self.fetch_snapshot(snapshot, position)
-            position += len(chunk)
-            pending += chunk
-            consumed = 0
-            for batch in _complete_batches(pending) if position < size else iter_batches(pending):
-                self._replay(batch, state)
-                consumed += batch.size
-            pending = pending[consumed:]
-        return state
 
-    def _replay(self, batch: RecordBatch, state: Registrations) -> None:
-        for record in () if batch.is_control else batch:
+@dataclass(slots=True)
+class _RegistrationConsumer:
+    state: Registrations
+    schema_set: SchemaSet
+
+    def reset(self) -> None:
+        self.state = Registrations()
+
+    def begin_snapshot(self, snapshot: SnapshotId) -> None:
+        self.state.end_offset, self.state.epoch = snapshot
+
+    def apply_snapshot_batch(self, batch: RecordBatch, position: int, snapshot_size: int) -> None:
+        self._replay(batch)
+
+    def end_snapshot(self) -> None:
+        """The state already has the snapshot's end offset."""
+
+    def apply_batch(self, batch: RecordBatch, high_watermark: int) -> None:
+        self._replay(batch)
+        self.state.end_offset = batch.last_offset + 1
+        self.state.epoch = batch.leader_epoch
+
+    def _replay(self, batch: RecordBatch) -> None:
+        if batch.is_control:
+            return
+        for record in batch:
             if record.value and record.value.startswith(_PREFIXES):
                 try:
-                    state.apply(decode_metadata_record(self._set, record.value).message)
+                    self.state.apply(decode_metadata_record(self.schema_set, record.value).message)
                 except DecodeError:
                     # Forks extend broker registrations. Overlooking a broker only makes the guards stricter.
                     if not record.value.startswith(_BROKER_PREFIX):
                         raise
-
-    async def _find_active(self, deadline: float) -> Address:
-        # Unlike Fetch, DescribeCluster returns the leader's address before Kafka 3.9 too.
-        address = await ClusterAdmin._find_active(self, deadline)  # noqa: SLF001
-        await self._learn_leader(await self._connected(address, deadline), deadline)
-        return address
-
-
-def _complete_batches(data: bytes) -> Iterator[RecordBatch]:
-    with suppress(BatchCutShortError):
-        yield from iter_batches(data)

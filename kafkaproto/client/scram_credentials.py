@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from functools import partial
 
 from kafkaproto.client.cluster import ClusterAdmin, Verifier
+from kafkaproto.client.connection import check
 from kafkaproto.client.errors import ConfigError
-from kafkaproto.client.router import check
 from kafkaproto.messages import (
     AlterUserScramCredentialsRequest,
     AlterUserScramCredentialsResponse,

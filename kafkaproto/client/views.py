@@ -84,3 +84,6 @@ class Decommission:
     checks: tuple[str, ...]
     api: str | None
     record: RegisterControllerRecord | None
+    not_checked: tuple[str, ...] = ()
+    """What could not be checked, or was overridden by ``assume_stopped``."""
+    cluster_id: str | None = None

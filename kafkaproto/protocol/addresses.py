@@ -1,9 +1,9 @@
-"""Reads addresses as ``HOST:PORT``, and lists of them as in Kafka's ``bootstrap.servers``."""
+"""Reads addresses as ``HOST:PORT``, lists of them, voter lists, and mappings between addresses."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 PORT_MAX = 65_535
@@ -20,6 +20,11 @@ class Address(NamedTuple):
 
     def __str__(self) -> str:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+    @property
+    def is_wildcard(self) -> bool:
+        """Whether the host stands for every address of a machine: empty, ``0.0.0.0`` or ``::`` in any spelling."""
+        return not self.host.strip("0.:[]")
 
     @classmethod
     def parse(cls, text: str, *, remote: bool = False) -> Address:
@@ -65,3 +70,81 @@ def parse_addresses(addresses: str | Iterable[str]) -> tuple[Address, ...]:
     if not found:
         raise ValueError("no address given")
     return tuple(found)
+
+
+def parse_voter(entry: str) -> tuple[int, Address]:
+    """Read an entry of ``controller.quorum.voters``. Raises ``ValueError`` unless it is ``ID@HOST:PORT``."""
+    node_id, _, address = entry.strip().partition("@")
+    # Kafka also accepts an IPv6 address without brackets here, and any host with them.
+    host, colon, port = re.sub(_PREFIX, "", address).rpartition(":")
+    host = host.removeprefix("[").removesuffix("]")
+    if ":" in host:
+        host = f"[{host}]"
+    try:
+        return int(node_id), Address.parse(f"{host}{colon}{port}")
+    except ValueError:
+        raise ValueError(f"{entry!r} is not of the form ID@HOST:PORT") from None
+
+
+def parse_voter_list(text: str) -> dict[int, Address]:
+    """Read ``controller.quorum.voters``. Raises ``ValueError`` for an invalid entry."""
+    return dict(parse_voter(entry) for entry in text.split(",") if entry.strip())
+
+
+def parse_voter_id(entry: str) -> int:
+    """Read ``ID``, or the id in ``ID@HOST:PORT``. Raises ``ValueError``."""
+    if "@" not in entry:
+        return int(entry)
+    node_id, _ = parse_voter(entry)
+    return node_id
+
+
+AddressMappings = str | Iterable[str] | Mapping[str, str] | Mapping[Address, Address]
+"""``ADVERTISED=LOCAL`` entries, or a mapping from advertised to local addresses."""
+
+
+class AddressMap:
+    """Where to dial advertised addresses. Host names match regardless of case, and mappings are not chained."""
+
+    def __init__(self, local_addresses: Mapping[Address, Address]) -> None:
+        self._local = {_fold(advertised): local for advertised, local in local_addresses.items()}
+        self._pairs = tuple(local_addresses.items())
+
+    @classmethod
+    def parse(cls, mappings: AddressMappings) -> AddressMap:
+        """Raises ``ValueError`` for an invalid entry, and for an address that is mapped to two others."""
+        if isinstance(mappings, str):
+            mappings = [mappings]
+        elif isinstance(mappings, Mapping):
+            mappings = [f"{advertised}={local}" for advertised, local in mappings.items()]
+        local_addresses: dict[Address, Address] = {}
+        for entry in mappings:
+            if entry.count("=") != 1:
+                raise ValueError("expected ADVERTISED=LOCAL, both as HOST:PORT, once for each address")
+            advertised, local = (Address.parse(side.strip(), remote=True) for side in entry.split("="))
+            for earlier, earlier_local in local_addresses.items():
+                if _fold(earlier) == _fold(advertised) and earlier_local != local:
+                    raise ValueError(f"{advertised} is mapped to both {earlier_local} and {local}")
+            local_addresses[advertised] = local
+        return cls(local_addresses)
+
+    def __contains__(self, advertised: Address) -> bool:
+        return _fold(advertised) in self._local
+
+    def to_local(self, address: Address) -> Address:
+        """The address to dial."""
+        return self._local.get(_fold(address), address)
+
+    def to_advertised(self, address: Address) -> Address:
+        """The first advertised address that is mapped to this one, or else the address itself."""
+        for advertised, local in self._pairs:
+            if _fold(local) == _fold(address):
+                return advertised
+        return address
+
+    def format_entries(self) -> tuple[str, ...]:
+        return tuple(f"{advertised}={local}" for advertised, local in self._pairs)
+
+
+def _fold(address: Address) -> Address:
+    return Address(address.host.lower(), address.port)

@@ -1,10 +1,13 @@
 """``decommission-controller --reregister`` on real stock controllers."""
 
+import os
+import signal
 import subprocess
 import sys
 
 import trio
 
+from kafkaproto.client.blocking import AdminClient
 from kafkaproto.client.registrations import RegistrationReader, Registrations
 from kafkaproto.tools.kafka import kafka_features
 from mockcontroller.real_kafka.process import wait_until
@@ -30,7 +33,7 @@ async def read_registrations(node):
 def assert_rejected(node, target, reason):
     before = trio.run(read_registrations, node)
     done = reregister(node, target)
-    assert (done.returncode, done.stdout) == (1, "")
+    assert (done.returncode, "no longer counts" in done.stdout) == (1, False)
     assert reason in done.stderr
     assert trio.run(read_registrations, node) == before
 
@@ -53,10 +56,15 @@ def test_a_static_quorum_where_a_broker_has_the_stale_id(kafka_tools, any_releas
             assert run(kafka_features.main, *upgrade)[0] == 0
 
 
-def test_a_running_observer_and_a_leftover_static_voter(make_real_controller):
+def test_a_running_or_paused_observer_and_a_leftover_static_voter(make_real_controller):
     leader = make_real_controller(NEWEST, 1)
     observer = make_real_controller(NEWEST, 2, join=leader)
     assert_rejected(leader, 2, "is fetching")
+    os.kill(observer.pid, signal.SIGSTOP)
+    # The leader records a held fetch again when it completes.
+    with AdminClient(bootstrap_controllers=leader.bootstrap) as admin:
+        wait_until(lambda: admin.describe_metadata_quorum().find_fetch_age_ms(2) > 1000, "its last fetch has ended")
+    assert_rejected(leader, 2, "may be paused")
     first_registration = trio.run(read_registrations, leader)[1]
     observer.kill()
     leader.kill()

@@ -4,20 +4,16 @@ The short form injects faults only at writes and the first DescribeQuorum. KAFKA
 """
 
 import os
-import uuid
 from importlib import import_module
 
 import pytest
 
-from kafkaproto.client import decommission
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.messages import BrokerRegistrationRequest, BrokerRegistrationResponse
-from kafkaproto.messages.broker_registration_request import Feature, Listener
-from kafkaproto.protocol.releases import registered_features
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller import every_fault, running_cluster
 from mockcontroller.failure_points.points import DEFAULT_FAULTS
 from mockcontroller.failure_points.report import Outcome
+from tests.unit.client.broker_registration import register_broker
 from tests.unit.tools.in_process import run
 
 LONG = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
@@ -62,27 +58,7 @@ COMMANDS = [
 ]  # fmt: skip
 
 
-@pytest.fixture(autouse=True)
-def short_waits(monkeypatch):
-    monkeypatch.setattr(decommission, "SILENCE_S", 0.01)
-    monkeypatch.setattr(decommission, "READ_BACK_S", 0)
-    monkeypatch.setattr("kafkaproto.client.observer._WAIT_MS", 0)
-
-
-def register_broker(mock):
-    request = BrokerRegistrationRequest(
-        broker_id=7,
-        cluster_id=mock.cluster_id,
-        incarnation_id=uuid.UUID(int=777),
-        log_dirs=[uuid.UUID(int=778)],
-        listeners=[Listener(name="PLAINTEXT", host="127.0.0.1", port=1)],
-        features=[
-            Feature(name=name, min_supported_version=low, max_supported_version=high)
-            for name, (low, high) in registered_features("4.4").items()
-        ],
-    )
-    with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
-        admin.request(request, BrokerRegistrationResponse)
+pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
 
 def directory_id(mock, node_id):
@@ -95,7 +71,7 @@ def directory_id(mock, node_id):
 def run_commands(commands, mock, route, target, directory):
     settings = "retry.backoff.ms=5\n"
     if "cluster unregister " in commands:
-        register_broker(mock)
+        register_broker(mock, 7)
     if "add-controller" in commands:
         (directory / "meta.properties").write_text(f"directory.id={directory_id(mock, target)}")
         settings += f"node.id={target}\nprocess.roles=controller\nlog.dirs={directory}\n"

@@ -8,12 +8,15 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Mapping
+from dataclasses import replace
 
 import trio
 
 from kafkaproto.client import Address, AdminError, ClientConfig, Connection, UnsupportedByServerError
+from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.cluster import ClusterAdmin
-from kafkaproto.client.connect import Connector, open_connection, open_stream
+from kafkaproto.client.connect import Connector, open_stream
+from kafkaproto.client.discovery import Discovery
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL
@@ -74,7 +77,7 @@ class ActiveController:
         connect: Connector = open_stream,
         mocks_only: bool = False,
     ) -> None:
-        self.cluster_id = cluster_id
+        self.cluster_id = cluster_id or config.expect_cluster_id
         self._set = SchemaSet.bundled("static-configs")
         self._controllers = list(controllers)
         self._config = config
@@ -109,7 +112,8 @@ class ActiveController:
             # If no controller names the active one, the next address is tried.
             self._controllers.append(self._controllers.pop(0))
 
-    async def _find(self) -> Address:
+    async def _find(self) -> Address | None:
+        """The verified address of the active controller, or ``None`` if the controllers don't name it."""
         async with ClusterAdmin(
             bootstrap_controllers=[str(controller) for controller in self._controllers],
             config=self._config,
@@ -117,21 +121,30 @@ class ActiveController:
             on_retry=lambda error: self.note(str(error)),
         ) as admin:
             try:
-                cluster = await admin.describe_cluster()
+                active = await admin.find_active_controller()
             except AdminError as error:
                 if error.code not in _NO_DESCRIPTION or self.cluster_id is None:
                     raise
-                return self._controllers[0]
-        self.cluster_id = self.cluster_id or cluster.cluster_id
-        active = cluster.node(cluster.controller_id)
-        assert active is not None, "the client waits until there is one"
+                return None
+        # A heartbeat has no cluster id, so every later search must stay in this cluster.
+        self._config = replace(self._config, expect_cluster_id=admin.known_cluster_id)
+        self.cluster_id = self.cluster_id or admin.known_cluster_id
         return active.address
 
-    async def _open(self, address: Address) -> BrokerConnection:
+    async def _open(self, active: Address | None) -> BrokerConnection:
+        discovery = Discovery(self._controllers, CONTROLLER, self._config, self._connect)
+        address = active or discovery.book.bootstrap[0]
+
         def make(stream: trio.abc.Stream) -> BrokerConnection:
             return BrokerConnection(stream, address, self._config, self._set, self._max_versions)
 
-        connection = await open_connection(self._connect, address, self._config, make)
+        connection = await discovery.pool.open(address, make)
+        if active is None:
+            try:
+                await discovery.identity.verify(connection, float("inf"))
+            except BaseException:
+                await connection.aclose()
+                raise
         if self._mocks_only:
             # On every connection, since a real controller may take over the mock's quorum or its port.
             await require_mock(connection)

@@ -198,11 +198,10 @@ def _broker_id(properties: Mapping[str, str]) -> int:
 
 
 def _controllers(given: str | None, properties: Mapping[str, str]) -> tuple[Address, ...]:
-    voters = split_list(properties.get("controller.quorum.voters", ""))
     sources = {
         "--bootstrap-controller": given,
         "controller.quorum.bootstrap.servers": properties.get("controller.quorum.bootstrap.servers"),
-        "controller.quorum.voters": ",".join(voter.rpartition("@")[2] for voter in voters),
+        "controller.quorum.voters": properties.get("controller.quorum.voters"),
     }
     for name, text in sources.items():
         if text:

@@ -84,10 +84,10 @@ async def test_a_change_goes_to_the_active_controller(
 ) -> None:
     """D14: both calls send the same bytes, key 94 version 0."""
     follower = ScriptedNode(handlers={60: cluster(2, (1, A), (2, B))})
-    active = ScriptedNode(handlers={94: retired()})
+    active = ScriptedNode(handlers={60: cluster(2, (1, A), (2, B)), 94: retired()})
     async with client(Network(nursery, {A: follower, B: active}), A) as admin:
         await call(admin, 9990)  # type: ignore[misc]
-    assert (follower.keys(), active.keys()) == ([60], [94])
+    assert (follower.keys(), active.keys()) == ([60], [60, 94])
     assert active.received[-1].api_version == 0
     assert active.received[-1].body == UnregisterControllerRequest(controller_id=9990)
     assert active.frames[-1][-6:].hex() == "000000270600"
@@ -139,8 +139,8 @@ async def test_not_controller_is_tried_again_at_the_new_one(
     start = trio.current_time()
     async with client(Network(nursery, {A: old, B: new}), A) as admin:
         await admin.unregister_controller(5)
-    # The node that is not active any more is not asked first again.
-    assert (old.keys(), new.keys()) == ([60, 94], [60, 94])
+    # The other registration might be stale, so it is used only once the old leader names it.
+    assert (old.keys(), new.keys()) == ([60, 94, 60], [60, 94])
     assert trio.current_time() - start == pytest.approx(0.1)
 
 
@@ -282,7 +282,7 @@ async def test_a_stale_address_never_leads_to_another_cluster(nursery, autojump_
     theirs = ScriptedNode(handlers={60: foreign})
     async with client(Network(nursery, {A: ours, B: theirs}), A) as admin:
         await admin.unregister_controller(2)
-    assert theirs.keys() == [60]
+    assert theirs.connections == 0
 
 
 async def test_silence_costs_one_request_time_out(

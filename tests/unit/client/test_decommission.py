@@ -15,11 +15,7 @@ STOCK = {"release": "4.2", "behaviour": "vanilla", "metadata_version": "4.0", "r
 THREE = "1=4.2/vanilla,2=4.2/vanilla,3=4.2/vanilla"
 
 
-@pytest.fixture(autouse=True)
-def short_waits(monkeypatch):
-    monkeypatch.setattr(decommission, "SILENCE_S", 0.02)
-    monkeypatch.setattr(decommission, "READ_BACK_S", 0)
-    monkeypatch.setattr("kafkaproto.client.observer._WAIT_MS", 0)
+pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
 
 def reregister(mock, target=9990, *more):
@@ -81,14 +77,15 @@ def test_a_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
         (9990, {"fault": ["DescribeQuorum error=CLUSTER_AUTHORIZATION_FAILED"]}, "cannot check the voters"),
     ],
 )
-def test_a_guard_rejects_and_nothing_is_written(target, options, reason):
+@pytest.mark.parametrize("assume_stopped", [False, True])
+def test_a_guard_rejects_and_nothing_is_written(target, options, reason, assume_stopped):
     with (
         running_cluster(**{"nodes": THREE, "register": ["9990=4.2"], **options}) as mock,
         AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
     ):
         before = dict(mock.registrations)
         with pytest.raises(GuardError, match=reason):
-            admin.decommission_controller(target, reregister=True)
+            admin.decommission_controller(target, reregister=True, assume_stopped=assume_stopped)
         assert mock.registrations == before
 
 
@@ -96,13 +93,13 @@ def test_a_target_that_registers_again_is_a_failure(monkeypatch):
     read_back = decommission.Decommissioner._read_back
 
     async def register_first(self, target, state):
-        await self.request(ControllerRegistrationRequest(controller_id=target), ControllerRegistrationResponse)
+        await self._reader.request(ControllerRegistrationRequest(controller_id=target), ControllerRegistrationResponse)
         return await read_back(self, target, state)
 
     monkeypatch.setattr(decommission.Decommissioner, "_read_back", register_first)
     with running(**STOCK) as mock:
         code, out, err = reregister(mock)
-    assert (code, out) == (1, "")
+    assert (code, "no longer counts" in out) == (1, False)
     assert "registered again" in err
 
 

@@ -134,7 +134,8 @@ def test_a_broker_names_the_controllers() -> None:
     with running() as mock:
         answers = [answer((2999, "nowhere.invalid", 1), (3000, mock.host, mock.port)), answer(), answer(code=31)]
         broker = ScriptedNode(
-            apis={**BROKER_APIS, 55: (0, 2)}, handlers={55: list(answers), 60: [DescribeClusterResponse(error_code=31)]}
+            apis={**BROKER_APIS, 55: (0, 2)},
+            handlers={55: list(answers), 60: [DescribeClusterResponse(cluster_id=mock.cluster_id)]},
         )
         with tcp_nodes(broker) as [address]:
             assert read_cluster(str(address), brokers=True).directory.meta == MetaProperties(mock.cluster_id, 3000)

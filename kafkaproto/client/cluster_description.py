@@ -1,0 +1,74 @@
+"""Asks one node for its cluster's id and nodes (KIP-700, KIP-919)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from kafkaproto.client.connection import Connection, check
+from kafkaproto.client.errors import AdminError, UnsupportedByServerError
+from kafkaproto.client.views import ClusterDescription, Node
+from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse
+from kafkaproto.protocol.api_keys import ApiKey
+
+BROKERS, CONTROLLERS = 1, 2
+"""The endpoint types of DescribeCluster."""
+
+
+def is_broker(connection: Connection) -> bool:
+    """Whether the connection leads to a broker listener. Only those support Metadata."""
+    return ApiKey.METADATA in connection.versions.apis
+
+
+def require_broker(connection: Connection) -> None:
+    """Fail fast if a controller was given as a bootstrap server."""
+    if not is_broker(connection):
+        raise UnsupportedByServerError(
+            connection.address, "Metadata", "it is a controller, not a broker; give it as a bootstrap controller"
+        )
+
+
+async def read_description(
+    connection: Connection, endpoint_type: int, deadline: float, *, include_fenced_brokers: bool = False
+) -> ClusterDescription:
+    """Send DescribeCluster once, or Metadata to a broker before 2.8."""
+    if endpoint_type == BROKERS:
+        require_broker(connection)
+        if not include_fenced_brokers and ApiKey.DESCRIBE_CLUSTER not in connection.versions.apis:
+            return await _read_metadata(connection, deadline)
+    elif connection.version_of(DescribeClusterRequest) == 0:
+        raise UnsupportedByServerError(connection.address, "DescribeCluster", "only of brokers, not of controllers")
+    if include_fenced_brokers and connection.version_of(DescribeClusterRequest) < 2:
+        raise UnsupportedByServerError(connection.address, "DescribeCluster", "it can't list fenced brokers")
+    request = DescribeClusterRequest(endpoint_type=endpoint_type, include_fenced_brokers=include_fenced_brokers)
+    response = await connection.request(request, DescribeClusterResponse, deadline)
+    check("DescribeCluster", response.error_code, response.error_message, connection)
+    nodes = (Node(node.broker_id, node.host, node.port, node.rack, node.is_fenced) for node in response.brokers)
+    return ClusterDescription(response.cluster_id, response.controller_id, _sort_by_id(nodes))
+
+
+async def try_description(connection: Connection, deadline: float) -> ClusterDescription | None:
+    """Describe the nodes of the listener's own kind. Returns ``None`` if the node rejects that.
+
+    A controller does below metadata.version 3.7-IV0, and without ALTER permission.
+    """
+    endpoint_type = BROKERS if is_broker(connection) else CONTROLLERS
+    try:
+        return await read_description(connection, endpoint_type, deadline)
+    except UnsupportedByServerError:
+        return None
+    except AdminError as error:
+        if error.retriable:
+            raise
+        return None
+
+
+async def _read_metadata(connection: Connection, deadline: float) -> ClusterDescription:
+    request = MetadataRequest(topics=[], allow_auto_topic_creation=False)
+    response = await connection.request(request, MetadataResponse, deadline)
+    check("Metadata", response.error_code, None, connection)
+    nodes = (Node(broker.node_id, broker.host, broker.port, broker.rack) for broker in response.brokers)
+    return ClusterDescription(response.cluster_id, response.controller_id, _sort_by_id(nodes))
+
+
+def _sort_by_id(nodes: Iterable[Node]) -> tuple[Node, ...]:
+    return tuple(sorted(nodes, key=lambda node: node.id))

@@ -1,0 +1,65 @@
+"""Finds a cluster's controllers through one of its brokers."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from itertools import chain
+
+from kafkaproto.client.errors import AdminError, ClientError, ConnectionLostError, NotReadyError
+from kafkaproto.client.node_configs import read_static_voters
+from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.quorum import QuorumAdmin
+from kafkaproto.client.quorum_info import QuorumInfo
+from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.error_codes import ErrorCode
+
+
+class ControllerLookup(QuorumAdmin):
+    """A client with bootstrap servers."""
+
+    async def make_observer(self) -> MetadataObserver:
+        """Return a reader of the log that accepts only controllers of the broker's cluster."""
+        quorum, voters = await self._call(self._read_voters)
+        config = replace(self._config, expect_cluster_id=self._discovery.identity.cluster_id)
+        addresses = [str(address) for address in chain.from_iterable(voters.values())]
+        if not addresses:
+            reason = "it doesn't report the addresses of the controllers; give one as a bootstrap controller"
+            raise NotReadyError(self._bootstrap[0], reason)
+        observer = MetadataObserver(
+            addresses, config=config, connect=self._connect, schema_set=self._set, on_retry=self._on_retry
+        )
+        observer.discovery.book.start_from_voters(voters, quorum.leader_id)
+        return observer
+
+    async def _read_voters(self, deadline: float) -> tuple[QuorumInfo, Mapping[int, Sequence[Address]]]:
+        book = self._discovery.book
+        try:
+            quorum = await self._read_quorum(deadline)
+        except AdminError as error:
+            if error.code != ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
+                raise
+            reason = "a broker names the controllers only with DESCRIBE permission on the cluster"
+            raise AdminError(error.api, error.code, reason, error.address) from None
+        await self._discovery.learn_from(await self._any(deadline), deadline)
+        advertised = quorum.list_addresses()
+        voters = {voter_id: list(filter(book.is_dialable, addresses)) for voter_id, addresses in advertised.items()}
+        if not voters.get(quorum.leader_id):
+            # Before 3.9 the quorum is static, and only a broker's config has the addresses.
+            for voter_id, address in (await self._read_voter_list(deadline)).items():
+                advertised.setdefault(voter_id, []).append(address)
+                if book.is_dialable(address):
+                    voters.setdefault(voter_id, []).append(address)
+        for voter_id, addresses in advertised.items():
+            if not voters.get(voter_id):
+                voters[voter_id] = book.substitute_bootstrap_hosts([address.port for address in addresses])
+        return quorum, voters
+
+    async def _read_voter_list(self, deadline: float) -> dict[int, Address]:
+        broker_ids = [node.id for node in self._discovery.book.nodes]
+        try:
+            return await read_static_voters(await self._any(deadline), broker_ids, deadline)
+        except ConnectionLostError:
+            raise
+        except ClientError:
+            return {}

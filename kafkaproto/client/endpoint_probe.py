@@ -1,0 +1,98 @@
+"""Finds out what listens at a controller's registered endpoint.
+
+The registration may be stale, and anything may have its address by now. So the probe sends no password, token or
+client certificate, and on a secured listener it can only tell whether something responds.
+"""
+
+from __future__ import annotations
+
+import ssl
+from dataclasses import replace
+from enum import Enum
+
+import trio
+
+from kafkaproto.client.cluster_description import is_broker, try_description
+from kafkaproto.client.connect import open_connection
+from kafkaproto.client.connection import Connection
+from kafkaproto.client.errors import ClientError, NodeUnreachableError
+from kafkaproto.client.node_configs import confirm_node_id
+from kafkaproto.client.pool import ConnectionPool
+from kafkaproto.client.raft_fetch import confirm_cluster_id
+from kafkaproto.protocol.addresses import Address
+
+PROBE_S = 3.0
+"""How long an endpoint has to accept a connection and respond."""
+
+
+class Occupant(Enum):
+    """What was found. Each value is a predicate about the endpoint."""
+
+    NOTHING = "is unreachable"
+    SILENT = "accepts connections but does not respond"
+    UNIDENTIFIED = "responds, but does not show which node it is without credentials"
+    OTHER_NODE = "belongs to another node"
+    TARGET = "responds as this controller"
+
+
+async def probe_endpoint(
+    pool: ConnectionPool, address: Address, *, uses_tls: bool, node_id: int, cluster_id: str | None
+) -> Occupant:
+    """Probe an address at which controller ``node_id`` of that cluster once listened."""
+    anonymous = replace(pool.config, login=None, tls=_make_anonymous_context() if uses_tls else None)
+    deadline = trio.current_time() + PROBE_S
+    accepted = False
+
+    async def dial(address: Address) -> trio.abc.Stream:
+        nonlocal accepted
+        stream = await pool.dial(address)
+        accepted = True
+        return stream
+
+    def make(stream: trio.abc.Stream) -> Connection:
+        return Connection(stream, address, anonymous)
+
+    try:
+        connection = await open_connection(dial, address, anonymous, make, deadline)
+    except NodeUnreachableError:
+        return Occupant.SILENT if accepted else Occupant.NOTHING
+    except ClientError:
+        return Occupant.UNIDENTIFIED
+    try:
+        return await identify_occupant(connection, node_id, cluster_id)
+    finally:
+        await connection.aclose()
+
+
+async def identify_occupant(connection: Connection, node_id: int, cluster_id: str | None) -> Occupant:
+    """Find out whether an open connection leads to controller ``node_id`` of that cluster."""
+    try:
+        return await _identify(connection, node_id, cluster_id, trio.current_time() + PROBE_S)
+    except ClientError:
+        return Occupant.UNIDENTIFIED
+
+
+async def _identify(connection: Connection, node_id: int, cluster_id: str | None, deadline: float) -> Occupant:
+    if is_broker(connection):
+        return Occupant.OTHER_NODE
+    same_cluster = None
+    if cluster_id is not None:
+        description = await try_description(connection, deadline)
+        if description is None:
+            same_cluster = await confirm_cluster_id(connection, cluster_id, deadline)
+        else:
+            same_cluster = description.cluster_id == cluster_id
+    if same_cluster is False:
+        return Occupant.OTHER_NODE
+    same_node = await confirm_node_id(connection, node_id, deadline)
+    if same_node is False:
+        return Occupant.OTHER_NODE
+    return Occupant.TARGET if same_cluster and same_node else Occupant.UNIDENTIFIED
+
+
+def _make_anonymous_context() -> ssl.SSLContext:
+    # The client's own context would present its certificate. Nothing confidential is sent, so any server will do.
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    return context

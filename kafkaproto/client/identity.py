@@ -1,0 +1,128 @@
+"""Verifies that all of a client's connections lead to one cluster.
+
+That is the cluster with the expected id, or else the cluster of the first bootstrap node that responds. Its id is asked
+for only when a second address is used, so a client that stays at one node sends no extra request.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from weakref import WeakSet
+
+from kafkaproto.client.cluster_description import is_broker, try_description
+from kafkaproto.client.connection import Connection
+from kafkaproto.client.errors import ClusterIdError, ConnectionLostError, NodeUnreachableError
+from kafkaproto.client.pool import ConnectionPool
+from kafkaproto.client.raft_fetch import confirm_cluster_id
+from kafkaproto.protocol.addresses import Address
+
+
+class ClusterIdentity:
+    """The id of the cluster that the caller means, and the connections that are known to lead there."""
+
+    def __init__(self, pool: ConnectionPool, bootstrap: Collection[Address]) -> None:
+        self.cluster_id = pool.config.expect_cluster_id
+        """``None`` until it is learned."""
+        self.origin: Address | None = None
+        """The bootstrap node that defines the cluster. ``None`` if the id was known beforehand."""
+        self.unverified: set[Address] = set()
+        """The advertised addresses that were used although no id could be learned."""
+        self._pool = pool
+        self._bootstrap = bootstrap
+        self._verified: WeakSet[Connection] = WeakSet()
+        self._unverifiable: WeakSet[Connection] = WeakSet()
+
+    async def verify(self, connection: Connection, deadline: float, reported_id: str | None = None) -> None:
+        """Raise ``ClusterIdError`` unless the connection may be used. ``reported_id`` is an id that it has returned."""
+        if self.cluster_id is None:
+            await self._learn(connection, deadline, reported_id)
+        if self.cluster_id is None or connection in self._verified:
+            return
+        if reported_id is None:
+            reported_id = await _read_cluster_id(connection, deadline)
+        if reported_id is None:
+            await self._verify_by_fetch(connection, self.cluster_id, deadline)
+        elif reported_id != self.cluster_id:
+            raise self._reject(connection, f"belongs to cluster {reported_id}, not to")
+        self._verified.add(connection)
+
+    def find_connection(self, address: Address) -> Connection | None:
+        """An open and verified connection to this address, if there is one."""
+        for connection in self._verified:
+            if connection.address == address and not connection.closed:
+                return connection
+        return None
+
+    async def _verify_by_fetch(self, connection: Connection, cluster_id: str, deadline: float) -> None:
+        matches = await _confirm(connection, cluster_id, deadline)
+        if matches is None:
+            reason = "rejects DescribeCluster (ALTER) and Fetch (CLUSTER_ACTION), so it can't be verified as part of"
+            raise self._reject(connection, reason)
+        if not matches:
+            raise self._reject(connection, "belongs to another cluster, not to")
+
+    def _reject(self, connection: Connection, finding: str) -> ClusterIdError:
+        if self.origin is None:
+            meant = f"the expected cluster {self.cluster_id}"
+        elif self.cluster_id is None:
+            meant = f"the cluster of {self.origin}"
+        else:
+            meant = f"cluster {self.cluster_id}, which was found at {self.origin}"
+        return ClusterIdError(connection.address, f"{finding} {meant}")
+
+    async def _learn(self, connection: Connection, deadline: float, reported_id: str | None) -> None:
+        is_bootstrap = connection.address in self._bootstrap
+        if is_bootstrap and self.origin in (None, connection.address):
+            self._set_origin(connection, reported_id)
+            return
+        if connection in self._unverifiable:
+            return
+        try:
+            await self._learn_at_origin(connection, self._pool.limit_detour(deadline))
+        except NodeUnreachableError as error:
+            if is_bootstrap and error.address != connection.address:
+                # The first node is gone without having named its cluster, and the caller chose this one as well.
+                self._set_origin(connection, reported_id)
+                return
+            if isinstance(error, ConnectionLostError):
+                raise
+        if self.cluster_id is None:
+            self._unverifiable.add(connection)
+            if not is_bootstrap:
+                self.unverified.add(connection.address)
+
+    def _set_origin(self, connection: Connection, cluster_id: str | None) -> None:
+        self.origin = connection.address
+        if cluster_id is not None and self.cluster_id is None:
+            self.cluster_id = cluster_id
+            self._verified.add(connection)
+
+    async def _learn_at_origin(self, other: Connection, deadline: float) -> None:
+        address = self.origin or next(iter(self._bootstrap), None)
+        if address is None:
+            return
+        origin = await self._pool.connect(address, deadline)
+        self._set_origin(origin, await _read_cluster_id(origin, deadline))
+        if self.cluster_id is not None:
+            return
+        # A controller that does not return its id still confirms or denies the id of the other node.
+        other_id = await _read_cluster_id(other, deadline)
+        if other_id is None:
+            return
+        matches = await _confirm(origin, other_id, deadline)
+        if matches is False:
+            raise self._reject(other, f"belongs to cluster {other_id}, not to")
+        if matches:
+            self._set_origin(origin, other_id)
+
+
+async def _read_cluster_id(connection: Connection, deadline: float) -> str | None:
+    description = await try_description(connection, deadline)
+    return None if description is None else description.cluster_id
+
+
+async def _confirm(connection: Connection, cluster_id: str, deadline: float) -> bool | None:
+    if is_broker(connection):
+        # A broker ignores the ClusterId of a Fetch, so its success would prove nothing.
+        return None
+    return await confirm_cluster_id(connection, cluster_id, deadline)

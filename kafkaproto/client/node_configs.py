@@ -1,0 +1,64 @@
+"""Asks a node for its own settings. It rejects any other node's id, so this also shows which node it is."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from kafkaproto.client.connection import Connection, check
+from kafkaproto.client.errors import AdminError, ClientError, UnsupportedByServerError, WrongNodeError
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.messages import DescribeConfigsRequest, DescribeConfigsResponse
+from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
+from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
+from kafkaproto.protocol.addresses import Address, parse_voter_list
+from kafkaproto.protocol.error_codes import ErrorCode
+
+STATIC_VOTERS = "controller.quorum.voters"
+PROCESS_ROLES = "process.roles"
+
+
+async def read_own_configs(
+    connection: Connection, node_ids: Iterable[int], names: list[str] | None, deadline: float, *, synonyms: bool = False
+) -> list[DescribeConfigsResourceResult]:
+    """Read configs of the connected node. Raises ``WrongNodeError`` unless it has one of ``node_ids``."""
+    resources = [
+        DescribeConfigsResource(
+            resource_type=ConfigResourceType.BROKER, resource_name=str(node_id), configuration_keys=names
+        )
+        for node_id in node_ids
+    ]
+    request = DescribeConfigsRequest(resources=resources, include_synonyms=synonyms)
+    response = await connection.request(request, DescribeConfigsResponse, deadline)
+    for result in response.results:
+        if result.error_code != ErrorCode.INVALID_REQUEST:
+            check("DescribeConfigs", result.error_code, result.error_message, connection)
+            return result.configs
+    raise WrongNodeError(connection.address)
+
+
+async def read_own_setting(connection: Connection, node_ids: Iterable[int], name: str, deadline: float) -> str:
+    """Read one value, like `read_own_configs`. It is empty if the config is unset."""
+    for config in await read_own_configs(connection, node_ids, [name], deadline):
+        if config.name == name and not config.is_sensitive:
+            return config.value or ""
+    raise ClientError(f"{connection.address} does not return {name}")
+
+
+async def read_static_voters(connection: Connection, node_ids: Iterable[int], deadline: float) -> dict[int, Address]:
+    """Read the connected node's ``controller.quorum.voters``."""
+    text = await read_own_setting(connection, node_ids, STATIC_VOTERS, deadline)
+    try:
+        return parse_voter_list(text)
+    except ValueError as error:
+        raise ClientError(f"{connection.address} returns an invalid {STATIC_VOTERS}: {error}") from None
+
+
+async def confirm_node_id(connection: Connection, node_id: int, deadline: float) -> bool | None:
+    """Ask a node whether it has this id. Returns ``None`` if it does not say."""
+    try:
+        await read_own_configs(connection, [node_id], [PROCESS_ROLES], deadline)
+    except WrongNodeError:
+        return False
+    except (AdminError, UnsupportedByServerError):
+        return None
+    return True

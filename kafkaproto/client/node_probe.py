@@ -1,0 +1,69 @@
+"""Asks running nodes for what the metadata log does not contain: their API versions and static configs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+
+import trio
+
+from kafkaproto.client.connection import Connection
+from kafkaproto.client.discovery import Discovery
+from kafkaproto.client.errors import ClientError, WrongNodeError
+from kafkaproto.client.node_configs import read_own_configs
+from kafkaproto.client.views import NodeApiVersions
+from kafkaproto.constants import ConfigSource
+from kafkaproto.protocol.addresses import Address
+
+_CONCURRENCY = 32
+
+
+@dataclass(frozen=True, slots=True)
+class Probe:
+    """``static`` is ``None`` if the node does not describe its configs. Sensitive values are ``None``."""
+
+    address: Address
+    versions: NodeApiVersions
+    static: Mapping[str, str | None] | None = field(repr=False)
+
+
+async def probe_members(
+    discovery: Discovery, role: str, addresses: Mapping[int, Sequence[Address]]
+) -> tuple[dict[int, Probe], dict[int, ClientError]]:
+    """Ask each node once. Returns the results, and the errors of the nodes that were not reached, by node id."""
+    probes: dict[int, Probe] = {}
+    failures: dict[int, ClientError] = {}
+    limiter = trio.CapacityLimiter(_CONCURRENCY)
+    timeout_s = discovery.pool.config.connection_setup_timeout_ms / 1000
+
+    async def probe(node_id: int) -> None:
+        async with limiter:
+            # A broker's first listener may be firewalled, so each address has its own time.
+            for address in addresses[node_id]:
+                deadline = trio.current_time() + timeout_s
+                try:
+                    connection = await discovery.connect_to_node(role, node_id, [address], deadline, confirm=True)
+                    static = await _read_static_configs(connection, node_id, deadline)
+                except ClientError as error:
+                    failures.setdefault(node_id, error)
+                    continue
+                probes[node_id] = Probe(connection.address, connection.versions, static)
+                failures.pop(node_id, None)
+                return
+
+    async with trio.open_nursery() as nursery:
+        for node_id in addresses:
+            nursery.start_soon(probe, node_id)
+    return dict(sorted(probes.items())), dict(sorted(failures.items()))
+
+
+async def _read_static_configs(connection: Connection, node_id: int, deadline: float) -> dict[str, str | None] | None:
+    try:
+        # Synonyms include a static value that a dynamic one overrides.
+        configs = await read_own_configs(connection, [node_id], None, deadline, synonyms=True)
+    except WrongNodeError:
+        raise
+    except ClientError:
+        return None
+    synonyms = (synonym for config in configs for synonym in config.synonyms)
+    return {synonym.name: synonym.value for synonym in synonyms if synonym.source == ConfigSource.STATIC_BROKER_CONFIG}

@@ -1,0 +1,196 @@
+"""Where the client looks for the leader, and what it says if that fails."""
+
+import socket
+from dataclasses import replace
+
+import pytest
+import trustme
+
+from kafkaproto.client import (
+    Address,
+    AdminClient,
+    AuthenticationError,
+    ClientConfig,
+    ClusterIdError,
+    DeadlineError,
+    blocking,
+)
+from kafkaproto.messages import DescribeConfigsResponse, DescribeQuorumResponse
+from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsResult
+from kafkaproto.messages.describe_quorum_response import PartitionData, ReplicaState, TopicData
+from mockcontroller import running, running_cluster
+from tests.certificates import Certificates
+from tests.forwarding import forwarding
+from tests.unit.client.scripted import CLOSE, CONTROLLER_APIS, Network, Raw, ScriptedNode, cluster, retired
+
+FOLLOWER, LEADER, STALE = Address("follower", 9090), Address("leader", 9090), Address("stale", 9090)
+FORWARD = Address("forward", 1)
+
+
+def make_controller(node_id, advertised=(FOLLOWER, LEADER), voter_list=""):
+    """Node 1 or 2 of a quorum in which 2 leads, and 9 is stale."""
+
+    def describe_configs(request):
+        config = DescribeConfigsResourceResult(name="controller.quorum.voters", value=voter_list)
+        codes = [0 if resource.resource_name == str(node_id) else 42 for resource in request.body.resources]
+        return DescribeConfigsResponse(
+            results=[DescribeConfigsResult(error_code=code, configs=[config]) for code in codes]
+        )
+
+    voters = [ReplicaState(replica_id=1), ReplicaState(replica_id=2)]
+    partition = PartitionData(leader_id=2, current_voters=voters) if node_id == 2 else PartitionData(error_code=6)
+    handlers = {
+        32: describe_configs,
+        55: DescribeQuorumResponse(topics=[TopicData(partitions=[partition])]),
+        60: cluster(2, *enumerate(advertised, 1), (9, STALE)),
+        94: retired(0 if node_id == 2 else 41),
+    }
+    return ScriptedNode(apis={**CONTROLLER_APIS, 32: (1, 4), 55: (0, 2)}, handlers=handlers)
+
+
+async def unregister(network, *bootstrap, target=5, **options):
+    async with AdminClient(bootstrap_controllers=map(str, bootstrap), connect=network.connect, **options) as admin:
+        await admin.unregister_controller(target)
+
+
+async def test_a_leader_at_its_advertised_address_gets_no_extra_request(nursery):
+    leader = make_controller(2)
+    await unregister(Network(nursery, {LEADER: leader}), LEADER, FOLLOWER)
+    assert leader.keys() == [60, 94]
+
+
+async def test_any_given_address_that_leads_is_used_despite_a_silent_one(nursery, autojump_clock):
+    silent = Address("silent", 1)
+    network = Network(nursery, {FOLLOWER: make_controller(1), silent: None, FORWARD: make_controller(2)})
+    await unregister(network, FOLLOWER, silent, FORWARD)
+    assert LEADER not in network.attempts
+    assert autojump_clock.current_time() == 0
+
+
+@pytest.mark.parametrize("host", ["0.0.0.0", "::", "0:0:0:0:0:0:0:0", ""])
+@pytest.mark.parametrize(
+    ("voter_list", "expected"), [(f"1@{FOLLOWER},2@{LEADER}", LEADER), ("", Address("follower", 9091))]
+)
+async def test_a_discovered_wildcard_is_replaced(nursery, host, voter_list, expected):
+    advertised = (Address(host, 9090), Address(host, 9091))
+    nodes = {FOLLOWER: make_controller(1, advertised, voter_list), expected: make_controller(2, advertised)}
+    network = Network(nursery, nodes)
+    await unregister(network, FOLLOWER)
+    assert network.attempts == [FOLLOWER, expected]
+
+
+async def test_a_given_wildcard_is_dialled_as_given(nursery):
+    wildcard = Address("0.0.0.0", 9090)
+    network = Network(nursery, {wildcard: make_controller(2)})
+    await unregister(network, wildcard)
+    assert network.attempts == [wildcard]
+
+
+async def test_the_voter_list_is_used_if_all_nodes_advertise_localhost(nursery, autojump_clock):
+    localhost = Address("localhost", 9090)
+    leader = make_controller(2, [localhost] * 2)
+    await unregister(
+        Network(nursery, {localhost: make_controller(1, [localhost] * 2, f"2@{LEADER}"), LEADER: leader}), localhost
+    )
+    assert leader.keys()[-1] == 94
+
+
+async def test_an_unreachable_leader_is_named_at_once_and_retried(nursery, autojump_clock):
+    network = Network(nursery, {FORWARD: make_controller(1)})
+    errors = []
+    with pytest.raises(DeadlineError):
+        await unregister(network, FORWARD, on_retry=errors.append)
+    assert "the advertised address of the leader, controller 2" in str(errors[0])
+    assert "--connect-to leader:9090=HOST:PORT" in str(errors[0])
+    assert autojump_clock.current_time() >= 59
+    assert set(network.attempts) == {FORWARD, LEADER}
+
+
+@pytest.mark.parametrize(
+    ("bootstrap", "owner"), [(FOLLOWER, "the leader, controller 2"), (LEADER, "a bootstrap controller")]
+)
+async def test_an_authentication_error_names_the_node_and_its_role(nursery, bootstrap, owner):
+    tls_listener = ScriptedNode(handlers={18: Raw(b"\x15\x03\x03\x00")})
+    with pytest.raises(AuthenticationError, match=owner):
+        await unregister(Network(nursery, {FOLLOWER: make_controller(1), LEADER: tls_listener}), bootstrap)
+
+
+async def test_a_forward_that_moves_to_another_cluster_gets_no_retry(nursery, autojump_clock):
+    ours, other = make_controller(2), make_controller(2)
+    ours.handlers[94] = CLOSE
+    other.handlers[60].cluster_id = "another"
+    network = Network(nursery, {FORWARD: ours})
+    with pytest.raises(ClusterIdError) as caught:
+        await unregister(network, FORWARD, on_retry=lambda _: network.places.update({FORWARD: other}))
+    assert caught.value.outcome_unknown
+    assert other.keys() == [60]
+
+
+@pytest.mark.parametrize(("bootstrap", "target"), [(FORWARD, 5), (LEADER, 9)])
+async def test_a_registration_that_is_known_to_be_stale_is_never_dialled(nursery, autojump_clock, bootstrap, target):
+    leader = make_controller(2)
+    leader.handlers[94] = CLOSE
+    network = Network(nursery, {bootstrap: leader})
+    with pytest.raises(DeadlineError):
+        await unregister(network, bootstrap, target=target, on_retry=lambda _: network.places.clear())
+    assert FOLLOWER in network.attempts
+    assert STALE not in network.attempts
+
+
+@pytest.mark.parametrize("security", [{}, {"sasl_user": "alice=wonderland", "tls": "auto"}])
+def test_a_client_outlives_its_only_bootstrap_node(security):
+    with (
+        forwarding() as stale,
+        running_cluster(
+            nodes="1=4.4,2=4.4,3=4.4",
+            register=f"9=4.4@{stale.address}",
+            controller_quorum_fetch_timeout_ms=20,
+            **security,
+        ) as mock,
+    ):
+        config = ClientConfig.from_file(mock.client_properties) if security else None
+        with blocking.AdminClient(bootstrap_controllers=mock.node(1).bootstrap, config=config) as admin:
+            admin.describe_cluster()
+            if security:
+                # Credentials go only to known voters.
+                admin.describe_metadata_quorum()
+            mock.kill(1)
+            assert admin.describe_metadata_quorum().leader_id != 1
+    assert stale.connections == 0
+
+
+@pytest.fixture
+def tls_mock(tmp_path):
+    """A mock whose certificate has only DNS names, and the settings of a client that trusts it."""
+    certificates = Certificates(tmp_path, trustme.CA())
+    canonical_name, _ = socket.getnameinfo(("127.0.0.1", 0), 0)
+    properties = {
+        "listeners": "CONTROLLER://127.0.0.1:0",
+        "controller.listener.names": "CONTROLLER",
+        "listener.security.protocol.map": "CONTROLLER:SSL",
+        **certificates.key("controller.invalid", canonical_name),
+    }
+    (tmp_path / "server.properties").write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
+    with running(config=tmp_path / "server.properties") as mock:
+        yield mock, {"security.protocol": "SSL", **certificates.trust()}
+
+
+def find_leader_id(bootstrap, config):
+    with blocking.AdminClient(bootstrap_controllers=bootstrap, config=config) as admin:
+        return admin.find_active_controller().id
+
+
+def test_tls_verifies_the_advertised_name_of_a_mapping(tls_mock):
+    mock, settings = tls_mock
+    config = replace(ClientConfig.from_properties(settings), connect_to={"controller.invalid:9090": mock.bootstrap})
+    assert find_leader_id("controller.invalid:9090", config) == find_leader_id(mock.bootstrap, config) == 3000
+    with pytest.raises(AuthenticationError, match=r"other\.invalid"):
+        find_leader_id(mock.bootstrap, replace(config, connect_to=f"other.invalid:9090={mock.bootstrap}"))
+
+
+def test_the_canonical_name_is_verified_only_on_request(tls_mock):
+    mock, settings = tls_mock
+    with pytest.raises(AuthenticationError, match="invalid certificate"):
+        find_leader_id(mock.bootstrap, ClientConfig.from_properties(settings))
+    settings["client.dns.lookup"] = "resolve_canonical_bootstrap_servers_only"
+    assert find_leader_id(mock.bootstrap, ClientConfig.from_properties(settings)) == 3000
