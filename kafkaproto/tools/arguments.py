@@ -11,6 +11,14 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Any, NoReturn
 
+from kafkaproto.tools.connection_options import (
+    CONNECT_TO,
+    EXPECT_CLUSTER_ID,
+    FALLBACK,
+    add_connection_options,
+    add_fallback,
+)
+
 FAILURE = 1
 """The exit code of Kafka's tools for everything that is not a success. For some tools this includes ``--help``."""
 
@@ -18,6 +26,9 @@ USAGE = 2
 """The exit code for usage errors, in programs that are not Kafka's."""
 
 _ADDRESSES = "HOST:PORT,..."
+
+_NEVER_ABBREVIATED = (CONNECT_TO, EXPECT_CLUSTER_ID, FALLBACK, "--assume-stopped")
+"""Kafka's tools lack these options, so they must not make an abbreviation such as ``--co`` ambiguous."""
 
 
 class _Commands(dict[str, Any]):
@@ -99,9 +110,13 @@ class DiscreetParser(argparse.ArgumentParser):
         for command in self._commands():
             command.in_front = (*self.in_front, *self._option_string_actions)
         try:
-            return super().parse_known_args(args, namespace)
+            return super().parse_known_args(_attach_cluster_id(self._parsed), namespace)
         finally:
             self._parsed = ()
+
+    def _get_option_tuples(self, option_string: str) -> Any:
+        # argparse has no public hook for this. The second item of each match is the option's full name.
+        return [match for match in super()._get_option_tuples(option_string) if match[1] not in _NEVER_ABBREVIATED]
 
     def _commands(self) -> Iterator[DiscreetParser]:
         for action in self._actions:
@@ -147,6 +162,17 @@ class DiscreetParser(argparse.ArgumentParser):
     def refuse(self, message: str) -> NoReturn:
         """Exit with an already redacted message."""
         super().error(message)
+
+
+def _attach_cluster_id(arguments: Sequence[str]) -> list[str]:
+    """Keep a cluster id that begins with a dash from being parsed as an option."""
+    attached: list[str] = []
+    for argument in arguments:
+        if attached[-1:] == [EXPECT_CLUSTER_ID] and re.fullmatch(r"-\w[\w-]{20}", argument):
+            attached[-1] += f"={argument}"
+        else:
+            attached.append(argument)
+    return attached
 
 
 def unrecognized(words: Sequence[str], options: Iterable[str], in_front: Collection[str] = ()) -> str:
@@ -259,14 +285,24 @@ def add_format(parser: argparse._ActionsContainer, json_is: str = "for programs"
     )
 
 
-def add_bootstrap(parser: argparse.ArgumentParser) -> argparse._ActionsContainer:
-    """Add ``--bootstrap-server/-b`` and ``--bootstrap-controller/-C``. Exactly one of them must be given.
+def add_bootstrap(
+    parser: argparse.ArgumentParser, *, short_names: bool = True, fallback: bool = False
+) -> argparse._ActionsContainer:
+    """Add ``--bootstrap-server/-b`` and ``--bootstrap-controller/-C``, and the other connection options.
 
-    Returns their group. What is added to it can be given instead.
+    Exactly one of the two must be given; with ``fallback``, ``apply_fallback`` checks that. Returns their group. What
+    is added to it can be given instead.
     """
-    group = parser.add_mutually_exclusive_group(required=True)
-    group.add_argument("--bootstrap-server", "-b", metavar=_ADDRESSES, help="brokers to connect to first")
-    group.add_argument("--bootstrap-controller", "-C", metavar=_ADDRESSES, help="controllers to connect to first")
+    server_names, controller_names = ["--bootstrap-server"], ["--bootstrap-controller"]
+    if short_names:
+        server_names.append("-b")
+        controller_names.append("-C")
+    add_connection_options(parser)
+    if fallback:
+        add_fallback(parser)
+    group = parser.add_mutually_exclusive_group(required=not fallback)
+    group.add_argument(*server_names, metavar=_ADDRESSES, help="brokers to connect to first")
+    group.add_argument(*controller_names, metavar=_ADDRESSES, help="controllers to connect to first")
     return group
 
 

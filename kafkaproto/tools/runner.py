@@ -74,6 +74,17 @@ def read_config(path: str, tool: str) -> ClientConfig:
     return config
 
 
+def apply_connection_options(config: ClientConfig, arguments: argparse.Namespace) -> ClientConfig:
+    """The config with ``--connect-to`` and ``--expect-cluster-id``, where they were given."""
+    from dataclasses import replace
+
+    if getattr(arguments, "connect_to", None):
+        config = replace(config, connect_to=arguments.connect_to)
+    if getattr(arguments, "expect_cluster_id", None) is not None:
+        config = replace(config, expect_cluster_id=arguments.expect_cluster_id)
+    return config
+
+
 def client_arguments(arguments: argparse.Namespace, config: ClientConfig, tool: str) -> dict[str, Any]:
     """The admin client's arguments for the bootstrap options. Retries are reported on stderr."""
     from kafkaproto.client.router import report_retries
@@ -81,7 +92,7 @@ def client_arguments(arguments: argparse.Namespace, config: ClientConfig, tool: 
     return {
         "bootstrap_controllers": arguments.bootstrap_controller,
         "bootstrap_servers": arguments.bootstrap_server,
-        "config": config,
+        "config": apply_connection_options(config, arguments),
         "on_retry": report_retries(lambda text: print_error(tool, text), config),
     }
 
@@ -98,6 +109,12 @@ class _Output(io.TextIOBase):
             self._stream.write(text if text == "\n" else "\t".join(map(visible, text.split("\t"))))
         return len(text)
 
+    def flush(self) -> None:
+        # The finalizer flushes too, possibly after the stream was closed.
+        if not self._stream.closed:
+            with suppress(BrokenPipeError):
+                self._stream.flush()
+
 
 def run_printing(command: Callable[[], int]) -> int:
     """Run one of our own programs. A closed pipe or an interrupt ends it with the shell's usual exit code."""
@@ -106,32 +123,56 @@ def run_printing(command: Callable[[], int]) -> int:
         sys.stdout.flush()
     except KeyboardInterrupt:
         return INTERRUPTED
+    except BaseExceptionGroup as group:
+        # trio wraps an interrupt that arrives while several nodes are being asked.
+        if group.subgroup(KeyboardInterrupt) is None:
+            raise
+        return INTERRUPTED
     except BrokenPipeError:
         flush_output()
         return NOBODY_READS
     return code
 
 
-def run_tool(tool: str, command: Callable[[], Awaitable[int]]) -> int:
+def run_tool(tool: str, command: Callable[[], Awaitable[int]], *, changes_cluster: bool = False) -> int:
     """Run a tool to its end, and return its exit code.
 
-    Errors of the tool and of the client are printed, and the exit code is then ``FAILURE``.
+    Errors of the tool and of the client are printed, and the exit code is then ``FAILURE``. If a command that
+    ``changes_cluster`` is interrupted, it says whether its request was sent.
     """
-    import trio
-
-    from kafkaproto.client import ClientError
-
     if isinstance(sys.stdout, io.TextIOWrapper):
         # Characters that the terminal can't show are escaped, as on stderr. They may come from a server.
         sys.stdout.reconfigure(errors="backslashreplace")
+    sent_apis: list[str] = []
+    code = INTERRUPTED
     try:
-        with redirect_stdout(cast("TextIO", _Output(sys.stdout))):
-            code = trio.run(command)
-    except (ToolError, ClientError) as error:
-        print_error(tool, str(error))
-        return FAILURE
-    except KeyboardInterrupt:
-        return INTERRUPTED
+        code = _run_reporting_errors(tool, command, sent_apis)
+    except* KeyboardInterrupt:
+        if changes_cluster:
+            print_error(tool, _describe_interruption(sent_apis))
     finally:
         flush_output()
     return code
+
+
+def _run_reporting_errors(tool: str, command: Callable[[], Awaitable[int]], sent_apis: list[str]) -> int:
+    import trio
+
+    from kafkaproto.client import ClientError
+    from kafkaproto.client.write_journal import record_writes
+
+    try:
+        with redirect_stdout(cast("TextIO", _Output(sys.stdout))), record_writes(sent_apis):
+            return trio.run(command)
+    except (ToolError, ClientError) as error:
+        print_error(tool, str(error))
+        return FAILURE
+
+
+def _describe_interruption(sent_apis: list[str]) -> str:
+    if not sent_apis:
+        return "interrupted: the request was not sent, and nothing was changed"
+    return (
+        f"interrupted: the request was sent ({', '.join(sent_apis)}), so the change may have been made; "
+        "it is safe to repeat the command"
+    )

@@ -7,6 +7,7 @@ import signal
 import sys
 import time
 from contextlib import AbstractContextManager, nullcontext
+from functools import partial
 from pathlib import Path
 from typing import BinaryIO
 
@@ -18,11 +19,12 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.records.files import open_private
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import add_format
+from kafkaproto.tools.connection_options import add_connection_options
 from kafkaproto.tools.inspect.capture_text import OutdatedClients, exchange_line, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
 from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
-from kafkaproto.tools.runner import json_text, print_error
+from kafkaproto.tools.runner import apply_connection_options, json_text, print_error
 
 _EXAMPLES = """\
   kafkaproto tap --listen 127.0.0.1:19092 --to 127.0.0.1:9092
@@ -38,6 +40,7 @@ def add_tap(parser: argparse.ArgumentParser) -> None:
     parser.epilog = _EXAMPLES
     parser.add_argument("--listen", required=True, metavar="HOST:PORT", help="where clients connect to; port 0: any")
     parser.add_argument("--to", required=True, metavar="HOST:PORT", help="a broker or controller of the cluster")
+    add_connection_options(parser)
     parser.add_argument("--save", type=Path, metavar="FILE.pcap", help="save all traffic as a capture")
     add_format(parser, "an object per line, with the complete messages")
     add_show_secrets(parser)
@@ -52,7 +55,7 @@ def _tap(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     listen, node = _address(arguments, "listen"), _address(arguments, "to")
     with _saving(arguments.save) as file:
         save = None if file is None else CaptureWriter(file)
-        trio.run(_run, _Output(arguments, schemas), schemas, listen, node, save)
+        trio.run(_run, arguments, schemas, listen, node, save)
     return 0
 
 
@@ -73,15 +76,32 @@ def _address(arguments: argparse.Namespace, option: str) -> Address:
         raise UsageError(f"--{option}: {error}") from None
 
 
-async def _run(output: _Output, schemas: SchemaSet, listen: Address, node: Address, save: CaptureWriter | None) -> None:
+async def _run(
+    arguments: argparse.Namespace, schemas: SchemaSet, listen: Address, node: Address, save: CaptureWriter | None
+) -> None:
     import trio
 
+    from kafkaproto.client import ClientConfig
     from kafkaproto.tools.inspect.proxy import Tap
+    from kafkaproto.tools.inspect.tap_connector import connect_to_node, verify_node
 
+    config = apply_connection_options(ClientConfig(), arguments)
+    try:
+        await verify_node(config, node)
+    except OSError as error:
+        raise InputError(str(error)) from None
+    output = _Output(arguments, schemas)
     failure = None
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
         async with trio.open_nursery() as nursery:
-            tap = Tap(schemas, nursery, output.exchanged, lambda text: print_error(TOOL, text), save)
+            tap = Tap(
+                schemas,
+                nursery,
+                output.exchanged,
+                lambda text: print_error(TOOL, text),
+                save,
+                connect=partial(connect_to_node, config),
+            )
             try:
                 output.ready(await tap.listen(listen, node))
             except OSError as error:

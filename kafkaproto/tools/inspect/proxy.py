@@ -39,6 +39,7 @@ class Tap:
     * ``note`` gets other messages about a connection.
     * ``asked`` is awaited with each request, which only then goes on to its node.
     * ``save`` writes all that was sent, with the addresses that the nodes really have.
+    * ``connect`` opens a stream to a node, or raises ``OSError``.
     """
 
     def __init__(
@@ -49,7 +50,9 @@ class Tap:
         note: Callable[[str], None],
         save: CaptureWriter | None = None,
         asked: Callable[[Exchange], Awaitable[None]] | None = None,
+        connect: Callable[[Address], Awaitable[trio.SocketStream]] | None = None,
     ) -> None:
+        self._connect = connect or _open_stream
         self.schemas = schemas
         self.exchanged = exchanged
         self.note = note
@@ -86,7 +89,7 @@ class Tap:
     async def _serve(self, node: Address, client: trio.SocketStream) -> None:
         async with client:
             try:
-                server = await trio.open_tcp_stream(node.host, node.port)
+                server = await self._connect(node)
             except OSError as error:
                 self.note(f"{node} can't be reached: {error}")
                 return
@@ -97,6 +100,10 @@ class Tap:
                 self._doors.setdefault(real, self._doors[node])
                 dialogue = CapturedConnection(self._connections, _address(client.socket.getpeername()), real)
                 await _Connection(self, dialogue, client, server).run()
+
+
+async def _open_stream(node: Address) -> trio.SocketStream:
+    return await trio.open_tcp_stream(node.host, node.port)
 
 
 def _address(name: tuple[str, int]) -> Address:

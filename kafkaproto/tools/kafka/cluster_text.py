@@ -73,6 +73,12 @@ def decommission_lines(controller_id: int, result: Decommission, *, dry_run: boo
     """The checks that passed, what was or would be written, and the record."""
     yield f"Checks of controller {controller_id}:"
     yield from (f"  ok: {check}" for check in result.checks)
+    yield from (f"  not checked: {subject}" for subject in result.not_checked)
+    yield from format_decommission_result(result, dry_run=dry_run)
+
+
+def format_decommission_result(result: Decommission, *, dry_run: bool) -> Iterator[str]:
+    """What was or would be written, and the record."""
     record = result.record
     if record is None:
         yield "The registration is deleted."

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from itertools import zip_longest
 from typing import Any
 
-from kafkaproto.tools.arguments import ToolParser
+from kafkaproto.tools.arguments import ToolParser, add_bootstrap
 from kafkaproto.tools.runner import print_error
 
 TOOL = "kafka-configs"
@@ -61,9 +61,7 @@ def build_parser() -> ToolParser:
     """Build the argument parser."""
     parser = _Parser(prog=TOOL, description="Shows and changes configs, logger levels, quotas and SCRAM credentials.")
     parser.register("action", None, _StoreOnce)
-    where = parser.add_mutually_exclusive_group(required=True)
-    where.add_argument("--bootstrap-server", metavar="HOST:PORT,...", help="brokers to connect to first")
-    where.add_argument("--bootstrap-controller", metavar="HOST:PORT,...", help="controllers to connect to first")
+    add_bootstrap(parser, short_names=False, fallback=True)
     parser.add_argument("--command-config", metavar="FILE", help="client properties file")
     action = parser.add_mutually_exclusive_group(required=True)
     action.add_argument("--alter", action="store_true", help="change configs")

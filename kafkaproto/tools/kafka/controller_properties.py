@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from kafkaproto.client.quorum import RaftEndpoint
+from kafkaproto.client.quorum_info import RaftEndpoint
 from kafkaproto.config.node_listeners import (
     ADVERTISED,
     LISTENERS,

@@ -12,7 +12,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import ToolParser, add_bootstrap, add_command_config, int32, one_line
-from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
+from kafkaproto.tools.connection_options import apply_fallback
+from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, print_error, run_tool
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientError
@@ -34,9 +35,9 @@ Only for a controller whose process is stopped and not coming back:
   - One that starts again registers again, and counts again.
   - One that still runs while it is decommissioned does not count until it restarts, and meanwhile the cluster may be
     upgraded to what it can't run. One that still runs while it is unregistered registers again at once.
-  - The active controller is rejected. A voter is removed from the quorum first, by "kafka-metadata-quorum
-    remove-controller". An id that stays in a setting controller.quorum.voters after its registration is gone blocks
-    every upgrade: take it out of that setting on every node first."""
+  - The active controller is rejected, but a voter may not be. Remove it from the quorum first, by
+    "kafka-metadata-quorum remove-controller". An id that stays in controller.quorum.voters after its registration is
+    gone blocks every upgrade: take it out of that setting on every node first."""
 
 _REREGISTER = """
 
@@ -45,6 +46,7 @@ _REREGISTER = """
   That records ranges the node never had, and Apache Kafka does not endorse it. Starting the node undoes it, but only
   until higher levels are finalized: after that the node can't run on its old release.
   The id must be registered, not active, not a voter, not in controller.quorum.voters, and not fetch for 10 s.
+  A node that may be paused, or may be a combined broker and controller, is rejected unless --assume-stopped is given.
   It needs --bootstrap-controller, and the permissions ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster.
 
 with Kafka's own software alone, in a dynamic quorum (docs/decommissioning.md covers static ones):
@@ -67,7 +69,9 @@ _INSTRUCTIONS = ("controller.quorum.voters", "remove-controller")
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
-    arguments = build_parser().parse_args(argv)
+    parser = build_parser()
+    arguments = parser.parse_args(argv)
+    apply_fallback(parser, arguments)
     command: Callable[[ClusterAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
 
     async def run() -> int:
@@ -79,7 +83,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         async with ClusterAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             return await command(admin, arguments)
 
-    return run_tool(TOOL, run)
+    changes_cluster = command in (_unregister, _unregister_controller, _decommission_controller)
+    return run_tool(TOOL, run, changes_cluster=changes_cluster)
 
 
 def build_parser() -> ToolParser:
@@ -94,7 +99,7 @@ def build_parser() -> ToolParser:
         epilog: str | None = None,
     ) -> ToolParser:
         added: ToolParser = commands.add_parser(name, help=summary, description=summary, epilog=epilog)
-        add_bootstrap(added)
+        add_bootstrap(added, fallback=True)
         add_command_config(added, deprecated=True)
         added.set_defaults(command=command)
         return added
@@ -120,6 +125,11 @@ def build_parser() -> ToolParser:
     )
     retired.add_argument("--reregister", action="store_true", help="also work on stock Kafka; see below")
     retired.add_argument("--dry-run", action="store_true", help="with --reregister: show the checks and the record")
+    retired.add_argument(
+        "--assume-stopped",
+        action="store_true",
+        help="with --reregister: continue if the checks can't tell whether it is stopped",
+    )
     endpoints = add("list-endpoints", _list_endpoints, "Lists the brokers, or the controllers, with their addresses.")
     endpoints.add_argument("--include-fenced-brokers", action="store_true", help="list fenced brokers as well")
     add("api-versions", _api_versions, "Shows the API versions of each broker or controller.")
@@ -163,15 +173,22 @@ async def _or_unsupported(call: Awaitable[None], done: str, what: str) -> int:
 
 async def _decommission_controller(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.client import ClientError
-    from kafkaproto.tools.kafka.cluster_text import decommission_lines
+    from kafkaproto.tools.kafka.cluster_text import format_decommission_result
 
     if arguments.dry_run and not arguments.reregister:
         raise ToolError("--dry-run requires --reregister")
+    if arguments.assume_stopped and not arguments.reregister:
+        raise ToolError("--assume-stopped requires --reregister")
     if arguments.reregister and arguments.bootstrap_controller is None:
         raise ToolError("--reregister requires --bootstrap-controller: its guards can't be checked through a broker")
     try:
         result = await admin.decommission_controller(
-            arguments.id, reregister=arguments.reregister, dry_run=arguments.dry_run
+            arguments.id,
+            reregister=arguments.reregister,
+            dry_run=arguments.dry_run,
+            assume_stopped=arguments.assume_stopped,
+            on_progress=lambda line: print(line, flush=True),
+            on_warning=lambda text: print_error(TOOL, f"warning: {text}"),
         )
     except ClientError as error:
         if error.outcome_unknown:
@@ -179,7 +196,7 @@ async def _decommission_controller(admin: ClusterAdmin, arguments: argparse.Name
         reason = str(error) if arguments.reregister else _explain(error)
         raise ToolError(f"controller {arguments.id} is not decommissioned: {reason}") from None
     if result is not None:
-        for line in decommission_lines(arguments.id, result, dry_run=arguments.dry_run):
+        for line in format_decommission_result(result, dry_run=arguments.dry_run):
             print(line)
     if not arguments.dry_run:
         print(

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import one_line
+from kafkaproto.tools.connection_options import apply_fallback
 from kafkaproto.tools.kafka.config_arguments import (
     BROKERS,
     ENTITY_TYPES,
@@ -37,6 +38,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
+    apply_fallback(parser, arguments)
     entities = select_entities(parser, arguments)
     arguments.entity_type, arguments.entity = next(iter(entities.items()))
 
@@ -58,7 +60,7 @@ def main(argv: Sequence[str] | None = None) -> int:
             print(f"Completed updating {_title('', arguments.entity_type, arguments.entity)}.")
         return SUCCESS
 
-    return run_tool(TOOL, run)
+    return run_tool(TOOL, run, changes_cluster=arguments.alter)
 
 
 def _resource(entity_type: str, entity: str) -> Resource:

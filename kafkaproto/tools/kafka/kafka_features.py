@@ -11,7 +11,8 @@ import sys
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, int32, one_line
+from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, add_bootstrap, int32, one_line
+from kafkaproto.tools.connection_options import apply_fallback
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
 
 if TYPE_CHECKING:
@@ -42,8 +43,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments = parser.parse_args(argv)
     if arguments.lookup is not None:
         return run_tool(TOOL, lambda: _look_up(arguments))
-    if arguments.bootstrap_server is None and arguments.bootstrap_controller is None:
-        parser.error(f"{arguments.name} needs --bootstrap-controller or --bootstrap-server")
+    apply_fallback(parser, arguments)
     command: Callable[[FeaturesAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
 
     async def run() -> int:
@@ -55,7 +55,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         async with FeaturesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             return await command(admin, arguments)
 
-    return run_tool(TOOL, run)
+    return run_tool(TOOL, run, changes_cluster=command is _update)
 
 
 def build_parser() -> ToolParser:
@@ -63,9 +63,7 @@ def build_parser() -> ToolParser:
     parser = HelpfulToolParser(
         prog=TOOL, description="Shows the features of a cluster, and changes their finalized levels."
     )
-    where = parser.add_mutually_exclusive_group()
-    where.add_argument("--bootstrap-server", metavar="HOST:PORT,...", help="brokers to connect to first")
-    where.add_argument("--bootstrap-controller", metavar="HOST:PORT,...", help="controllers to connect to first")
+    add_bootstrap(parser, short_names=False, fallback=True)
     parser.add_argument("--command-config", metavar="FILE", help="client properties file")
     commands = parser.add_subparsers(metavar="COMMAND", required=True, dest="name")
 

@@ -10,7 +10,8 @@ import sys
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, int32
+from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, add_bootstrap, int32
+from kafkaproto.tools.connection_options import apply_fallback
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
 
 if TYPE_CHECKING:
@@ -31,7 +32,9 @@ If the first fails, the second is not tried. If the second fails, the controller
 
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
-    arguments = build_parser().parse_args(argv)
+    parser = build_parser()
+    arguments = parser.parse_args(argv)
+    apply_fallback(parser, arguments)
     command: Callable[[QuorumAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
     check: Callable[[argparse.Namespace], None] = arguments.check
 
@@ -41,9 +44,12 @@ def main(argv: Sequence[str] | None = None) -> int:
         check(arguments)
         config = _own_settings(arguments) or load_config(arguments, TOOL)
         async with QuorumAdmin(**client_arguments(arguments, config, TOOL)) as admin:
+            if getattr(arguments, "dry_run", False) and arguments.expect_cluster_id is not None:
+                # A dry run sends nothing, but must not pass for a cluster that the real run would reject.
+                await admin.describe_cluster()
             return await command(admin, arguments)
 
-    return run_tool(TOOL, run)
+    return run_tool(TOOL, run, changes_cluster=command is not _describe)
 
 
 def _own_settings(arguments: argparse.Namespace) -> ClientConfig | None:
@@ -60,9 +66,7 @@ def build_parser() -> ToolParser:
     parser = HelpfulToolParser(
         prog=TOOL, description="Shows the quorum of a cluster's controllers, and changes its voters."
     )
-    where = parser.add_mutually_exclusive_group(required=True)
-    where.add_argument("--bootstrap-server", metavar="HOST:PORT,...", help="brokers to connect to first")
-    where.add_argument("--bootstrap-controller", metavar="HOST:PORT,...", help="controllers to connect to first")
+    add_bootstrap(parser, short_names=False, fallback=True)
     parser.add_argument("--command-config", metavar="FILE",
                         help="client properties file; for add-controller the new controller's own "
                         "file, from which its id, directory and listeners are taken too")  # fmt: skip
@@ -201,7 +205,8 @@ async def _advice(admin: QuorumAdmin, controller_id: int, error: ClientError) ->
     from kafkaproto.protocol.error_codes import ErrorCode
     from kafkaproto.uuids import uuid_to_text
 
-    definite = (ErrorCode.UNSUPPORTED_VERSION, ErrorCode.VOTER_NOT_FOUND)
+    # The all-zero directory id of a static voter gets INVALID_REQUEST.
+    definite = (ErrorCode.INVALID_REQUEST, ErrorCode.UNSUPPORTED_VERSION, ErrorCode.VOTER_NOT_FOUND)
     if error.outcome_unknown or not isinstance(error, AdminError) or error.code not in definite:
         return ""
     try:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
-from kafkaproto.client.quorum import RaftEndpoint
+from kafkaproto.client.quorum_info import RaftEndpoint
 from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, controller_listeners
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.server_properties import BROKER, CONTROLLER, ServerProperties

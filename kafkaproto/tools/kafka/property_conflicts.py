@@ -20,7 +20,7 @@ from kafkaproto.config.node_listeners import (
     split_list,
 )
 from kafkaproto.constants import SecurityProtocol
-from kafkaproto.protocol.addresses import parse_addresses
+from kafkaproto.protocol.addresses import parse_addresses, parse_voter
 from kafkaproto.tools.kafka.controller_properties import parse_endpoints
 from kafkaproto.tools.kafka.node_properties import NodeProperties
 
@@ -57,12 +57,12 @@ def _ids_and_quorum(properties: NodeProperties) -> Iterator[str]:
             yield f"{_BOOTSTRAP}: {error}"
     voters = set()
     for entry in split_list(_text(properties, _VOTERS)):
-        voter_id, _, address = entry.partition("@")
         try:
-            voters.add(int(voter_id))
-            parse_addresses(address)
-        except ValueError:
-            yield f"{_VOTERS}: {entry!r} is not of the form ID@HOST:PORT"
+            voter_id, _ = parse_voter(entry)
+        except ValueError as error:
+            yield f"{_VOTERS}: {error}"
+        else:
+            voters.add(voter_id)
     if not properties.is_controller and properties.node_id in voters:
         yield f"{_VOTERS} has {properties.node_id}, and process.roles of this node has no controller"
     if properties.is_controller and voters and properties.node_id not in voters:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from kafkaproto.client.quorum import NO_DIRECTORY, QuorumInfo, RaftEndpoint, Replica
+from kafkaproto.client.quorum import NO_DIRECTORY
+from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint, Replica
 from kafkaproto.tools.runner import json_text
 from kafkaproto.uuids import uuid_to_text
 

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
+from kafkaproto.protocol.addresses import parse_voter_id
 from kafkaproto.tools.arguments import USAGE, OneLineParser, add_bootstrap, add_command_config
 from kafkaproto.tools.runner import print_error, run_printing
 from mockcontroller.command.arguments import add_options
@@ -87,7 +88,7 @@ def _report(options: argparse.Namespace) -> UpgradeReport:
     from kafkaproto.errors import SchemaError
     from kafkaproto.sets import SchemaSet
     from kafkaproto.tools.kafka.feature_levels import metadata_version, upgrade_levels
-    from kafkaproto.tools.runner import ToolError, load_config
+    from kafkaproto.tools.runner import ToolError, apply_connection_options, load_config
     from mockcontroller.command.upgrade_source import UpgradeSource
     from mockcontroller.decisions.features.validation import Update
     from mockcontroller.options.configs import ConfigSettings
@@ -116,7 +117,8 @@ def _report(options: argparse.Namespace) -> UpgradeReport:
 
     try:
         try:
-            source = UpgradeSource(options, load_config(options, PROGRAM), SchemaSet.bundled(OVERLAY), progress, say)
+            config = apply_connection_options(load_config(options, PROGRAM), options)
+            source = UpgradeSource(options, config, SchemaSet.bundled(OVERLAY), progress, say)
             upgrade = source.build(updates, static, gone, rules)
         finally:
             progress.end()
@@ -144,7 +146,7 @@ def _check_gone(upgrade: Upgrade) -> None:
 
 def _parse_ids(option: str, text: str) -> tuple[int, ...]:
     try:
-        return tuple(int(entry.partition("@")[0]) for entry in text.split(",")) if text else ()
+        return tuple(parse_voter_id(entry) for entry in text.split(",")) if text else ()
     except ValueError:
         _fail(f"{option} {text}: expected node ids separated by commas")
 

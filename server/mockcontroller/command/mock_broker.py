@@ -18,6 +18,7 @@ from collections.abc import AsyncIterator, Sequence
 from typing import TYPE_CHECKING, NoReturn
 
 from kafkaproto.tools.arguments import OneLineParser
+from kafkaproto.tools.connection_options import add_connection_options
 from mockcontroller.logs import stdio
 
 if TYPE_CHECKING:
@@ -87,6 +88,7 @@ def build_parser() -> argparse.ArgumentParser:
                         help="override a property of --config; may be repeated")  # fmt: skip
     parser.add_argument("--command-config", "-c", metavar="FILE",
                         help="client properties, as for Kafka's tools, for controllers with TLS or SASL")  # fmt: skip
+    add_connection_options(parser)
     parser.add_argument("--listener", metavar="[NAME://]HOST:PORT", action="append", default=[],
                         help=("listener to register, named PLAINTEXT by default; may be repeated; default: "
                         "advertised.listeners or listeners of --config, else PLAINTEXT://127.0.0.1:9092"))  # fmt: skip
@@ -155,15 +157,15 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _settings(parser: argparse.ArgumentParser, options: argparse.Namespace) -> BrokerSettings:
-    from kafkaproto.client import ClientError
-    from kafkaproto.tools.runner import read_config
+    from kafkaproto.client import ClientConfig, ClientError
+    from kafkaproto.tools.runner import apply_connection_options, read_config
     from mockcontroller.mock_broker.settings import BrokerSettings
 
-    own = {"shutdown_timeout", "log_format", "log_level", "command_config"}
+    own = {"shutdown_timeout", "log_format", "log_level", "command_config", "connect_to", "expect_cluster_id"}
     given = {name: value for name, value in vars(options).items() if name not in own}
     try:
-        client = None if options.command_config is None else read_config(options.command_config, PROGRAM)
-        return BrokerSettings.of(**given, client=client)
+        client = ClientConfig() if options.command_config is None else read_config(options.command_config, PROGRAM)
+        return BrokerSettings.of(**given, client=apply_connection_options(client, options))
     except (ValueError, ClientError) as error:
         parser.error(str(error))
 

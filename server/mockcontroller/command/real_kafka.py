@@ -19,6 +19,7 @@ from types import FrameType
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import OneLineParser
+from kafkaproto.tools.connection_options import add_expect_cluster_id
 from mockcontroller.logs.stdio import print_line
 
 if TYPE_CHECKING:
@@ -59,6 +60,7 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument("role", metavar="broker|controller|TOOL",
                         help="what to run; everything after the name of a tool is for the tool")  # fmt: skip
     parser.add_argument("--bootstrap-controller", "-C", metavar="HOST:PORT,...", help="controllers to join")
+    add_expect_cluster_id(parser)
     parser.add_argument("--node-id", metavar="ID", type=int, default=None,
                         help="default: that of --data-dir or --config, else 1 for a broker and 3001 for a "
                         "controller")  # fmt: skip
@@ -121,7 +123,7 @@ def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> Joini
     return JoiningNode(
         options.version,
         options.role,
-        find_quorum(options.bootstrap_controller),
+        find_quorum(options.bootstrap_controller, expect_cluster_id=options.expect_cluster_id),
         node_id,
         properties=properties,
         data_dirs=options.data_dir,

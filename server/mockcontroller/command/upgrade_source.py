@@ -3,21 +3,24 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import aclosing, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import trio
 
 from kafkaproto.client import ClientConfig
+from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.discovery import Discovery
+from kafkaproto.client.node_configs import STATIC_VOTERS
+from kafkaproto.client.node_probe import Probe, probe_members
 from kafkaproto.config import ServerProperties
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.static import read_properties
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import SecurityProtocol
 from kafkaproto.messages import FeatureLevelRecord
-from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.addresses import Address, AddressMap, parse_voter_list
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import (
@@ -29,6 +32,7 @@ from kafkaproto.protocol.releases import (
     release_facts,
 )
 from kafkaproto.sets import SchemaSet
+from kafkaproto.tools.connection_options import CONNECT_TO, EXPECT_CLUSTER_ID, format_option
 from kafkaproto.tools.runner import ToolError
 from mockcontroller.decisions.features.validation import FeatureContext, Update, range_map
 from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE, UNREGISTERS_CONTROLLERS
@@ -40,12 +44,12 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.effective_options import voters_of
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import formatted_level, load
-from mockcontroller.storage.node_probe import Probe, parse_voters, probe_nodes
+from mockcontroller.storage.node_probe import parse_voters
 from mockcontroller.storage.remote_log import LiveCluster, read_cluster
 from mockcontroller.storage.replay import Progress
 from mockcontroller.storage.unknown_records import UnknownRecords
 from mockcontroller.upgrade.blockers import UpgradeContext
-from mockcontroller.upgrade.cluster import Properties, Upgrade
+from mockcontroller.upgrade.cluster import Properties, Upgrade, format_names
 from mockcontroller.upgrade.remedies import Connection
 
 if TYPE_CHECKING:
@@ -88,8 +92,10 @@ class UpgradeSource:
             self._leader_id = self._directory.quorum_state.leader_id
         self._brokers: dict[int, Probe] = {}
         self._controllers: dict[int, Probe] = {}
+        self._say = say
         if self._live is not None:
             trio.run(self._probe, self._live)
+        self._cluster_id = self._find_cluster_id()
 
     def build(
         self, updates: Sequence[Update], static: tuple[int, ...] | None, gone: Iterable[int], rules: ConfigRules | None
@@ -97,7 +103,7 @@ class UpgradeSource:
         """``static`` overrides the active controller's ``controller.quorum.voters``."""
         image, voters = self._image, self._voters
         unchecked = [*self._recover_levels(), *self._gaps()]
-        assumptions = []
+        assumptions: list[str] = []
         probes = (*self._brokers.items(), *self._controllers.items())
         properties = {node_id: probe.static for node_id, probe in probes if probe.static is not None}
         listed = {node_id: frozenset(parse_voters(values)) for node_id, values in (self._files | properties).items()}
@@ -136,13 +142,46 @@ class UpgradeSource:
         )  # fmt: skip
         return Upgrade(
             features, context, tuple(updates), self._options.release_version, self._leader_id, frozenset(gone),
-            properties, listed, (reason, *assumptions), tuple(unchecked),
+            properties, listed, (reason, *assumptions), tuple(unchecked), cluster_id=self._cluster_id,
+            fetch_ages_ms=self._find_fetch_ages(),
         )  # fmt: skip
 
+    def _find_cluster_id(self) -> str | None:
+        """The id, if all that was read is known to come from that cluster."""
+        if self._live is not None and self._live.discovery is not None:
+            identity = self._live.discovery.identity
+            return None if self._live.leader_address in identity.unverified else identity.cluster_id
+        cluster_id = None if self._directory.meta is None else self._directory.meta.cluster_id
+        expected = self._config.expect_cluster_id
+        if expected is not None and cluster_id != expected:
+            finding = "has no cluster id" if cluster_id is None else f"belongs to cluster {cluster_id}"
+            raise ToolError(f"{EXPECT_CLUSTER_ID} {expected}: {self._options.source} {finding}")
+        return cluster_id
+
+    def _find_fetch_ages(self) -> dict[int, int | None]:
+        if self._quorum is None:
+            return {}
+        node_ids = {replica.replica_id for replica in (*self._quorum.voters, *self._quorum.observers)}
+        return {node_id: self._quorum.find_fetch_age_ms(node_id) for node_id in node_ids}
+
     async def _probe(self, live: LiveCluster) -> None:
+        assert live.discovery is not None
+        async with aclosing(live.discovery) as discovery:
+            await self._probe_running_nodes(live, discovery)
+
+    async def _probe_role(
+        self, discovery: Discovery, role: str, addresses: Mapping[int, Sequence[Address]]
+    ) -> dict[int, Probe]:
+        probes, failures = await probe_members(discovery, role, addresses)
+        if failures:
+            first_error = next(iter(failures.values()))
+            self._say(f"warning: {format_names(role, failures)} could not be asked: {first_error}")
+        return probes
+
+    async def _probe_running_nodes(self, live: LiveCluster, discovery: Discovery) -> None:
         """Ask the leader, and the nodes that fetch from it. Another process may have a silent node's address by now."""
         assert live.leader_address is not None
-        self._controllers = await probe_nodes({self._leader_id: [live.leader_address]}, self._config)
+        self._controllers = await self._probe_role(discovery, CONTROLLER, {self._leader_id: [live.leader_address]})
         if live.quorum is None:
             return
         image = self._image
@@ -151,21 +190,18 @@ class UpgradeSource:
             for node_id, broker in image.brokers.items()
             if not broker.fenced and live.runs(node_id)
         }
-        self._brokers = await probe_nodes(brokers, self._config)
-        addresses = {
-            node_id: [Address(endpoint.host, endpoint.port) for endpoint in endpoints]
-            for node_id, endpoints in live.quorum.endpoints.items()
-        }
+        self._brokers = await self._probe_role(discovery, BROKER, brokers)
+        addresses = live.quorum.list_addresses()
         for probe in (*self._brokers.values(), *self._controllers.values()):
             addresses = {node_id: [address] for node_id, address in parse_voters(probe.static).items()} | addresses
         addresses |= {node_id: self._matching(record.endpoints) for node_id, record in image.registrations.items()}
         others = {node: at for node, at in addresses.items() if node != self._leader_id and self._is_running(node)}
-        self._controllers |= await probe_nodes(others, self._config)
+        self._controllers |= await self._probe_role(discovery, CONTROLLER, others)
 
     def _matching(self, endpoints: Iterable[Endpoint]) -> list[Address]:
         """The addresses of the listeners that use the client's security protocol."""
-        name = f"{'SASL_' if self._config.login else ''}{'SSL' if self._config.tls else 'PLAINTEXT'}"
-        return _addresses(endpoint for endpoint in endpoints if endpoint.security_protocol == SecurityProtocol[name])
+        protocol = self._config.security_protocol
+        return _addresses(endpoint for endpoint in endpoints if endpoint.security_protocol == protocol)
 
     def _is_running(self, controller_id: int) -> bool:
         assert self._live is not None
@@ -230,14 +266,13 @@ class UpgradeSource:
         yield from (f"Unknown records: {line}." for line in self._unknown.lines())
         if self._live is not None and self._quorum is None:
             yield "Which nodes are running: that needs DESCRIBE permission on the cluster."
+        if self._live is not None and self._live.discovery is not None and self._live.discovery.identity.unverified:
+            addresses = ", ".join(map(str, sorted(self._live.discovery.identity.unverified)))
+            yield f"Whether the nodes at {addresses} belong to this cluster: pass {EXPECT_CLUSTER_ID}."
 
     def _connection(self, assumptions: list[str]) -> Connection:
         options, image = self._options, self._image
-        config = () if options.command_config is None else ("--command-config", str(options.command_config))
-        controllers = options.bootstrap_controller or self._join(
-            self._controllers,
-            [record.endpoints for node, record in image.registrations.items() if node in self._voters],
-        )
+        controllers = options.bootstrap_controller or self._join(self._controllers, self._list_voter_endpoints())
         brokers = options.bootstrap_server
         if brokers is None and not image.features.at_least(CONTROLLER_REGISTRATION_LEVEL):
             brokers = self._join(self._brokers, [broker.endpoints for broker in image.brokers.values()])
@@ -246,14 +281,43 @@ class UpgradeSource:
             assumptions.append(
                 "The copy is current. The commands use the addresses in it, or HOST:PORT if it has none."
             )
-        at_controllers = ("--bootstrap-controller", controllers, *config)
-        return Connection(("--bootstrap-server", brokers, *config) if brokers else at_controllers, at_controllers)
+        at_controllers = self._format_options("--bootstrap-controller", controllers, options.bootstrap_controller)
+        if not brokers:
+            return Connection(at_controllers, at_controllers)
+        return Connection(self._format_options("--bootstrap-server", brokers, options.bootstrap_server), at_controllers)
+
+    def _format_options(self, bootstrap_option: str, addresses: str, given: str | None) -> tuple[str, ...]:
+        arguments = [*format_option(bootstrap_option, addresses)]
+        if self._options.command_config is not None:
+            arguments += format_option("--command-config", str(self._options.command_config))
+        for entry in AddressMap.parse(self._config.connect_to).format_entries():
+            arguments += format_option(CONNECT_TO, entry)
+        # An address that the operator did not choose may lead to another cluster where the command runs.
+        needs_pin = given is None or self._config.expect_cluster_id is not None
+        if needs_pin and self._cluster_id is not None:
+            arguments += format_option(EXPECT_CLUSTER_ID, self._cluster_id)
+        return tuple(arguments)
+
+    def _list_voter_endpoints(self) -> Iterator[list[Endpoint]]:
+        """Each voter's registered endpoints. A wildcard is replaced by its address in a voter list, if one is given."""
+        listed = parse_voters({STATIC_VOTERS: getattr(self._options, "static_voters", None)})
+        for properties in self._files.values():
+            listed = parse_voters(properties) | listed
+        for node_id, registration in self._image.registrations.items():
+            if node_id not in self._voters:
+                continue
+            endpoints = list(registration.endpoints)
+            if endpoints and node_id in listed and Address(endpoints[0].host, endpoints[0].port).is_wildcard:
+                endpoints[0] = endpoints[0]._replace(host=listed[node_id].host, port=listed[node_id].port)
+            yield endpoints
 
     def _join(self, probes: dict[int, Probe], registered: Iterable[Sequence[Endpoint]]) -> str:
         """A bootstrap list: addresses that responded, or else registered ones."""
-        addresses = [probe.address for probe in probes.values()] or [
-            address for endpoints in registered for address in (self._matching(endpoints) or _addresses(endpoints))[:1]
-        ]
+        addresses = [probe.address for probe in probes.values()]
+        if not addresses:
+            for endpoints in registered:
+                candidates = self._matching(endpoints) or _addresses(endpoints)
+                addresses += [address for address in candidates if not address.is_wildcard][:1]
         return ",".join(map(str, addresses[:5])) or "HOST:PORT"
 
 
@@ -277,4 +341,10 @@ def _read_files(arguments: Iterable[str]) -> Iterator[tuple[int, Properties]]:
             reason = "no valid node.id; give the id as ID=FILE" if node_id is None else f"node {node_id} is given twice"
             raise ToolError(f"--server-properties {path}: {reason}")
         seen.add(node_id)
+        voters = values.get(STATIC_VOTERS, "")
+        try:
+            if "${" not in voters:
+                parse_voter_list(voters)
+        except ValueError as error:
+            raise ToolError(f"--server-properties {path}: {STATIC_VOTERS}: {error}") from None
         yield node_id, {name: None if "${" in value else value.strip() for name, value in values.items()}

@@ -291,10 +291,18 @@ def upgrade_shape(cluster: Cluster, release_version: str | None) -> UpgradeShape
     at = ("--bootstrap-controller", str(cluster.ready_facts["bootstrap_controller"]))
     context = replace(UpgradeContext.of(node), connection=Connection(at, at))
     updates = tuple(Update(name, level) for name, level in levels.items())
-    upgrade = Upgrade(features, context, updates, version, cluster.active_id, properties={n: {} for n in cluster.nodes})
+    upgrade = Upgrade(
+        features,
+        context,
+        updates,
+        version,
+        cluster.active_id,
+        properties={n: {} for n in cluster.nodes},
+        cluster_id=node.cluster_id,
+    )
     report = UpgradeReport(upgrade, plan=True)
     return {
         "blocked": report.blocked, "lines": list(report.lines()),
-        "obstacles": [blocker.as_json() for blocker in report.obstacles],
+        "obstacles": report.as_json()["obstacles"],
         "sections": [section.as_json() for section in report.sections()],
     }  # fmt: skip

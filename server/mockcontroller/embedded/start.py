@@ -79,6 +79,10 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``data_dir`` DIR: keep the log in this directory, in Kafka's format
     * ``from_`` DIR: start with a copy of a cluster's metadata
     * ``from_controller`` HOST:PORT,...: start with a copy of a running cluster's metadata
+    * ``command_config`` FILE: client properties for --from-controller, such as TLS and SASL settings
+    * ``connect_to`` ADVERTISED=LOCAL: for --from-controller, dial LOCAL instead of the address ADVERTISED, both as
+      HOST:PORT
+    * ``expect_cluster_id`` ID: for --from-controller, fail unless the cluster has this id
     * ``schemas`` DIR|JAR: a vendor's record definitions, for --from or --from-controller
     * ``metadata_log_segment_bytes`` N: maximum size of a log segment
     * ``metadata_log_max_record_bytes_between_snapshots`` N: bytes of log after which a snapshot is written

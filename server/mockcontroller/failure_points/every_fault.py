@@ -19,7 +19,7 @@ from mockcontroller.failure_points.client_under_test import Function
 from mockcontroller.failure_points.redaction import Redactor
 from mockcontroller.failure_points.runner import Settings, run_every_fault
 from mockcontroller.options.scenario import with_scenario
-from mockcontroller.options.table import OPTIONS, OptionError, Scope, default_of
+from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, OptionError, Scope, default_of
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.report import Report
@@ -48,7 +48,7 @@ USABLE = {
     for name, option in OPTIONS.items()
     if name not in _OF_EACH_CASE
     and option.scope is not Scope.PROCESS
-    and (option.scope is not Scope.STORAGE or name in ("from_", "from_controller", "schemas"))
+    and (option.scope is not Scope.STORAGE or name in ("from_", "from_controller", "schemas", *CLIENT_OPTIONS))
 }
 """The mock's options that make sense here: each case has clusters of its own, in memory, and faults of its own."""
 

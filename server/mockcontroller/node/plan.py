@@ -20,6 +20,7 @@ from mockcontroller.options.table import OF_ONE_NODE, OptionError, check, defaul
 from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
+    from kafkaproto.client import ClientConfig
     from mockcontroller.node.real_broker_config import RealBrokerConfig
     from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.storage.startup import StorageOptions
@@ -214,4 +215,23 @@ def _storage_options(given: Mapping[str, Any]) -> StorageOptions:
             value("metadata_max_retention_bytes"),
         ),
         Path(given["schemas"]) if "schemas" in given else None,
+        client=_read_client_config(given) if "from_controller" in given else None,
     )
+
+
+def _read_client_config(given: Mapping[str, Any]) -> ClientConfig:
+    from dataclasses import replace
+
+    from kafkaproto.client import ClientConfig, ConfigError
+    from kafkaproto.tools.runner import read_config
+
+    config = ClientConfig()
+    if "command_config" in given:
+        try:
+            config = read_config(str(given["command_config"]), "mock-controller")
+        except ConfigError as error:
+            raise OptionError(f"--command-config: {error}") from None
+    try:
+        return replace(config, connect_to=given.get("connect_to", ()), expect_cluster_id=given.get("expect_cluster_id"))
+    except ConfigError as error:
+        raise OptionError(f"--connect-to: {error.reason}") from None

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
-from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.addresses import Address, parse_voter
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import (
     REGISTERING_RELEASES,
@@ -287,10 +287,19 @@ def ids_of(values: str | Iterable[int], option: str) -> tuple[int, ...]:
         return ()
     if len(parts) > NODES_MAX:
         raise OptionError(f"{option}: {len(parts):,} nodes; the limit is {NODES_MAX}")
-    ids = tuple(_node_id(re.sub(r"@[^@\s]+:\d+\s*$", "", str(part)), f"{option} {_text(parts)}") for part in parts)
+    ids = tuple(_node_id(_strip_address(str(part)), f"{option} {_text(parts)}") for part in parts)
     if len(set(ids)) != len(ids):
         raise OptionError(f"{option} {_text(ids)}: duplicate id")
     return ids
+
+
+def _strip_address(entry: str) -> str:
+    """The id of a valid ``ID@HOST:PORT``. Anything else is left for the check of the id."""
+    try:
+        node_id, _ = parse_voter(entry)
+    except ValueError:
+        return entry
+    return str(node_id)
 
 
 def _text(ids: Iterable[object]) -> str:

@@ -15,6 +15,10 @@ from contextlib import contextmanager
 from os import PathLike
 from typing import Any, Literal, NamedTuple
 
+from kafkaproto.tools.connection_options import CONNECT_TO_HELP, EXPECT_CLUSTER_ID_HELP
+
+CLIENT_OPTIONS = ("command_config", "connect_to", "expect_cluster_id")
+"""The options for the connection of ``--from-controller``."""
 MIB = 1024 * 1024
 MAX_REAL_BROKERS = 16
 """In one process, however many clusters it runs."""
@@ -292,8 +296,20 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "from_controller", "HOST:PORT,...",
             "start with a copy of a running cluster's metadata; it is fetched from the leader through these "
             "bootstrap controllers, which requires CLUSTER_ACTION; below metadata.version 3.7-IV0 also pass "
-            "--cluster-id",
+            "--expect-cluster-id",
             scope=D, otherwise="an empty log",
+        ),
+        Option(
+            "command_config", "FILE", "client properties for --from-controller, such as TLS and SASL settings",
+            PATH, scope=D, otherwise="PLAINTEXT",
+        ),
+        Option(
+            "connect_to", "ADVERTISED=LOCAL", f"for --from-controller, {CONNECT_TO_HELP}",
+            REPEATED, scope=D, otherwise="the advertised addresses",
+        ),
+        Option(
+            "expect_cluster_id", "ID", f"for --from-controller, {EXPECT_CLUSTER_ID_HELP}",
+            scope=D, otherwise="the id of the bootstrap controller",
         ),
         Option(
             "schemas", "DIR|JAR",
@@ -368,7 +384,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "guards", "static,live|none",
-            "which controllers cannot be removed; static: those in this node's controller.quorum.voters; live: "
+            "which controllers cannot be removed; static: those in this node's controller.quorum.voters, as in "
+            "the fork's published change; live: "
             "voters; none: no guard, as in Kafka 4.4; a vanilla node accepts only live",
             TEXTS, otherwise="static,live", in_nodes=True, of_patched=True,
         ),
@@ -559,6 +576,8 @@ def check(said: Mapping[str, Any]) -> None:
             raise OptionError(f"{option.flag}: with --nodes, set it for each node, as in 3000=4.2/patched")
         if name == "schemas" and not {"from_", "from_controller"} & said.keys():
             raise OptionError("--schemas needs --from or --from-controller")
+        if name in CLIENT_OPTIONS and "from_controller" not in said:
+            raise OptionError(f"{option.flag} requires --from-controller")
         if option.scope is Scope.STORAGE and option.type is NUMBER and "data_dir" not in said:
             raise OptionError(f"{option.flag} requires --data-dir")
         misfit = option.type.misfit(value)

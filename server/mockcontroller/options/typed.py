@@ -76,6 +76,9 @@ class MockOptions(ServerOptions, NodeOptions, total=False):
     data_dir: str | PathLike[str]
     from_: str | PathLike[str]
     from_controller: str
+    command_config: str | PathLike[str]
+    connect_to: str | Iterable[str]
+    expect_cluster_id: str
     schemas: str | PathLike[str]
     metadata_log_segment_bytes: int
     metadata_log_max_record_bytes_between_snapshots: int

@@ -16,19 +16,15 @@ from pathlib import Path
 from typing import Literal, NamedTuple, Protocol, TypeVar
 
 import kafkaproto
-from kafkaproto.constants import METADATA_PARTITION, METADATA_TOPIC
+from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
     DescribeClusterRequest,
     DescribeClusterResponse,
-    DescribeQuorumRequest,
-    DescribeQuorumResponse,
 )
 from kafkaproto.messages.base import Message
-from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
-from kafkaproto.protocol.addresses import Address
-from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
 from kafkaproto.uuids import uuid_from_text
@@ -84,50 +80,47 @@ class Quorum(NamedTuple):
         return self.found_by[0] == "controller.quorum.voters"
 
 
-def find_quorum(bootstrap_controller: str) -> Quorum:
+def find_quorum(bootstrap_controller: str, *, expect_cluster_id: str | None = None) -> Quorum:
     """Ask a controller at ``HOST:PORT``, or one of several with commas between.
 
-    Raises ``NodeFailedError`` without a response, a leader or permission.
+    Raises ``NodeFailedError`` without a response, a leader or permission, and for another cluster.
     """
-    addresses = [Address.parse(entry) for entry in bootstrap_controller.split(",")]
-    for at, address in enumerate(addresses):
-        try:
-            return _quorum_at(address, bootstrap_controller)
-        except (OSError, EOFError) as error:
-            if at == len(addresses) - 1:
-                raise NodeFailedError(f"{address} does not respond: {error}") from None
-    raise AssertionError("unreachable")
+    # Imported only here, because the client takes time to import.
+    from kafkaproto.client import ClientConfig, ClientError, NodeUnreachableError
+    from kafkaproto.client.blocking import AdminClient
 
-
-def _quorum_at(address: Address, bootstrap: str) -> Quorum:
-    cluster = send_request(address, DescribeClusterRequest(endpoint_type=2), 1, DescribeClusterResponse)
-    if cluster.error_code:
-        raise NodeFailedError(f"{address} does not report its cluster id: {_name(cluster.error_code)}")
-    leader = next((broker for broker in cluster.brokers if broker.broker_id == cluster.controller_id), None)
-    if leader is None:
-        raise NodeFailedError(f"{address} knows no active controller")
-    topics = [TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData()])]
-    at_leader = Address(leader.host, leader.port)
-    apis = send_request(at_leader, ApiVersionsRequest(), 0, ApiVersionsResponse).api_keys
-    version = max((min(api.max_version, 2) for api in apis if api.api_key == ApiKey.DESCRIBE_QUORUM), default=0)
-    quorum = send_request(at_leader, DescribeQuorumRequest(topics=topics), version, DescribeQuorumResponse)
-    replicas = [
-        voter for topic in quorum.topics for partition in topic.partitions for voter in partition.current_voters
-    ]
-    if not replicas:
-        raise NodeFailedError(f"{at_leader} is not the leader, and knows no other")
+    timeout_ms = int(ANSWER_TIMEOUT_S * 1000)
+    config = ClientConfig(
+        client_id="real-kafka",
+        request_timeout_ms=timeout_ms,
+        connection_setup_timeout_ms=timeout_ms,
+        retries=0,
+        expect_cluster_id=expect_cluster_id,
+    )
+    bootstrap = [str(address) for address in parse_addresses(bootstrap_controller)]
+    try:
+        with AdminClient(bootstrap_controllers=bootstrap, config=config) as admin:
+            leader = admin.find_active_controller()
+            quorum = admin.describe_metadata_quorum()
+            cluster = admin.describe_cluster()
+    except NodeUnreachableError as error:
+        raise NodeFailedError(f"{error.address} does not respond: {error}") from None
+    except ClientError as error:
+        raise NodeFailedError(f"cannot find the leader: {error}") from None
+    assert cluster.cluster_id is not None, "DescribeCluster always has one"
     # Before 3.9, DescribeQuorum has neither addresses nor listener names.
-    endpoints = {node.node_id: node.listeners[0] for node in quorum.nodes if node.listeners}
-    addresses = {node.broker_id: Address(node.host, node.port) for node in cluster.brokers}
+    endpoints = {node_id: listeners[0] for node_id, listeners in quorum.endpoints.items() if listeners}
+    addresses = {node.id: node.address for node in cluster.nodes}
     addresses |= {node_id: Address(endpoint.host, endpoint.port) for node_id, endpoint in endpoints.items()}
-    voters = [replica.replica_id for replica in replicas if replica.replica_id in addresses]
-    listener = next((endpoint.name for endpoint in endpoints.values()), "CONTROLLER")
+    addresses[leader.id] = leader.address
+    voters = [voter.replica_id for voter in quorum.voters if voter.replica_id in addresses]
+    listener = next((endpoint.listener for endpoint in endpoints.values()), "CONTROLLER")
     # Only dynamic voters have directory ids. A static 3.9 quorum may report kraft.version 1.
-    if replicas[0].replica_directory_id.int:
-        found_by = ("controller.quorum.bootstrap.servers", bootstrap)
+    if quorum.voters[0].directory_id.int:
+        found_by = ("controller.quorum.bootstrap.servers", bootstrap_controller)
     else:
         found_by = ("controller.quorum.voters", ",".join(f"{node_id}@{addresses[node_id]}" for node_id in voters))
-    return Quorum(cluster.cluster_id, frozenset(voters), at_leader, listener, found_by)
+    return Quorum(cluster.cluster_id, frozenset(voters), leader.address, listener, found_by)
 
 
 def send_request(address: Address, request: Message, version: int, answer: type[M]) -> M:

@@ -18,7 +18,7 @@ import uuid
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from kafkaproto.constants import METADATA_PARTITION, METADATA_TOPIC_ID
 from kafkaproto.errors import SchemaError
@@ -54,6 +54,9 @@ from mockcontroller.storage.snapshot_generator import SnapshotLimits
 from mockcontroller.storage.store import Store
 from mockcontroller.storage.unknown_records import UnknownRecords
 
+if TYPE_CHECKING:
+    from kafkaproto.client import ClientConfig
+
 logger = logging.getLogger("mockcontroller.storage")
 
 
@@ -69,6 +72,7 @@ class StorageOptions:
     segment_bytes: int = default_of("metadata_log_segment_bytes")
     snapshots: SnapshotLimits = field(default_factory=SnapshotLimits)
     schemas: Path | None = None
+    client: ClientConfig | None = None
 
 
 def open_store(
@@ -188,8 +192,18 @@ class _Opening:
         if self._options.data_dir is not None:
             self._lock = lock_data_directory(self._options.data_dir, copying=True)
         live = read_cluster(
-            self._options.controllers, codec=self._codec, report=self._report, say=logger.warning, unknown=self._unknown
+            self._options.controllers,
+            config=self._options.client,
+            codec=self._codec,
+            report=self._report,
+            say=logger.warning,
+            unknown=self._unknown,
         )
+        if live.directory.meta is None:
+            logger.warning(
+                "the copy from %s is unverified: the controllers return no cluster id; pass --expect-cluster-id",
+                live.leader_address,
+            )
         return live.directory, live.loaded
 
     def _take_target(self, source: MetadataDirectory, target: Path) -> None:

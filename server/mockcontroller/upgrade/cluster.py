@@ -75,6 +75,10 @@ class Upgrade:
     """The ids in each node's ``controller.quorum.voters``, where that is known."""
     assumptions: tuple[str, ...] = ()
     unchecked: tuple[str, ...] = ()
+    cluster_id: str | None = None
+    """``None`` if it could not be learned or verified."""
+    fetch_ages_ms: Mapping[int, int | None] = field(default_factory=dict)
+    """The time since each node's last fetch, as far as the leader knows."""
 
     @property
     def image(self) -> Image:

@@ -194,7 +194,7 @@ class Planner:
                 continue
             blocks = upgrade.features.counts(node_id) and not member.supports(upgrade.updates)
             if blocks or (gone and not member.decommissioned):
-                about = f"Decommission controller {node_id}. The command first verifies that it is not running."
+                about = f"Decommission controller {node_id}. The command first checks for signs that it is running."
                 yield Step(remedies.decommission(node_id, self._at), about, phase=Phase.STALE_NODES)
                 image.registrations.unregister(UnregisterControllerRecord(controller_id=node_id))
                 if upgrade.level < CONTROLLER_UNREGISTRATION_LEVEL:

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kafkaproto.constants import ConfigResourceType
+from kafkaproto.tools.connection_options import format_as_fallback, format_option
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import QuorumState
@@ -19,6 +20,10 @@ class Connection(NamedTuple):
     options: tuple[str, ...] = ()
     controller_options: tuple[str, ...] = ()
     """For commands that work only at controllers."""
+
+    def as_fallback(self) -> Connection:
+        """The same connection, in a form that a script can override by inserting its own bootstrap option."""
+        return Connection(format_as_fallback(self.options), format_as_fallback(self.controller_options))
 
 
 _NONE = Connection()
@@ -62,13 +67,13 @@ def upgrade_release(version: str, at: Connection) -> str:
 def remove_voter(quorum: QuorumState, voter_id: int | None, at: Connection = _NONE) -> str:
     """For a voter of a dynamic quorum."""
     directory = next(uuid_to_text(voter.directory_id) for voter in quorum.recorded_voters if voter.voter_id == voter_id)
-    target = ["--controller-id", str(voter_id), *_option("--controller-directory-id", directory)]
+    target = ["--controller-id", str(voter_id), *format_option("--controller-directory-id", directory)]
     return shlex.join(["kafka-metadata-quorum", *at.options, "remove-controller", *target])
 
 
 def alter_configs(resource: Resource, changes: Mapping[str, str | None], at: Connection = _NONE) -> str:
     """Set these configs of a topic or broker. A value of ``None`` deletes the config."""
-    entity = _option("--entity-name", resource.name) if resource.name else ["--entity-default"]
+    entity = format_option("--entity-name", resource.name) if resource.name else ("--entity-default",)
     return _alter("topics" if resource.type == ConfigResourceType.TOPIC else "brokers", entity, changes, at)
 
 
@@ -80,12 +85,7 @@ def alter_topics(topics: Sequence[str], changes: Mapping[str, str | None], at: C
 def _alter(entity_type: str, entity: Sequence[str], changes: Mapping[str, str | None], at: Connection) -> str:
     command = ["kafka-configs", *at.options, "--alter", "--entity-type", entity_type, *entity]
     if added := [f"{name}={value}" for name, value in changes.items() if value is not None]:
-        command += _option("--add-config", ",".join(added))
+        command += format_option("--add-config", ",".join(added))
     if deleted := [name for name, value in changes.items() if value is None]:
-        command += _option("--delete-config", ",".join(deleted))
+        command += format_option("--delete-config", ",".join(deleted))
     return shlex.join(command)
-
-
-def _option(name: str, value: str) -> list[str]:
-    # A separate argument that begins with a dash would be parsed as an option.
-    return [f"{name}={value}"] if value.startswith("-") else [name, value]

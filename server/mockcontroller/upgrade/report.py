@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, format_level
+from kafkaproto.tools.runner import visible
 from mockcontroller.decisions.configs.audit import Finding
 from mockcontroller.decisions.features.validation import LACKS_IT, Cause, Rejection, Update
+from mockcontroller.decisions.quorum.decommission import PERMISSIVE_HIGHEST
 from mockcontroller.decisions.release_changes import MINIMUM_LEVEL
 from mockcontroller.upgrade import remedies
-from mockcontroller.upgrade.blockers import Blocker, Role, find_blockers
+from mockcontroller.upgrade.blockers import Blocker, Report, Role, find_blockers
 from mockcontroller.upgrade.cluster import Member, Upgrade, format_names
 from mockcontroller.upgrade.document import Item, Section, escape_markdown, render_markdown, render_text
 from mockcontroller.upgrade.hazards import Hazard, find_hazards, find_notices, needs_floor, needs_migration
@@ -21,18 +23,23 @@ from mockcontroller.upgrade.plan import Planner, UpgradePlan
 from mockcontroller.upgrade.steps import format_steps
 
 
+class _Blockers(NamedTuple):
+    """What stops a node from starting, what Kafka rejects besides, and both together."""
+
+    startup: tuple[Blocker, ...]
+    others: Report
+    whole: Report
+
+
 class UpgradeReport:
     """``blocked`` means that Kafka would reject the upgrade now, or that a node would not survive it."""
 
     def __init__(self, upgrade: Upgrade, *, plan: bool) -> None:
         self._upgrade = upgrade
         self._hazards = find_hazards(upgrade)
-        rejected = find_blockers(upgrade.features, upgrade.updates, upgrade.context)
-        first = {_subject(blocker): blocker for blocker in self._startup_blockers()}
-        self._others = replace(rejected, obstacles=tuple(b for b in rejected.obstacles if _subject(b) not in first))
-        self._whole = replace(rejected, obstacles=(*first.values(), *self._others.obstacles))
+        startup, self._others, self._whole = self._find_blockers(upgrade)
         self._blockers = [
-            *(self._describe([blocker]) for blocker in first.values() if not blocker.is_config),
+            *(self._describe([blocker]) for blocker in startup if not blocker.is_config),
             *map(Item, _describe_hazards(hazard for hazard in self._hazards if hazard.fatal)),
             *map(self._describe, self._group_others()),
         ]
@@ -56,7 +63,7 @@ class UpgradeReport:
         """Everything after the verdict."""
         nodes = [self._node(member) for member in self._upgrade.members]
         rows = [
-            (str(node["nodeId"]), node["kind"], node["state"], node["release"] or "unknown", _highest(member))
+            (str(node["nodeId"]), node["kind"], _format_state(node), node["release"] or "unknown", _highest(member))
             for node, member in zip(nodes, self._upgrade.members, strict=True)
         ]
         sections = [
@@ -74,21 +81,29 @@ class UpgradeReport:
 
     def lines(self) -> Iterator[str]:
         yield self.verdict
+        yield visible(self._describe_cluster_id())
         yield from render_text(self.sections())
 
     def markdown(self) -> Iterator[str]:
         yield f"**{escape_markdown(self.verdict)}**"
+        yield ""
+        yield escape_markdown(visible(self._describe_cluster_id()))
         yield from render_markdown(self.sections())
 
     def as_json(self) -> dict[str, Any]:
         upgrade = self._upgrade
+        # Some scripts insert their own address into the commands of ``obstacles`` and ``steps``, and others don't.
+        context = replace(upgrade.context, connection=upgrade.context.connection.as_fallback())
+        overridable = replace(upgrade, context=context)
+        whole = self._find_blockers(overridable).whole
         value = {
-            "verdict": self.verdict, **self._whole.as_json(), "complete": not self.unchecked,
+            "verdict": self.verdict, **whole.as_json(), "complete": not self.unchecked,
+            "clusterId": upgrade.cluster_id,
             "nodes": [self._node(member) for member in upgrade.members], "warnings": self.warnings,
             "notChecked": self.unchecked, "assumptions": list(upgrade.assumptions),
         }  # fmt: skip
         if self.steps is not None:
-            value |= UpgradePlan.of(upgrade, self._whole, self._hazards).as_json()
+            value |= UpgradePlan.of(overridable, whole, self._hazards).as_json()
             value["plan"] = [step.as_json() for step in self.steps]
         return value
 
@@ -103,11 +118,32 @@ class UpgradeReport:
             state = "decommissioned"
         elif member.running and member.node_id == self._upgrade.leader_id:
             state = "active"
-        return {"nodeId": member.node_id, "kind": kind, "state": state, "release": member.release}
+        age_ms = self._upgrade.fetch_ages_ms.get(member.node_id)
+        return {
+            "nodeId": member.node_id,
+            "kind": kind,
+            "state": state,
+            "release": member.release,
+            "lastFetchAgeMs": age_ms,
+        }
 
-    def _startup_blockers(self) -> Iterator[Blocker]:
+    def _describe_cluster_id(self) -> str:
+        if self._upgrade.cluster_id is None:
+            return "Cluster ID: unverified, since the source does not show it."
+        return f"Cluster ID: {self._upgrade.cluster_id}"
+
+    def _find_blockers(self, upgrade: Upgrade) -> _Blockers:
+        rejected = find_blockers(upgrade.features, upgrade.updates, upgrade.context)
+        startup = {_subject(blocker): blocker for blocker in self._startup_blockers(upgrade)}
+        others = tuple(blocker for blocker in rejected.obstacles if _subject(blocker) not in startup)
+        return _Blockers(
+            startup=tuple(startup.values()),
+            others=replace(rejected, obstacles=others),
+            whole=replace(rejected, obstacles=(*startup.values(), *others)),
+        )
+
+    def _startup_blockers(self, upgrade: Upgrade) -> Iterator[Blocker]:
         """What must be fixed before any node gets new binaries."""
-        upgrade = self._upgrade
         update, at = Update(METADATA_VERSION, upgrade.target_level), upgrade.context.connection
         if needs_migration(upgrade):
             remedy = "finalize it with the current release: Kafka 4.0 and later cannot"
@@ -140,7 +176,7 @@ class UpgradeReport:
             text = f"{_capitalize(found.reason)}." if first.remedy else f"{first.update.refused(found.reason)}."
             text = f"{text} {_capitalize(advice)}{'.' * (bool(advice) and not tool)}".strip()
             return Item(text, [tool + arguments] if tool else [])
-        ids = [blocker.node_id for blocker in group]
+        ids = sorted(blocker.node_id for blocker in group if blocker.node_id is not None)
         if found.supported is None:
             text = f"{first.update.refused(found.reason)}."
         else:
@@ -163,9 +199,7 @@ class UpgradeReport:
             return Item(f"{text} It is not a voter: remove it from that setting on every node.")
         if first.node_id in upgrade.gone and first.role is not Role.BROKER:
             return Item(f"{text} Permanently gone: the plan has the removal.")
-        if first.role is Role.BROKER or (
-            first.role is not Role.FENCED_BROKER and upgrade.context.is_running(ids[0] or 0)
-        ):
+        if first.role is Role.BROKER or (first.role is not Role.FENCED_BROKER and upgrade.context.is_running(ids[0])):
             return Item(f"{text} Restart with Kafka {upgrade.target_release}.")
         gone = ",".join(map(str, ids))
         return Item(f"{text} Start with Kafka {upgrade.target_release} or, if permanently gone, pass --gone {gone}.")
@@ -196,7 +230,8 @@ class UpgradeReport:
             for member in upgrade.members
             if member.running is False and not member.decommissioned and member.node_id not in blocking
         ]:
-            yield f"Down, but not blocking this upgrade: {format_names('node', down)}. To remove one, pass --gone ID."
+            nodes = format_names("node", sorted(down))
+            yield f"Down, but not blocking this upgrade: {nodes}. To remove one, pass --gone ID."
         topics = upgrade.image.topics
         if gone := {member.node_id for member in upgrade.members if member.is_broker and upgrade.is_gone(member)}:
             hosted = [
@@ -236,12 +271,22 @@ def _describe_hazards(hazards: Iterable[Hazard]) -> Iterator[str]:
     return (f"{format_names(noun, names)}: {text}." for (noun, text), names in owners.items())
 
 
+def _format_state(node: dict[str, Any]) -> str:
+    """A node that fetched a short while ago may only be paused."""
+    if node["state"] == "not fetching" and node["lastFetchAgeMs"] is not None:
+        return f"not fetching (last fetch {node['lastFetchAgeMs'] // 1000} s ago)"
+    return str(node["state"])
+
+
 def _level(level: int) -> str:
     return format_level(METADATA_VERSION, level)
 
 
 def _highest(member: Member) -> str:
-    return "unknown" if member.ranges is None else _level(member.ranges.get(METADATA_VERSION, LACKS_IT)[1])
+    if member.ranges is None:
+        return "unknown"
+    _, highest = member.ranges.get(METADATA_VERSION, LACKS_IT)
+    return "any level" if highest == PERMISSIVE_HIGHEST else _level(highest)
 
 
 def _count(number: int, noun: str) -> str:

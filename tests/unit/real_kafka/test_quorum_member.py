@@ -43,7 +43,7 @@ def test_without_a_leader_there_is_nothing_to_join() -> None:
         address = cluster.nodes[3000].bootstrap
         cluster.kill(3001)
         cluster.kill(3002)
-        with pytest.raises(NodeFailedError, match="knows no other"):
+        with pytest.raises(NodeFailedError, match="cannot find the leader"):
             find_quorum(address)
 
 

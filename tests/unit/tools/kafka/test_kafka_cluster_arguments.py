@@ -17,7 +17,7 @@ Capture = pytest.CaptureFixture[str]
     [
         ([], "required: COMMAND"),
         (["nosuch"], "invalid choice: 'nosuch'"),
-        (["cluster-id"], "one of the arguments --bootstrap-server/-b --bootstrap-controller/-C is required"),
+        (["cluster-id"], "one of the arguments --bootstrap-server --bootstrap-controller is required"),
         (["cluster-id", "-b", "x:1", "-C", "x:1"], "not allowed with argument"),
         (["cluster-id", "-b", "x:1", "rest"], "unrecognized arguments: 1 argument"),
         (["cluster-id", "--bootstrap", "x:1"], "ambiguous option"),
@@ -60,7 +60,7 @@ def test_help_states_precondition_and_lifecycle(capsys: Capture, command: str) -
 
 
 def test_upstreams_commands_have_upstreams_options(capsys: Capture) -> None:
-    """D15: none added, none missing."""
+    """D15: none is missing, and only the connection options are added."""
     common = {
         "-h",
         "--help",
@@ -71,6 +71,9 @@ def test_upstreams_commands_have_upstreams_options(capsys: Capture) -> None:
         "--command-config",
         "-c",
         "--config",
+        "--connect-to",
+        "--expect-cluster-id",
+        "--fallback",
     }
     expected = {
         "cluster-id": set(),

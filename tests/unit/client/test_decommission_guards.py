@@ -1,0 +1,201 @@
+"""The evidence that ``--reregister`` needs, and the warning of plain ``decommission-controller``."""
+
+import pytest
+
+from kafkaproto.client import ClientConfig, GuardError, PasswordCredentials
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.messages import (
+    ControllerRegistrationRequest,
+    ControllerRegistrationResponse,
+    FetchRequest,
+    FetchResponse,
+)
+from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic, ReplicaState
+from mockcontroller import running, running_cluster
+from tests.forwarding import forwarding
+from tests.unit.client.broker_registration import register_broker
+from tests.unit.tools.command_lines import run_line
+
+pytestmark = pytest.mark.usefixtures("short_guard_waits")
+
+THREE = "1=4.2,2=4.2,3=4.2"
+COMBINED_OBSERVER = {"nodes": THREE, "voters": [1, 2], "broker_listen": "127.0.0.1:0"}
+
+
+def decommission(mock, target, config=None, **options):
+    with AdminClient(bootstrap_controllers=mock.bootstrap, config=config) as admin:
+        return admin.decommission_controller(target, reregister=True, **options)
+
+
+def assert_rejected(mock, target, reason, **options):
+    record_count = len(mock.records)
+    with pytest.raises(GuardError, match=reason):
+        decommission(mock, target, **options)
+    assert len(mock.records) == record_count
+
+
+def fetch_once(mock, replica_id, config=None):
+    with AdminClient(bootstrap_controllers=mock.bootstrap, config=config) as admin:
+        quorum = admin.describe_metadata_quorum()
+        epoch = quorum.leader_epoch
+        partition = FetchPartition(
+            current_leader_epoch=epoch, last_fetched_epoch=epoch, fetch_offset=quorum.high_watermark
+        )
+        topic = FetchTopic(topic_id=METADATA_TOPIC_ID, partitions=[partition])
+        admin.request(FetchRequest(replica_state=ReplicaState(replica_id=replica_id), topics=[topic]), FetchResponse)
+
+
+def before_the_silence_check(*actions):
+    """An ``on_progress`` callback that runs one action in each round of checks."""
+    remaining = list(actions)
+
+    def on_progress(line):
+        if "ok: not in controller.quorum.voters" in line and remaining:
+            remaining.pop(0)()
+
+    return on_progress
+
+
+def test_an_unreachable_combined_node_is_not_taken_for_a_broker():
+    with running_cluster(**COMBINED_OBSERVER) as mock:
+        mock.fault("ApiVersions node=3 drop=before times=always")
+        assert_rejected(mock, 3, "may be a combined broker and controller.*--assume-stopped")
+        result = decommission(mock, 3, assume_stopped=True, dry_run=True)
+    assert "assumed to be stopped" in result.not_checked[0]
+    assert not any("not fetching" in check for check in result.checks)
+
+
+@pytest.mark.parametrize(
+    ("unreachable", "reason"), [("bootstrap", "is fetching"), ("bootstrap_server", "it responds at")]
+)
+def test_either_listener_proves_that_a_combined_node_is_running(unreachable, reason):
+    with running_cluster(**COMBINED_OBSERVER) as mock:
+        config = ClientConfig(connect_to={getattr(mock.node(3), unreachable): "127.0.0.1:1"})
+        assert_rejected(mock, 3, reason, config=config, assume_stopped=True)
+
+
+def test_a_fetcher_passes_only_if_its_roles_show_a_broker():
+    with running_cluster(**COMBINED_OBSERVER) as mock:
+        config = ClientConfig(connect_to={mock.node(3).bootstrap: "127.0.0.1:1"})
+        empty = mock.fault("DescribeConfigs", node=3, edit={"results": {"configs": {"value": ""}}}, times=2)
+        assert_rejected(mock, 3, "returns an empty value", config=config)
+        assert empty.hits == 2
+        mock.fault("DescribeConfigs", node=3, edit={"results": {"configs": {"value": "broker"}}}, times="always")
+        assert "fetches as 3 is a broker" in decommission(mock, 3, config, dry_run=True).checks[-1]
+
+
+def test_a_fenced_broker_does_not_explain_fetches_from_another_directory():
+    with running(register="9=4.4") as mock:
+        register_broker(mock, 9)
+        on_progress = before_the_silence_check(lambda: fetch_once(mock, 9))
+        assert_rejected(mock, 9, "so it is running", on_progress=on_progress, assume_stopped=True)
+
+
+def test_a_broker_does_not_explain_two_fetchers():
+    with running_cluster(**COMBINED_OBSERVER) as mock:
+        mock.fault("ApiVersions node=3 drop=before times=always optional")
+        on_progress = before_the_silence_check(lambda: fetch_once(mock, 3))
+        assert_rejected(mock, 3, "so it is running", on_progress=on_progress, assume_stopped=True)
+
+
+def test_a_silent_endpoint_is_rejected_once_its_node_has_fetched(monkeypatch):
+    monkeypatch.setattr("kafkaproto.client.endpoint_probe.PROBE_S", 0.5)
+    with forwarding() as paused, running_cluster(nodes=THREE, register=f"9=4.2@{paused.address}") as mock:
+        assert "does not respond" in decommission(mock, 9, dry_run=True).not_checked[0]
+        fetch_once(mock, 9)
+        assert_rejected(mock, 9, r"may be paused.*last fetch was \d+ s ago")
+        assert decommission(mock, 9, assume_stopped=True, dry_run=True).api is not None
+        # The next leader does not know of that fetch.
+        with pytest.raises(GuardError, match="may be paused"):
+            decommission(mock, 9, on_progress=before_the_silence_check(lambda: mock.elect(2)))
+
+
+def test_a_silent_node_with_an_unreachable_endpoint_passes():
+    with running(register="9=4.4") as mock:
+        fetch_once(mock, 9)
+        result = decommission(mock, 9)
+    assert " s ago; its endpoint 127.0.0.1:1 is unreachable" in result.checks[-1]
+    assert (result.not_checked, result.cluster_id) == ((), mock.cluster_id)
+
+
+def test_a_controller_that_responds_without_fetching_is_rejected():
+    with (
+        running(node_id=9) as cut_off,
+        running(cluster_id=cut_off.cluster_id, register=f"9=4.4@{cut_off.bootstrap}") as mock,
+    ):
+        assert_rejected(mock, 9, "it responds at", assume_stopped=True)
+
+
+@pytest.mark.parametrize("occupant", [{"node_id": 9}, {"node_id": 8, "cluster_id": "ours"}])
+def test_another_node_at_the_stale_address_passes(occupant):
+    with running(**occupant) as other, running(cluster_id="ours", register=f"9=4.4@{other.bootstrap}") as mock:
+        fetch_once(mock, 9)
+        assert "belongs to another node" in decommission(mock, 9).checks[-1]
+
+
+def test_a_stale_address_gets_no_credentials():
+    config = ClientConfig(login=PasswordCredentials("alice", "wonderland", "PLAIN"))
+    with (
+        running(sasl_user="alice=wonderland") as other,
+        forwarding(other.bootstrap) as stale,
+        running(sasl_user="alice=wonderland", register=f"9=4.4@{stale.address}") as mock,
+    ):
+        fetch_once(mock, 9, config)
+        assert_rejected(mock, 9, "does not show which node it is", config=config)
+    assert stale.connections == 1
+    assert b"alice" not in stale.received
+
+
+def test_a_leader_change_restarts_the_silence_check():
+    with running_cluster(nodes=THREE, register="9=4.2") as mock:
+        result = decommission(mock, 9, dry_run=True, on_progress=before_the_silence_check(lambda: mock.elect(2)))
+        assert "under leader 2" in result.checks[-1]
+        elections = [lambda: mock.elect(1), lambda: mock.elect(2)] * 2
+        with pytest.raises(GuardError, match="the leader keeps changing"):
+            decommission(mock, 9, on_progress=before_the_silence_check(*elections))
+
+
+def test_a_registration_that_changes_during_the_checks_is_rejected():
+    with running(register="9=4.4") as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+        request = ControllerRegistrationRequest(controller_id=9)
+        on_progress = before_the_silence_check(lambda: admin.request(request, ControllerRegistrationResponse))
+        with pytest.raises(GuardError, match="changed during the checks"):
+            decommission(mock, 9, on_progress=on_progress, assume_stopped=True)
+
+
+def test_an_unreachable_followers_voter_list_is_shown_as_not_checked():
+    with running_cluster(nodes=THREE, register="9=4.2") as mock:
+        mock.kill(3)
+        code, out, _ = run_line(f"kafka-cluster decommission-controller -C {mock.bootstrap} --id 9 --reregister")
+    assert code == 0
+    assert "of controller 1, 2\n  not checked: controller.quorum.voters of controller 3: can't reach" in out
+
+
+@pytest.mark.parametrize(
+    ("target", "fault", "warning"),
+    [
+        (2, [], "node 2 is a voter and is fetching"),
+        (8, [], "node 8 is a voter. "),
+        (3, [], "node 3 is fetching"),
+        (2, ["DescribeQuorum drop=before times=always"], "cannot check whether"),
+        (2, ["DescribeQuorum error=CLUSTER_AUTHORIZATION_FAILED"], "cannot check whether"),
+        (9, [], None),
+    ],
+)
+def test_the_plain_command_warns_and_still_sends_its_request(target, fault, warning):
+    with running_cluster(
+        nodes=THREE, voters=[1, 2, 8], register=["8=4.2", "9=4.2"], guards="static", fault=fault
+    ) as mock:
+        code, _, err = run_line(f"kafka-cluster decommission-controller -C {mock.bootstrap} --id {target}")
+        assert mock.registrations[target].features[-1].name == "__decommissioned_controller"
+    assert code == 0
+    assert err == "" if warning is None else f"warning: {warning}" in err
+
+
+def test_removing_a_static_voter_points_to_unregistering():
+    with running(quorum="static", register="9=4.4") as mock:
+        removal = "remove-controller -i 9 -d AAAAAAAAAAAAAAAAAAAAAA --unregister"
+        code, _, err = run_line(f"kafka-metadata-quorum --bootstrap-controller {mock.bootstrap} {removal}")
+    assert code == 1
+    assert "kafka-cluster unregister-controller --id 9" in err

@@ -1,0 +1,91 @@
+"""``--connect-to``, ``--expect-cluster-id`` and ``--fallback``, and the commands that reports generate with them."""
+
+import json
+import shutil
+
+import pytest
+
+from mockcontroller import running
+from tests.unit.tools.command_lines import run_line
+
+pytestmark = pytest.mark.usefixtures("short_guard_waits")
+
+
+@pytest.fixture
+def clusters(tmp_path):
+    """An original, its rehearsal, and the report on the copy."""
+    with running(data_dir=tmp_path / "original", metadata_version="4.0", register="9=4.0") as original:
+        copy = shutil.copytree(tmp_path / "original", tmp_path / "copy")
+        with running(from_=copy) as rehearsal:
+            _, out, _ = run_line(f"explain-upgrade --from {copy} --release-version 4.4 --plan --format json")
+            yield original, rehearsal, json.loads(out)
+
+
+@pytest.mark.parametrize("position", ["first", "last"])
+def test_an_inserted_address_overrides_that_of_a_step(clusters, position):
+    original, rehearsal, report = clusters
+    remedy = report["obstacles"][0]["remedy"].removeprefix("if it is gone: ").partition(";")[0]
+    for command in (remedy, *(step["command"] for step in report["steps"])):
+        words = command.split()
+        indexes = [index for index, word in enumerate(words) if word == "--fallback"]
+        words.insert(
+            indexes[0] if position == "first" else indexes[-1] + 2, f"--bootstrap-controller {rehearsal.bootstrap}"
+        )
+        assert run_line(" ".join(words))[0] == 0
+    assert 9 not in rehearsal.registrations
+    assert not original.received
+
+
+@pytest.mark.parametrize("key", ["steps", "plan"])
+def test_an_unchanged_command_goes_to_the_original_and_pins_it(clusters, key):
+    original, rehearsal, report = clusters
+    for step in report[key]:
+        assert original.cluster_id in step["command"]
+        assert run_line(step["command"])[0] == 0
+    assert 9 not in original.registrations
+    assert not rehearsal.received
+
+
+def test_an_explicit_address_drops_the_rest_of_the_fallback_unless_it_is_the_same():
+    with running() as mock:
+        command = f"kafka-cluster cluster-id -C {mock.bootstrap} --fallback expect-cluster-id=another"
+        assert run_line(f"{command} --fallback bootstrap-server=HOST:PORT --fallback command-config=missing")[0] == 0
+        assert (
+            "the expected cluster another" in run_line(f"{command} --fallback bootstrap-controller={mock.bootstrap}")[2]
+        )
+
+
+@pytest.mark.parametrize("key", ["steps", "plan"])
+def test_generated_commands_carry_the_mappings(key):
+    with running(metadata_version="4.3", advertise="controller.invalid:9090") as mock:
+        at = f"-C controller.invalid:9090 --connect-to Controller.invalid:9090=127.0.0.1:{mock.port}"
+        (step,) = json.loads(run_line(f"explain-upgrade {at} --release-version 4.4 --plan --format json")[1])[key]
+        assert "metadata.version was upgraded to 33" in run_line(step["command"])[1]
+
+
+def test_commands_for_a_copy_never_have_a_wildcard(tmp_path):
+    with running(
+        data_dir=tmp_path, quorum="static", metadata_version="4.3", voters=[3000, 1], register="1=4.4@0.0.0.0:9090"
+    ):
+        pass
+    command = f"explain-upgrade --from {tmp_path} --release-version 4.4 --plan"
+    assert "0.0.0.0" not in run_line(command)[1]
+    assert "kafka:9090" in run_line(f"{command} --static-voters 3000,1@kafka:9090")[1]
+    assert run_line(f"{command} --expect-cluster-id another")[:2] == (2, "")
+
+
+@pytest.mark.parametrize(
+    ("options", "reason"),
+    [
+        ("--connect-to a:1", "--connect-to: expected ADVERTISED=LOCAL"),
+        ("--connect-to a=b:1", "--connect-to: 'a' has no port"),
+        ("--connect-to a:1=b:0", "the port must be a number from 1"),
+        ("--connect-to a:1=b:1 --connect-to A:1=c:1", "A:1 is mapped to both b:1 and c:1"),
+        ("--fallback id=1", "--fallback: expected OPTION=VALUE"),
+        ("--co missing.properties", "missing.properties: No such file"),
+    ],
+)
+def test_an_invalid_option_is_named(options, reason):
+    code, _, err = run_line(f"kafka-features --bootstrap-controller 127.0.0.1:1 {options} describe")
+    assert code == 1
+    assert reason in err
