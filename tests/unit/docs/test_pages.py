@@ -23,6 +23,7 @@ PAGES = {
     # L3
     "docs/admin-client.md": (),
     "docs/codec.md": (),
+    "docs/connecting.md": ("kafka-cluster", "kafka-features"),
     # C3–C8
     "docs/config-validation.md": ("kafka-configs", "kafka-features", "mock-broker", "mock-controller", "kafka-storage"),
     # D1, D16, D18, S3

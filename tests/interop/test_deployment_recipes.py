@@ -1,0 +1,81 @@
+"""The scripts of docs/deployments.md, with stand-ins for kubectl and docker."""
+
+import os
+import re
+import subprocess
+import sys
+
+import pytest
+import trustme
+
+from mockcontroller import running, running_cluster
+from tests.certificates import Certificates
+from tests.unit.docs.console import PATH, ROOT
+
+PAGE = (ROOT / "docs/deployments.md").read_text("utf-8")
+BLOCKS = dict(re.findall(r"^```\w+ (\S+)\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL))
+
+# Secrets are directories with a file for each field. The mock already listens at the forwarded ports.
+KUBECTL = r"""kubectl() { [ "$1" = port-forward ] || base64 "$3/$(echo "$5" | sed 's/.*data\.//; s/[\\}]//g')"; }"""
+DOCKER = """docker() { while [ "$1" != --entrypoint ]; do shift; done; tool=$2; shift 3; "$tool" "$@"; }"""
+
+
+def run_script(directory, *parts, path=PATH):
+    command = ["sh", "-eu", "-c", "\n".join(parts)]
+    environment = os.environ | {"PATH": path, "KAFKAPROTO_PURE": "1"}
+    result = subprocess.run(command, cwd=directory, env=environment, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout
+
+
+@pytest.fixture
+def strimzi_properties(tmp_path):
+    """Write the secrets, and return the server.properties of controllers that require the operator's certificate."""
+    certificates = Certificates(tmp_path, trustme.CA())
+    operator = certificates.authority.issue_cert("cluster-operator")
+    secrets = {
+        "my-cluster-cluster-ca-cert/ca.crt": certificates.authority.cert_pem,
+        "my-cluster-cluster-operator-certs/cluster-operator.key": operator.private_key_pem,
+        "my-cluster-cluster-operator-certs/cluster-operator.crt": operator.cert_chain_pems[0],
+    }
+    for name, content in secrets.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        content.write_to_path(tmp_path / name)
+    properties = {
+        "listeners": "CONTROLPLANE-9090://127.0.0.1:0",
+        "controller.listener.names": "CONTROLPLANE-9090",
+        "listener.security.protocol.map": "CONTROLPLANE-9090:SSL",
+        "ssl.client.auth": "required",
+        **certificates.trust(),
+        **certificates.key("*.my-cluster-kafka-brokers.kafka.svc"),
+    }
+    path = tmp_path / "server.properties"
+    path.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
+    return path
+
+
+def test_the_strimzi_recipe_makes_a_plan_with_mappings(tmp_path, strimzi_properties):
+    (tmp_path / "client.properties").write_text(BLOCKS["client.properties"])
+    with running_cluster(
+        nodes="0=4.0,1=4.0,2=4.0", quorum="static", metadata_version="3.7", config=strimzi_properties
+    ) as mock:
+        mock.elect(2)
+        ports = [str(mock.node(node_id).port) for node_id in range(3)]
+        script = re.sub(r"1909(\d)", lambda match: ports[int(match[1])], BLOCKS["plan.sh"])
+        script = script.replace("1909$id", f"$(echo {','.join(ports)} | cut -d, -f$((id + 1)))")
+        output = run_script(tmp_path, KUBECTL, BLOCKS["certificate.sh"], script)
+        assert run_script(tmp_path, output.splitlines()[-1]) == "metadata.version was upgraded to 21.\n"
+
+
+def test_the_tools_run_in_place_of_the_entry_point(tmp_path):
+    with running(metadata_version="3.9") as mock:
+        output = run_script(tmp_path, DOCKER, BLOCKS["image.sh"].replace("localhost:9093", mock.bootstrap))
+    assert output.count(f"Cluster ID: {mock.cluster_id}") == 2
+
+
+def test_the_tools_install_from_a_directory_of_wheels(tmp_path):
+    subprocess.run([sys.executable, "-m", "venv", tmp_path / "builder"], check=True)
+    path = f"{tmp_path / 'builder/bin'}{os.pathsep}{os.environ['PATH']}"
+    collect = BLOCKS["collect.sh"].replace(" .\n", f" '{ROOT}'\n")
+    output = run_script(tmp_path, collect, BLOCKS["install.sh"], path=path)
+    assert output.splitlines()[-1].startswith("kafka-cluster 0.")
