@@ -28,6 +28,18 @@ HISTORY_FILE = "releases/config-history.jsonl"
 LOG_LEVELS = ("FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE")
 """The levels that a logger can have (KIP-412)."""
 
+NEW_TOPIC_CONFIGS: Mapping[str, frozenset[str]] = {
+    "4.4": frozenset(
+        {
+            "errors.deadletterqueue.group.enable",
+            "max.decompressed.message.bytes",
+            "remote.copy.lag.bytes",
+            "remote.copy.lag.ms",
+        }
+    )
+}
+"""Kept for compatibility. `definitions` returns the topic configs of any release."""
+
 
 @cache
 def _facts_of(part: str, release: str | None) -> Mapping[str, Mapping[str, Any]]:

@@ -172,6 +172,7 @@ NAMES = {
         "is_from_no_leader": "is_not_leader_response",
     },
     "mockcontroller.controller.partition_elections": {
+        "BATCH_SIZE": "mockcontroller.decisions.partitions.events:BATCH_SIZE",
         "Elections": "PeriodicElection",
         "elections_of": "create_periodic_elections",
     },

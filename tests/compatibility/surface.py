@@ -1,14 +1,17 @@
-"""The surface of the importable checkout: definitions, signatures, flags, routes and JSON keys.
+"""The surface of the importable checkout: definitions, constants, signatures, flags, routes and JSON keys.
 
 To pin a release, run this file in its root with ``PYTHONPATH=.:server`` and save the output under ``surfaces/``.
 """
 
 import argparse
+import ast
 import inspect
 import json
+import logging
 import tomllib
 from importlib import import_module
 from pathlib import Path
+from typing import TypeVar
 
 PACKAGES = ("kafkaproto", "kafkaproto.client", "kafkaproto.config", "kafkaproto.records", "mockcontroller")
 
@@ -30,15 +33,38 @@ def list_parameters(value):
     )
 
 
-def list_definitions(root):
-    """Every public class and function by module, and the members of the classes that a package exports."""
-    definitions = {}
+def iter_modules(root):
+    """The name and path of each module, except generated messages and those with a leading underscore."""
     for path in sorted([*root.glob("kafkaproto/**/*.py"), *root.glob("server/**/*.py")]):
         name = ".".join(path.relative_to(root).with_suffix("").parts).removeprefix("server.").removesuffix(".__init__")
         if name.startswith("kafkaproto.messages.") or "._" in name:
             continue
+        yield name, path
+
+
+def list_constants(modules):
+    """The public names that each module assigns at its top level. Loggers and type variables are not constants."""
+    constants = {}
+    for name, path in modules:
+        members = vars(import_module(name))
+        assigned = set()
+        for statement in ast.parse(path.read_bytes()).body:
+            if isinstance(statement, (ast.Assign, ast.AnnAssign)):
+                variables = [node for node in ast.walk(statement) if isinstance(node, ast.Name)]
+                assigned.update(node.id for node in variables if isinstance(node.ctx, ast.Store))
+        public = [key for key in sorted(assigned & members.keys()) if not key.startswith("_")]
+        kept = [key for key in public if not isinstance(members[key], (logging.Logger, TypeVar))]
+        if kept:
+            constants[name] = " ".join(kept)
+    return constants
+
+
+def list_definitions(modules):
+    """Every public class and function by module, and the members of the classes that a package exports."""
+    definitions = {}
+    for name, _ in modules:
         module = import_module(name)
-        exported = getattr(module, "__all__", ())
+        exported = vars(module).get("__all__", ())
         defined = [key for key, value in vars(module).items() if getattr(value, "__qualname__", None) == key
                    and value.__module__ == name and not key.startswith("_")]  # fmt: skip
         members = definitions[name] = {}
@@ -88,5 +114,11 @@ def list_http(root):
 
 if __name__ == "__main__":
     root = Path.cwd()
-    surface = {"definitions": list_definitions(root), "flags": list_flags(root), "http": list_http(root)}
+    modules = list(iter_modules(root))
+    surface = {
+        "definitions": list_definitions(modules),
+        "constants": list_constants(modules),
+        "flags": list_flags(root),
+        "http": list_http(root),
+    }
     print(json.dumps(surface, indent=1))

@@ -46,6 +46,31 @@ def test_definitions_import_and_accept_the_same_calls(release):
     assert not broken, "\n".join(broken)
 
 
+@pytest.mark.parametrize("release", sorted(SURFACES))
+def test_constants_import(release):
+    missing = []
+    for module, names in SURFACES[release]["constants"].items():
+        missing += [f"{module}.{name}" for name in names.split() if not hasattr(import_module(module), name)]
+    assert not missing
+
+
+def test_constants_kept_for_compatibility_have_their_released_values():
+    from kafkaproto.config.known import NEW_TOPIC_CONFIGS
+    from mockcontroller.command.explain_upgrade import NOBODY
+    from mockcontroller.controller.elections import BATCH_SIZE
+    from mockcontroller.handlers.data_plane import EMPTY
+    from mockcontroller.handlers.update_raft_voter import FIRST_RELEASE
+
+    assert (NOBODY, BATCH_SIZE, EMPTY, FIRST_RELEASE) == (-1, 1000, (16, 66, 35), "4.0")
+    assert NEW_TOPIC_CONFIGS.keys() == {"4.4"}
+    assert NEW_TOPIC_CONFIGS["4.4"] == {
+        "errors.deadletterqueue.group.enable",
+        "max.decompressed.message.bytes",
+        "remote.copy.lag.bytes",
+        "remote.copy.lag.ms",
+    }
+
+
 @pytest.mark.parametrize(("kind", "list_current"), [("flags", list_flags), ("http", list_http)])
 def test_flags_routes_and_json_keys_remain(kind, list_current):
     current = list_current(ROOT)

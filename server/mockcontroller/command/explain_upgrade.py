@@ -37,6 +37,9 @@ nodes are running, or their static configs. The report lists what it assumed and
 Exit codes: 0 no blocker found; 1 blocked; 2 invalid options or unreadable metadata.
 """
 
+NOBODY = -1
+"""A node id that no controller has. Kept for compatibility."""
+
 
 def main(argv: Sequence[str]) -> int:
     """Run the command. Returns its exit code, or raises ``SystemExit`` for ``--help`` and invalid options."""

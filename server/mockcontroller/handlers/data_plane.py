@@ -46,6 +46,9 @@ REFUSED: Mapping[ApiKey, ErrorCode] = {
 }  # fmt: skip
 """The error code of each rejected API."""
 
+EMPTY = (ApiKey.LIST_GROUPS, ApiKey.LIST_TRANSACTIONS, ApiKey.DESCRIBE_LOG_DIRS)
+"""Kept for compatibility. These APIs have their own handlers."""
+
 
 def point_to_real_brokers(node: NodeState) -> None:
     """Log once how to start a real broker."""

@@ -39,6 +39,9 @@ from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
 
+FIRST_RELEASE = "4.0"
+"""Kept for compatibility. The handler uses `KRAFT_VERSION_UPGRADE`."""
+
 
 @decides_itself(ApiKey.UPDATE_RAFT_VOTER, operation=AclOperation.CLUSTER_ACTION)
 def update_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult:
