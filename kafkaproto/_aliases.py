@@ -135,6 +135,17 @@ NAMES = {
     },
     "kafkaproto.tools.inspect.secret_values": {"tell_of_hidden": "report_hidden"},
     "kafkaproto.tools.kafka.controller_properties": {"split_list": "kafkaproto.config.node_listeners:split_list"},
+    "kafkaproto.tools.kafka.kafka_configs": {
+        "BROKERS": "kafkaproto.tools.kafka.config_arguments:BROKERS",
+        "ENTITY_TYPES": "kafkaproto.tools.kafka.config_arguments:ENTITY_TYPES",
+        "GROUPS": "kafkaproto.tools.kafka.config_arguments:GROUPS",
+        "LOGGERS": "kafkaproto.tools.kafka.config_arguments:LOGGERS",
+        "METRICS": "kafkaproto.tools.kafka.config_arguments:METRICS",
+        "NODES": "kafkaproto.tools.kafka.config_arguments:NODES",
+        "TOOL": "kafkaproto.tools.kafka.config_arguments:TOOL",
+        "TOPICS": "kafkaproto.tools.kafka.config_arguments:TOPICS",
+        "WITHOUT_CONFIGS": "kafkaproto.tools.kafka.config_arguments:WITHOUT_CONFIGS",
+    },
     "kafkaproto.tools.kafka.property_conflicts": {"contradictions": "find_conflicts"},
     "kafkaproto.tools.kafka.quorum_text": {"id_text": "kafkaproto.uuids:uuid_to_text"},
 }

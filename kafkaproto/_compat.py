@@ -35,9 +35,14 @@ def _add_aliases(module: ModuleType) -> None:
                 setattr(module, key, value)
     if name not in _names and name not in _modules:
         return
+    if "__all__" in members:
+        # An explicit list would hide the old names from `import *`.
+        members["__all__"] = sorted({*members["__all__"], *_names.get(name, ())})
     fallback = members.get("__getattr__")
 
     def resolve(attribute: str) -> object:
+        if attribute == "__all__":
+            return _list_star_names(module)
         if target := _names.get(name, {}).get(attribute):
             home, _, new = target.rpartition(":")
             return getattr(import_module(home or name), new)
@@ -52,6 +57,16 @@ def _add_aliases(module: ModuleType) -> None:
         raise AttributeError(f"module {name!r} has no attribute {attribute!r}")
 
     members["__getattr__"] = resolve
+
+
+def _list_star_names(module: ModuleType) -> list[str]:
+    """The names for ``import *``, which without an ``__all__`` would miss those that ``__getattr__`` resolves."""
+    name = module.__name__
+    names = {*vars(module), *_names.get(name, ())}
+    if name in _modules:
+        successor = import_module(_modules[name])
+        names.update(getattr(successor, "__all__", vars(successor)))
+    return sorted(member for member in names if not member.startswith("_"))
 
 
 class _Package(ModuleType):

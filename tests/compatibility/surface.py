@@ -59,6 +59,12 @@ def list_constants(modules):
     return constants
 
 
+def list_exports(modules):
+    """The ``__all__`` of each module that declares one."""
+    declared = {name: vars(import_module(name)).get("__all__") for name, _ in modules}
+    return {name: " ".join(names) for name, names in declared.items() if names is not None}
+
+
 def list_definitions(modules):
     """Every public class and function by module, and the members of the classes that a package exports."""
     definitions = {}
@@ -118,6 +124,7 @@ if __name__ == "__main__":
     surface = {
         "definitions": list_definitions(modules),
         "constants": list_constants(modules),
+        "exports": list_exports(modules),
         "flags": list_flags(root),
         "http": list_http(root),
     }
