@@ -1,7 +1,4 @@
-"""Write data directories with the importable checkout, each beside the records that it must open with.
-
-To pin a release, run ``python data_directories.py OUTPUT.tar.gz`` in its root with ``PYTHONPATH=.:server``.
-"""
+"""Write data directories with the importable checkout, each beside the records that it must open with."""
 
 import json
 import socket

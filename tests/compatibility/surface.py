@@ -1,7 +1,4 @@
-"""The surface of the importable checkout: definitions, constants, signatures, flags, routes and JSON keys.
-
-To pin a release, run this file in its root with ``PYTHONPATH=.:server`` and save the output under ``surfaces/``.
-"""
+"""The surface of the importable checkout: definitions, constants, signatures, flags, routes and JSON keys."""
 
 import argparse
 import ast
@@ -13,6 +10,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import TypeVar
 
+ROOT = Path(__file__).resolve().parents[2]
 PACKAGES = ("kafkaproto", "kafkaproto.client", "kafkaproto.config", "kafkaproto.records", "mockcontroller")
 
 
@@ -84,24 +82,35 @@ def list_definitions(modules):
     return definitions
 
 
-def list_flags(root):
-    """The options of each command and subcommand."""
-    flags = {}
+def read_scripts(root):
+    """The entry point of each command."""
+    return tomllib.loads((root / "pyproject.toml").read_text())["project"]["scripts"]
 
-    def visit(command, parser):
-        flags[command] = " ".join(flag for action in parser._actions for flag in action.option_strings)
+
+def iter_parsers(root):
+    """Each command and subcommand: its name, its outermost parser, the subcommands from there, and its own parser."""
+
+    def visit(command, outermost, subcommands, parser):
+        yield command, outermost, subcommands, parser
         for action in parser._actions:
             if isinstance(action, argparse._SubParsersAction):
                 for name, subparser in action.choices.items():
-                    visit(f"{command} {name}", subparser)
+                    yield from visit(f"{command} {name}", outermost, [*subcommands, name], subparser)
 
-    for script, entry in tomllib.loads((root / "pyproject.toml").read_text())["project"]["scripts"].items():
-        module = import_module(entry.partition(":")[0])
-        visit(script, module.build_parser())
+    modules = {}
+    for script, entry in read_scripts(root).items():
+        module = modules[script] = import_module(entry.partition(":")[0])
         for name, path in getattr(module, "COMMANDS", {}).items():
-            visit(f"{script} {name}", import_module(path).build_parser())
-    visit("kafkaproto dump-log", import_module("kafkaproto.tools.inspect.dump_log").build_parser())
-    return flags
+            modules[f"{script} {name}"] = import_module(path)
+    modules["kafkaproto dump-log"] = import_module("kafkaproto.tools.inspect.dump_log")
+    for command, module in modules.items():
+        parser = module.build_parser()
+        yield from visit(command, parser, [], parser)
+
+
+def list_flags(root):
+    """The options of each command and subcommand."""
+    return {command: " ".join(parser._option_string_actions) for command, _, _, parser in iter_parsers(root)}
 
 
 def list_http(root):
@@ -119,13 +128,14 @@ def list_http(root):
 
 
 if __name__ == "__main__":
-    root = Path.cwd()
-    modules = list(iter_modules(root))
+    # Later modules are private. What a package exports from them is pinned with that package.
+    public = json.loads((ROOT / "tests/compatibility/surfaces/4b9512d.json").read_text())["definitions"]
+    modules = [(name, path) for name, path in iter_modules(ROOT) if name in public]
     surface = {
         "definitions": list_definitions(modules),
         "constants": list_constants(modules),
         "exports": list_exports(modules),
-        "flags": list_flags(root),
-        "http": list_http(root),
+        "flags": list_flags(ROOT),
+        "http": list_http(ROOT),
     }
     print(json.dumps(surface, indent=1))

@@ -9,11 +9,14 @@ import pytest
 from mockcontroller import running
 from tests.compatibility.data_directories import VARIANTS, dump_records
 
+DATA = Path(__file__).with_name("data")
+RELEASES = sorted(path.name.removesuffix(".tar.gz") for path in DATA.glob("*.tar.gz"))
+
 
 @pytest.mark.parametrize("variant", VARIANTS)
-@pytest.mark.parametrize("release", ["ea31040", "8f7c9ce"])
+@pytest.mark.parametrize("release", RELEASES)
 def test_a_released_directory_opens_whole(tmp_path, release, variant):
-    with tarfile.open(Path(__file__).with_name("data") / f"{release}.tar.gz") as archive:
+    with tarfile.open(DATA / f"{release}.tar.gz") as archive:
         archive.extraction_filter = lambda member, _: member
         archive.extractall(tmp_path)
     expected = json.loads((tmp_path / f"{variant}.json").read_text())

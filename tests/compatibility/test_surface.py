@@ -12,9 +12,8 @@ import pytest
 import kafkaproto
 import mockcontroller
 from kafkaproto.messages import ApiVersionsRequest
-from tests.compatibility.surface import list_flags, list_http, list_parameters
+from tests.compatibility.surface import ROOT, list_flags, list_http, list_parameters
 
-ROOT = Path(__file__).parents[2]
 SURFACES = {path.stem: json.loads(path.read_text()) for path in Path(__file__).with_name("surfaces").iterdir()}
 
 
