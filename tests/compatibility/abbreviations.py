@@ -1,0 +1,50 @@
+"""The abbreviations of long options that the commands' parsers accept."""
+
+import argparse
+import contextlib
+import io
+from unittest import mock
+
+from tests.compatibility.surface import ROOT, iter_parsers
+
+
+class _OptionSelectedError(Exception):
+    """Stops parsing at the first option, so that no valid value or required argument is needed."""
+
+
+def resolve_option(parser, arguments):
+    """All spellings of the option that the parser selects. Empty if it rejects the arguments."""
+    get_values = argparse.ArgumentParser._get_values
+
+    def intercept(self, action, values):
+        if action.option_strings:
+            raise _OptionSelectedError(*action.option_strings)
+        return get_values(self, action, values)
+
+    with (
+        mock.patch.object(argparse.ArgumentParser, "_get_values", intercept),
+        contextlib.redirect_stderr(io.StringIO()),
+        contextlib.suppress(SystemExit),
+    ):
+        try:
+            parser.parse_args(arguments)
+        except _OptionSelectedError as selected:
+            return selected.args
+    return ()
+
+
+def record_abbreviations():
+    """The prefixes that select each option, by command.
+
+    Parsing starts at the outermost parser, since that one rejects an ambiguous prefix even after a subcommand.
+    """
+    commands = {}
+    for command, outermost, subcommands, parser in iter_parsers(ROOT):
+        for option in parser._option_string_actions:
+            prefixes = [option[:length] for length in range(len("--x"), len(option))]
+            accepted = [
+                prefix for prefix in prefixes if option in resolve_option(outermost, [*subcommands, prefix, "1"])
+            ]
+            if accepted:
+                commands.setdefault(command, {})[option] = " ".join(accepted)
+    return commands

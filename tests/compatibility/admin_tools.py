@@ -1,0 +1,122 @@
+"""Exit codes and output of the ``kafka-*`` tools. The commands share one cluster, so their order matters."""
+
+import re
+from pathlib import Path
+
+from mockcontroller import running_cluster
+from tests.compatibility.commands import CLUSTER_ID, Transcript, reserve_address
+
+SERVER_PROPERTIES = """\
+process.roles=controller
+node.id=3002
+controller.listener.names=CONTROLLER
+listeners=CONTROLLER://{address}
+controller.quorum.bootstrap.servers={address}
+log.dirs=storage
+"""
+
+
+def mask_ids(text):
+    """Replace random UUIDs and the working directory."""
+    text = text.replace(f"{Path.cwd()}/", "")
+    return re.sub(rf"(?<![\w-])(?!{CLUSTER_ID})[\w-]{{22}}(?![\w-])", "<uuid>", text)
+
+
+def mask_quorum_status(text):
+    """The lag is a difference between clock readings."""
+    return re.sub(r"(MaxFollowerLagTimeMs:\s+)-?\d+", r"\1<ms>", mask_ids(text))
+
+
+def mask_port_column(text):
+    return re.sub(r"(127\.0\.0\.1) +\d+", r"\1 <port>", text)
+
+
+def run_storage(transcript):
+    transcript.run_text("kafka-storage random-uuid", mask_ids)
+    transcript.run_text("kafka-storage version-mapping --release-version 4.2")
+    transcript.run_text("kafka-storage feature-dependencies --feature eligible.leader.replicas.version=1")
+    transcript.run("kafka-storage info -c server.properties")
+    format_command = f"kafka-storage format -c server.properties -t {CLUSTER_ID} --no-initial-controllers"
+    transcript.run(f"{format_command} --release-version 9.9")
+    transcript.run_text(f"{format_command} --release-version 4.2", mask_ids)
+    transcript.run(format_command)
+    transcript.run(f"{format_command} --ignore-formatted")
+    transcript.run_text("kafka-storage info --config server.properties", mask_ids)
+
+
+def run_reads(transcript):
+    transcript.run_text("kafka-cluster cluster-id $CONTROLLER")
+    transcript.run_text("kafka-cluster list-endpoints $CONTROLLER", mask_port_column)
+    transcript.run_text("kafka-cluster list-endpoints $BROKER --include-fenced-brokers", mask_port_column)
+    transcript.run_text("kafka-cluster api-versions $CONTROLLER")
+    transcript.run_text("kafka-features $CONTROLLER describe")
+    transcript.run_text("kafka-features $CONTROLLER version-mapping --release-version 4.2")
+    transcript.run_text("kafka-features $CONTROLLER feature-dependencies --feature eligible.leader.replicas.version=1")
+    transcript.run_text("kafka-metadata-quorum $CONTROLLER describe --status", mask_quorum_status)
+    transcript.run_text("kafka-metadata-quorum $CONTROLLER describe --replication", mask_ids)
+
+
+def run_upgrade(transcript):
+    # Blocked by the stale registrations.
+    transcript.run("kafka-features $CONTROLLER upgrade --release-version 4.2")
+    for node_id in (3000, 77):
+        transcript.run(f"kafka-cluster unregister-controller $CONTROLLER --id {node_id}")
+        transcript.run(f"kafka-cluster decommission-controller $CONTROLLER --id {node_id}")
+        transcript.run(f"kafka-cluster decommission-controller $CONTROLLER --id {node_id} --reregister")
+    transcript.run_text("kafka-cluster unregister-controller $CONTROLLER --id 9990")
+    transcript.run("kafka-cluster decommission-controller $CONTROLLER --id 9991")
+    transcript.run_text("kafka-features $CONTROLLER upgrade --release-version 4.3 --dry-run")
+    transcript.run_text("kafka-features $CONTROLLER upgrade --release-version 4.3")
+    transcript.run_text("kafka-features $CONTROLLER downgrade --feature transaction.version=1")
+    transcript.run_text("kafka-features $CONTROLLER disable --feature group.version")
+    transcript.run("kafka-features $CONTROLLER downgrade --metadata 3.7")
+    transcript.run("kafka-features $CONTROLLER disable --feature metadata.version")
+
+
+def run_configs(transcript):
+    for entity, config in (("--topic orders", "retention.ms"), ("--user alice", "producer_byte_rate")):
+        transcript.run_text(f"kafka-configs $BROKER {entity} --alter --add-config {config}=1000")
+        transcript.run_text(f"kafka-configs $BROKER {entity} --describe")
+        transcript.run(f"kafka-configs $BROKER {entity} --alter --add-config {config}=invalid")
+        transcript.run_text(f"kafka-configs $BROKER {entity} --alter --delete-config {config}")
+
+
+def run_membership_changes(transcript):
+    replication = transcript.run("kafka-metadata-quorum $BROKER describe --replication")
+    transcript.variables["DIRECTORY"] = re.search(r"^3002\s+(\S+)", replication, re.MULTILINE)[1]
+    add = "kafka-metadata-quorum $CONTROLLER --command-config server.properties add-controller"
+    transcript.run_text(f"{add} --dry-run", mask_ids)
+    # Rejected, since it is already a voter.
+    transcript.run(add)
+    remove = "kafka-metadata-quorum $CONTROLLER remove-controller --controller-directory-id=$DIRECTORY"
+    transcript.run(f"{remove} -i 77")
+    transcript.run_text(f"{remove} -i 3002 --dry-run", mask_ids)
+    transcript.run_text(f"{remove} -i 3002", mask_ids)
+    transcript.run("kafka-cluster unregister $CONTROLLER --id 77")
+    transcript.run_text("kafka-cluster unregister $CONTROLLER --id 3002")
+
+
+def record_admin_tools():
+    with (
+        reserve_address() as stale,
+        running_cluster(
+            nodes="3000=4.4,3001=4.4,3002=4.4",
+            cluster_id=CLUSTER_ID,
+            metadata_version="4.0",
+            register=[f"9990=4.0@{stale}", f"9991=4.0@{stale}"],
+            broker_listen="127.0.0.1:0",
+            topic=["orders"],
+            seed=1,
+        ) as cluster,
+    ):
+        Path("server.properties").write_text(SERVER_PROPERTIES.format(address=stale))
+        transcript = Transcript(
+            CONTROLLER=f"--bootstrap-controller {cluster.bootstrap}",
+            BROKER=f"--bootstrap-server {cluster.bootstrap_server}",
+        )
+        for run in (run_storage, run_reads, run_upgrade, run_configs, run_membership_changes):
+            run(transcript)
+    for tool in ("cluster", "configs", "features", "metadata-quorum", "storage"):
+        for arguments in ("", " --help", " --version", " --unknown"):
+            transcript.run(f"kafka-{tool}{arguments}")
+    return transcript.results

@@ -1,0 +1,66 @@
+"""Exit codes and JSON of the ``kafkaproto`` command."""
+
+import shutil
+import tarfile
+from pathlib import Path
+
+from tests.compatibility.commands import FRAME, Transcript
+from tests.compatibility.surface import ROOT
+
+EXPLANATION_PROSE = ("subject", "note", "reason")
+
+
+def extract_segment():
+    with tarfile.open(Path(__file__).with_name("data") / "8f7c9ce.tar.gz") as archive:
+        return archive.extractfile("./marker/__cluster_metadata-0/00000000000000000000.log").read()
+
+
+def record_inspection_tools():
+    segment = Path("00000000000000000000.log")
+    segment.write_bytes(extract_segment())
+    shutil.copy(ROOT / "tests/golden/captures/ethernet.pcap.gz", "capture.pcap.gz")
+    shutil.copy(ROOT / "tests/unit/user_files/data/kafka-3.9.pcap", "exchanges.pcap")
+    transcript = Transcript()
+    for arguments in (
+        "decode UnregisterControllerRequest 0 0000270600",
+        f"decode --request-frame {FRAME}",
+        f"decode --overlay decommission --request-frame {FRAME}",
+        f"explain --json --request-frame {FRAME}",
+        "explain --json UnregisterControllerRequest 0 00002706",
+        "explain --json --file capture.pcap.gz",
+        "explain --json --file exchanges.pcap",
+        "schemas show --json UnregisterControllerRequest",
+        "schemas diff --json bundled bundled+decommission",
+        f"dump-log --json --cluster-metadata-decoder --max-bytes 1000 --files {segment}",
+    ):
+        transcript.run_json(f"kafkaproto {arguments}", EXPLANATION_PROSE)
+    transcript.run_json("kafkaproto schemas list --json")
+    # The list grows with each Kafka release, so a few entries stand for it.
+    listing = transcript.results["kafkaproto schemas list --json"]
+    (definitions,) = listing["stdout"]
+    listing["stdout"] = [entry for entry in definitions if entry["name"].startswith("UnregisterController")]
+    for arguments in (
+        """encode UnregisterControllerRequest 0 '{"controllerId": 9990}'""",
+        "encode --frame --base64 --correlation-id 7 --client-id me ApiVersionsRequest 0 {}",
+        f"dump-log --cluster-metadata-decoder --max-bytes 1000 --files {segment}",
+    ):
+        transcript.run_text(f"kafkaproto {arguments}")
+    for arguments in (
+        "--help",
+        "--version",
+        "--unknown",
+        "completion bash",
+        "completion unknown",
+        "wireshark",
+        "kafka-storage random-uuid",
+        "decode UnregisterControllerRequest 0 00",
+        "decode UnknownRequest 0 00",
+        """encode UnregisterControllerRequest 0 '{"controllerId": "text"}'""",
+        "explain --file missing.pcap",
+        "schemas show UnknownRequest",
+        "dump-log --files 00000000000000000001.log",
+        "dump-log --unknown",
+        "tap",
+    ):
+        transcript.run(f"kafkaproto {arguments}")
+    return transcript.results

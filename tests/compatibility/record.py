@@ -1,0 +1,43 @@
+"""Record the results of this checkout: ``python -m tests.compatibility.record RELEASE [KIND ...]``."""
+
+import contextlib
+import json
+import sys
+import tempfile
+from pkgutil import resolve_name
+
+from tests.compatibility.recordings import RECORDINGS
+
+# Imported on demand, since an early release lacks what some recorders need.
+RECORDERS = {
+    "abbreviations": "abbreviations:record_abbreviations",
+    "admin_tools": "admin_tools:record_admin_tools",
+    "constraints": "constraints_files:record_constraints",
+    "control_port": "control_port:record_control_port",
+    "every_fault": "reports:record_every_fault",
+    "explain_upgrade": "reports:record_explain_upgrade",
+    "inspection_tools": "inspection_tools:record_inspection_tools",
+    "scenarios": "scenario_files:record_scenarios",
+    "servers": "servers:record_servers",
+}
+
+
+def record(kind):
+    """Run a recorder in an empty directory, so that the paths in its results are relative."""
+    recorder = resolve_name(f"tests.compatibility.{RECORDERS[kind]}")
+    with tempfile.TemporaryDirectory() as directory, contextlib.chdir(directory):
+        return recorder()
+
+
+def format_recording(cases):
+    """JSON with one case per line."""
+    lines = [f"{json.dumps(name)}: {json.dumps(result)}" for name, result in cases.items()]
+    return "{\n" + ",\n".join(lines) + "\n}\n"
+
+
+if __name__ == "__main__":
+    release, *kinds = sys.argv[1:]
+    target = RECORDINGS / release
+    target.mkdir(parents=True, exist_ok=True)
+    for kind in kinds or RECORDERS:
+        (target / f"{kind}.json").write_text(format_recording(record(kind)))

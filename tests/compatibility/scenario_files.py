@@ -1,0 +1,25 @@
+"""The clusters that scenario files start. ``data/scenarios`` has those that 8f7c9ce included, and a custom one."""
+
+from pathlib import Path
+
+from mockcontroller.options.scenario import read_scenario
+from tests.compatibility.recordings import RANDOM_RECORD_FIELDS, mask
+from tests.unit.control.harness import control_port
+
+SCENARIOS = Path(__file__).with_name("data") / "scenarios"
+
+
+def record_scenarios():
+    results = {}
+    with control_port() as port:
+        for path in sorted(SCENARIOS.iterdir()):
+            cluster = port.make(scenario=str(path), seed=1)
+            base = f"/clusters/{cluster['id']}"
+            results[path.name] = {
+                "options": read_scenario(str(path)),
+                "state": mask(port.ask("GET", f"{base}/state").body, RANDOM_RECORD_FIELDS),
+                "faults": [fault["words"] for fault in port.ask("GET", f"{base}/faults").body],
+            }
+            if path.stem != "custom":
+                results[path.name]["options_by_name"] = read_scenario(path.stem)
+    return results

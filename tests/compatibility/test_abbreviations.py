@@ -1,0 +1,34 @@
+"""An abbreviation that a release accepted selects the same option, whichever options were added since."""
+
+import argparse
+
+import pytest
+
+from tests.compatibility.abbreviations import resolve_option
+from tests.compatibility.recordings import load_recordings
+from tests.compatibility.surface import ROOT, iter_parsers
+
+RELEASES = load_recordings("abbreviations")
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_abbreviations_select_the_same_options(release):
+    parsers = {command: rest for command, *rest in iter_parsers(ROOT)}
+    broken = []
+    for command, options in RELEASES[release].items():
+        outermost, subcommands, parser = parsers[command]
+        for option, prefixes in options.items():
+            forms = [[prefix, "1"] for prefix in prefixes.split()]
+            if parser._option_string_actions[option].nargs != 0:
+                forms += [[f"{prefix}=1"] for prefix in prefixes.split()]
+            lost = [form for form in forms if option not in resolve_option(outermost, [*subcommands, *form])]
+            broken += [f"{command} {form[0]} no longer selects {option}" for form in lost]
+    assert not broken, "\n".join(broken)
+
+
+def test_an_ambiguous_abbreviation_selects_nothing():
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--count")
+    assert resolve_option(parser, ["--co", "1"]) == ("--count",)
+    parser.add_argument("--colour")
+    assert resolve_option(parser, ["--co", "1"]) == ()

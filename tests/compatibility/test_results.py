@@ -1,0 +1,25 @@
+"""Commands, routes and files give the results that each release recorded."""
+
+import pytest
+
+from tests.compatibility.record import RECORDERS, record
+from tests.compatibility.recordings import find_differences, load_recordings
+
+
+# Abbreviations have their own test, which permits new ones.
+@pytest.mark.parametrize("kind", sorted(RECORDERS.keys() - {"abbreviations"}))
+def test_results_match_each_release(kind):
+    current = record(kind)
+    differences = []
+    for release, released in load_recordings(kind).items():
+        differences += find_differences(released, current, release)
+    assert not differences, "\n".join(differences)
+
+
+def test_a_new_key_is_compatible():
+    assert not list(find_differences([{"id": 1}], [{"id": 1, "rack": "a"}]))
+
+
+@pytest.mark.parametrize("current", [[], [{}], [{"id": 2}], [{"id": True}], [{"id": 1}, {"id": 1}], {"id": 1}])
+def test_any_other_change_is_a_difference(current):
+    assert len(list(find_differences([{"id": 1}], current))) == 1
