@@ -27,6 +27,10 @@ def mask_quorum_status(text):
     return re.sub(r"(MaxFollowerLagTimeMs:\s+)-?\d+", r"\1<ms>", mask_ids(text))
 
 
+def mask_error_text(text):
+    return re.sub(r"ERROR: .*", "ERROR: <text>", text)
+
+
 def mask_port_column(text):
     return re.sub(r"(127\.0\.0\.1) +\d+", r"\1 <port>", text)
 
@@ -48,7 +52,7 @@ def run_reads(transcript):
     transcript.run_text("kafka-cluster cluster-id $CONTROLLER")
     transcript.run_text("kafka-cluster list-endpoints $CONTROLLER", mask_port_column)
     transcript.run_text("kafka-cluster list-endpoints $BROKER --include-fenced-brokers", mask_port_column)
-    transcript.run_text("kafka-cluster api-versions $CONTROLLER")
+    transcript.run_text("kafka-cluster api-versions $CONTROLLER", mask_error_text)
     transcript.run_text("kafka-features $CONTROLLER describe")
     transcript.run_text("kafka-features $CONTROLLER version-mapping --release-version 4.2")
     transcript.run_text("kafka-features $CONTROLLER feature-dependencies --feature eligible.leader.replicas.version=1")
