@@ -7,13 +7,13 @@ Words, quotes, escapes and comments are those of Java's ``StreamTokenizer``, as 
 
 from __future__ import annotations
 
-import os
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
 from kafkaproto.config.values import ConfigError
+from kafkaproto.security.system_properties import read_system_properties
 from kafkaproto.text_files import read_text_file
 
 SETTING = "sasl.jaas.config"
@@ -86,8 +86,7 @@ def jaas_from_environment(sections: Collection[str], mechanism: str) -> str:
 
     Uses the mechanism's module in the first of ``sections`` that exists. Raises ``ConfigError``.
     """
-    definitions = re.findall(r"""(?:^|\s)-D([^\s=]+)=("[^"]*"|'[^']*'|\S*)""", os.environ.get("KAFKA_OPTS", ""))
-    system = {name: value.strip("\"'") for name, value in definitions}
+    system = read_system_properties()
     path = re.sub(r"^=?(file:(//)?)?", "", system.get("java.security.auth.login.config", ""))
     if not path:
         return ""

@@ -1,0 +1,34 @@
+"""Java system properties, which Kafka's scripts take from the environment variable ``KAFKA_OPTS``."""
+
+from __future__ import annotations
+
+import os
+import re
+
+_DEFINITION = re.compile(
+    r"""
+    (?<!\S)
+    (?: (["']) -D (?P<quoted_name> [^\s=]+ ) = (?P<quoted_value> .*? ) \1
+      | -D (?P<name> [^\s=]+ ) = (?: (["']) (?P<value_in_quotes> .*? ) \5 | (?P<value> \S* ) )
+    )
+    (?!\S)
+    """,
+    re.VERBOSE,
+)
+
+
+def read_system_properties() -> dict[str, str]:
+    """The ``-DNAME=VALUE`` options. As in Java, the last definition of a name wins.
+
+    Quotes may enclose a value or a whole option. Other quotes and backslashes are literal, as in Kafka's scripts, so
+    ``shlex`` would damage passwords.
+    """
+    properties = {}
+    for match in _DEFINITION.finditer(os.environ.get("KAFKA_OPTS", "")):
+        if match["quoted_name"]:
+            properties[match["quoted_name"]] = match["quoted_value"]
+        elif match["value"] is None:
+            properties[match["name"]] = match["value_in_quotes"]
+        else:
+            properties[match["name"]] = match["value"]
+    return properties
