@@ -100,6 +100,12 @@ class ClientConfig:
             return SecurityProtocol.PLAINTEXT if self.tls is None else SecurityProtocol.SSL
         return SecurityProtocol.SASL_PLAINTEXT if self.tls is None else SecurityProtocol.SASL_SSL
 
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """Where Kafka's Java client may behave differently with these settings. Each begins with a setting's name."""
+        # A context that the caller built has no warnings.
+        return getattr(self.tls, "warnings", ())
+
     @classmethod
     def from_properties(cls, properties: Mapping[str, str], file: str = "") -> ClientConfig:
         """The settings in a mapping with Kafka's names. Resolves config providers, and reads key and trust stores.

@@ -1,26 +1,29 @@
 """TLS from Kafka's settings ``ssl.*``, for clients and for servers.
 
-Settings that only tune Java's own implementation, such as ``ssl.provider``, have no effect. The same is true of
-``ssl.protocol``: in Kafka too, ``ssl.enabled.protocols`` decides.
+Settings that only tune Java's own implementation, such as ``ssl.provider``, have no effect.
 """
 
 from __future__ import annotations
 
 import os
-import re
 import secrets
 import ssl
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from pathlib import Path
-from typing import Final
 
 from kafkaproto.config.values import ConfigError
-from kafkaproto.security.store_files import Identity, TrustedCertificates, get_setting, load_identity, load_trusted
-
-_VERSIONS: Mapping[str, ssl.TLSVersion] = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_3}
-_SWITCHED_OFF = frozenset({"SSLv2Hello", "SSLv3", "TLSv1", "TLSv1.1"})
-"""Java knows these versions too, but no longer uses them, even if they are enabled here."""
+from kafkaproto.security.client_context import ClientContext
+from kafkaproto.security.store_files import (
+    Identity,
+    TrustedCertificates,
+    get_setting,
+    ignore_warning,
+    load_identities,
+    load_identity,
+    load_trusted,
+)
+from kafkaproto.security.tls_parameters import configure_negotiation
 
 _CLIENT_AUTH: Mapping[str, ssl.VerifyMode] = {
     "none": ssl.CERT_NONE,
@@ -28,32 +31,79 @@ _CLIENT_AUTH: Mapping[str, ssl.VerifyMode] = {
     "required": ssl.CERT_REQUIRED,
 }
 
-_SUITES_OF_1_3: Final = frozenset({"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"})
-
 
 def ssl_context(settings: Mapping[str, str], *, server_side: bool) -> ssl.SSLContext:
     """The context that these settings describe. Names without the prefix ``ssl.`` are ignored.
 
-    Without a trust store, the system's authorities are trusted. A client compares the server's name with its
-    certificate, unless ``ssl.endpoint.identification.algorithm`` is empty. Raises ``ConfigError``.
+    Without a trust store here or in ``KAFKA_OPTS``, the system's CAs are trusted. A client gets a `ClientContext`,
+    which compares the server's name with its certificate unless ``ssl.endpoint.identification.algorithm`` is empty.
+    Raises ``ConfigError``.
     """
     if get_setting(settings, "ssl.engine.factory.class"):
         raise ConfigError("ssl.engine.factory.class", "is a class for Java, and can't be used here")
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if server_side else ssl.PROTOCOL_TLS_CLIENT)
     if server_side:
-        context.verify_mode = _client_auth(settings)
-    else:
-        context.check_hostname = _checks_names(settings)
-    _set_versions(context, settings)
-    _set_ciphers(context, settings)
-    own = load_identity(settings)
-    if own is not None:
-        _use_identity(context, own)
-    elif server_side:
+        return _build_server_context(settings)
+    return _ClientContextBuilder(settings).build()
+
+
+def _build_server_context(settings: Mapping[str, str]) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.verify_mode = _client_auth(settings)
+    configure_negotiation(context, settings, ignore_warning)
+    identity = load_identity(settings)
+    if identity is None:
         raise ConfigError("ssl.keystore.location", "is missing; a server needs a key and its certificate")
+    _use_identity(context, identity)
     if context.verify_mode != ssl.CERT_NONE:
-        _use_trusted(context, load_trusted(settings), server_side=server_side)
+        _use_trusted(context, load_trusted(settings), server_side=True)
     return context
+
+
+class _ClientContextBuilder:
+    """Reads the stores once, builds a context for each key, and collects one warning per setting."""
+
+    def __init__(self, settings: Mapping[str, str]) -> None:
+        self._settings = settings
+        self._warnings: dict[str, str] = {}
+        self._identities = load_identities(settings, self._warn)
+        self._trusted = load_trusted(settings, self._warn)
+
+    def build(self) -> ClientContext:
+        context = self._build_with_keys() if self._identities else self._build_without_key()
+        context.warnings = tuple(self._warnings.values())
+        return context
+
+    def _warn(self, setting: str, warning: str) -> None:
+        self._warnings.setdefault(setting, f"{setting}: {warning}")
+
+    def _build_without_key(self) -> ClientContext:
+        context = ClientContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname = _checks_names(self._settings)
+        configure_negotiation(context, self._settings, self._warn)
+        _use_trusted(context, self._trusted, server_side=False)
+        return context
+
+    def _build_with_keys(self) -> ClientContext:
+        contexts, errors = [], []
+        for identity in self._identities:
+            context = self._build_without_key()
+            try:
+                _use_identity(context, identity)
+            except ConfigError as error:
+                errors.append(error)
+            else:
+                contexts.append(context)
+        if not contexts:
+            raise errors[0]
+        first = contexts[0]
+        first.other_keys = contexts[1:]
+        first.certificates = [identity.chain[0] for identity in self._identities]
+        if errors:
+            # Java might authenticate with the skipped key, so an anonymous connection is no substitute.
+            self._warn(errors[0].config, "has a key that OpenSSL rejects, such as RSA-1024; only the others are used")
+        else:
+            first.without_key = self._build_without_key()
+        return first
 
 
 def _client_auth(settings: Mapping[str, str]) -> ssl.VerifyMode:
@@ -72,51 +122,6 @@ def _checks_names(settings: Mapping[str, str]) -> bool:
     if algorithm not in ("", "https"):
         raise ConfigError(name, "must be https, or empty for no check of the server's name")
     return bool(algorithm)
-
-
-def _names(settings: Mapping[str, str], name: str) -> Sequence[str]:
-    return [entry.strip() for entry in get_setting(settings, name).split(",") if entry.strip()]
-
-
-def _set_versions(context: ssl.SSLContext, settings: Mapping[str, str]) -> None:
-    name = "ssl.enabled.protocols"
-    names = _names(settings, name) or list(_VERSIONS)
-    versions = [_VERSIONS[name] for name in names if name in _VERSIONS]
-    if not versions or not {*names} <= _VERSIONS.keys() | _SWITCHED_OFF:
-        raise ConfigError(name, f"must have {' or '.join(_VERSIONS)}, or both")
-    context.minimum_version, context.maximum_version = min(versions), max(versions)
-
-
-def _set_ciphers(context: ssl.SSLContext, settings: Mapping[str, str]) -> None:
-    """Allow only these suites. Of those for TLS 1.3, Python can only allow all or none."""
-    name = "ssl.cipher.suites"
-    suites = _names(settings, name)
-    if not suites:
-        return
-    older = [_openssl_name(suite) for suite in suites if suite not in _SUITES_OF_1_3]
-    for suite in older:
-        try:
-            context.set_ciphers(suite)
-        except ssl.SSLError:
-            raise ConfigError(name, "has a suite that OpenSSL doesn't have") from None
-    if older:
-        context.set_ciphers(":".join(older))
-    else:
-        context.minimum_version = ssl.TLSVersion.TLSv1_3
-    if len(older) == len(suites):
-        context.maximum_version = ssl.TLSVersion.TLSv1_2
-    if context.minimum_version > context.maximum_version:
-        raise ConfigError(name, "has no suite for the versions in ssl.enabled.protocols")
-
-
-def _openssl_name(suite: str) -> str:
-    """OpenSSL's name of a suite for TLS 1.2, from the standard one that Java uses.
-
-    ``TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`` is ``ECDHE-RSA-AES128-GCM-SHA256``.
-    """
-    name = suite.removeprefix("TLS_").removeprefix("RSA_WITH_").replace("_WITH_", "_").replace("_CBC", "")
-    name = re.sub(r"AES_(\d+)", r"AES\1", name).replace("POLY1305_SHA256", "POLY1305")
-    return name.replace("_", "-")
 
 
 def _use_identity(context: ssl.SSLContext, own: Identity) -> None:

@@ -71,6 +71,8 @@ def read_config(path: str, tool: str) -> ClientConfig:
     config = ClientConfig.from_file(path)
     if config.unknown_settings:
         print_error(tool, f"warning: {path}: settings that have no effect: {', '.join(config.unknown_settings)}")
+    for warning in config.warnings:
+        print_error(tool, f"warning: {path}: {warning}")
     return config
 
 
