@@ -24,10 +24,11 @@ from kafkaproto.client.errors import (
     ProtocolError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.tls import NO_TLS, with_tls
+from kafkaproto.client.tls import NO_TLS, KeyRejectedError, with_tls
 from kafkaproto.messages import SaslHandshakeRequest, SaslHandshakeResponse
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.security.client_context import ClientContext
 
 C = TypeVar("C", bound=Connection)
 
@@ -56,9 +57,30 @@ async def open_connection(
 ) -> C:
     """A connection on which requests can be sent. ``make`` is given the stream.
 
+    If the node rejects the client's key, each other key of the key store is tried on a new connection.
+
     Raises ``NodeUnreachableError`` if there is none in time, ``AuthenticationError`` if one side rejects the other, and
     what `Connection.handshake` raises.
     """
+    if not isinstance(config.tls, ClientContext):
+        return await _open_once(connect, address, config, make, deadline)
+    rejections = []
+    for context in config.tls.list_candidates(address):
+        try:
+            # An attempt includes ApiVersions, because TLS 1.3 delivers the rejection after the TLS handshake.
+            connection = await _open_once(connect, address, replace(config, tls=context), make, deadline)
+        except KeyRejectedError as error:
+            # Only an alert leads to the next key: a lost connection must not change the client's principal.
+            rejections.append(error)
+        else:
+            config.tls.remember(address, context)
+            return connection
+    raise rejections[0]
+
+
+async def _open_once(
+    connect: Connector, address: Address, config: ClientConfig, make: Callable[[trio.abc.Stream], C], deadline: float
+) -> C:
     limit = min(deadline, trio.current_time() + config.connection_setup_timeout_ms / 1000)
     connection = make(await _reach(connect, address, config, limit))
     await connection.handshake(deadline)

@@ -84,9 +84,19 @@ async def add_carol(admin: AdminClient) -> None:
 
 def ports(controller: RealController) -> tuple[Mapping[str, int], Mapping[str, int]]:
     """The port of each listener of the controller, and of its broker. Others may have registered after them."""
+    found = _read_ports(controller)
+    return found[RegisterControllerRecord], found[RegisterBrokerRecord]
+
+
+def read_controller_ports(controller: RealController) -> Mapping[str, int]:
+    """The port of each listener of a controller, which needs no broker."""
+    return _read_ports(controller)[RegisterControllerRecord]
+
+
+def _read_ports(controller: RealController) -> Mapping[type, Mapping[str, int]]:
     found: dict[type, Mapping[str, int]] = {}
     for batch in read_log(next(controller.folder.rglob("__cluster_metadata-0")), tail=[]):
         for record in (entry.message for entry in read_entries(batch)):
             if isinstance(record, RegisterControllerRecord | RegisterBrokerRecord):
                 found.setdefault(type(record), {one.name: one.port for one in record.end_points})
-    return found[RegisterControllerRecord], found[RegisterBrokerRecord]
+    return found
