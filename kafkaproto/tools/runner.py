@@ -71,9 +71,14 @@ def read_config(path: str, tool: str) -> ClientConfig:
     config = ClientConfig.from_file(path)
     if config.unknown_settings:
         print_error(tool, f"warning: {path}: settings that have no effect: {', '.join(config.unknown_settings)}")
+    print_config_warnings(config, path, tool)
+    return config
+
+
+def print_config_warnings(config: ClientConfig, path: str, tool: str) -> None:
+    """Name the settings with which Kafka's Java client may behave differently."""
     for warning in config.warnings:
         print_error(tool, f"warning: {path}: {warning}")
-    return config
 
 
 def apply_connection_options(config: ClientConfig, arguments: argparse.Namespace) -> ClientConfig:

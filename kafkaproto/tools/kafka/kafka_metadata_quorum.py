@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, add_bootstrap, int32
 from kafkaproto.tools.connection_options import apply_fallback
-from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
+from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, print_config_warnings, run_tool
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig, ClientError
@@ -58,7 +58,9 @@ def _own_settings(arguments: argparse.Namespace) -> ClientConfig | None:
         return None
     from kafkaproto.client import ClientConfig
 
-    return ClientConfig.from_file(arguments.command_config)
+    config = ClientConfig.from_file(arguments.command_config)
+    print_config_warnings(config, arguments.command_config, TOOL)
+    return config
 
 
 def build_parser() -> ToolParser:
