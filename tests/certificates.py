@@ -41,3 +41,17 @@ class Certificates:
             )
         )
         return {"ssl.keystore.location": str(path), "ssl.keystore.password": PASSWORD, "ssl.keystore.type": "PKCS12"}
+
+    def write_controller_properties(self, *names: str, client_auth: str = "none") -> Path:
+        """The server.properties of a mock whose controller listener has a certificate with these names."""
+        properties = {
+            "listeners": "CONTROLLER://127.0.0.1:0",
+            "controller.listener.names": "CONTROLLER",
+            "listener.security.protocol.map": "CONTROLLER:SSL",
+            "ssl.client.auth": client_auth,
+            **self.trust(),
+            **self.key(*names),
+        }
+        path = self.folder / "server.properties"
+        path.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
+        return path

@@ -41,17 +41,7 @@ def strimzi_properties(tmp_path):
     for name, content in secrets.items():
         (tmp_path / name).parent.mkdir(exist_ok=True)
         content.write_to_path(tmp_path / name)
-    properties = {
-        "listeners": "CONTROLPLANE-9090://127.0.0.1:0",
-        "controller.listener.names": "CONTROLPLANE-9090",
-        "listener.security.protocol.map": "CONTROLPLANE-9090:SSL",
-        "ssl.client.auth": "required",
-        **certificates.trust(),
-        **certificates.key("*.my-cluster-kafka-brokers.kafka.svc"),
-    }
-    path = tmp_path / "server.properties"
-    path.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
-    return path
+    return certificates.write_controller_properties("*.my-cluster-kafka-brokers.kafka.svc", client_auth="required")
 
 
 def test_the_strimzi_recipe_makes_a_plan_with_mappings(tmp_path, strimzi_properties):

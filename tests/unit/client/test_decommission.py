@@ -69,7 +69,9 @@ def test_a_marked_record_that_lacks_a_feature_is_rewritten_and_keeps_the_rest():
     [
         (1, {}, "is the active controller"),
         (8, {}, "is not registered"),
-        (2, {}, "is a voter"),
+        (2, {}, "is a voter; first remove it with"),
+        (2, {"quorum": "static"}, "is a voter; first remove it from"),
+        (9990, {"fault": ["DescribeConfigs node=2 error=CLUSTER_AUTHORIZATION_FAILED"]}, "without DESCRIBE_CONFIGS"),
         (9990, {"nodes": f"{THREE}/static-voters=3+9990"}, "controller.quorum.voters of controller 3"),
         (3, {"voters": [1, 2]}, "is fetching"),
         (3, {"voters": [1, 2], "broker_listen": "127.0.0.1:0"}, "is fetching"),
@@ -89,7 +91,8 @@ def test_a_guard_rejects_and_nothing_is_written(target, options, reason, assume_
         assert mock.registrations == before
 
 
-def test_a_target_that_registers_again_is_a_failure(monkeypatch):
+@pytest.mark.parametrize("behaviour", ["vanilla", "patched"])
+def test_a_target_that_registers_again_is_a_failure(monkeypatch, behaviour):
     read_back = decommission.Decommissioner._read_back
 
     async def register_first(self, target, state):
@@ -97,7 +100,7 @@ def test_a_target_that_registers_again_is_a_failure(monkeypatch):
         return await read_back(self, target, state)
 
     monkeypatch.setattr(decommission.Decommissioner, "_read_back", register_first)
-    with running(**STOCK) as mock:
+    with running(**STOCK | {"behaviour": behaviour}) as mock:
         code, out, err = reregister(mock)
     assert (code, "no longer counts" in out) == (1, False)
     assert "registered again" in err

@@ -1,18 +1,21 @@
 """The evidence that ``--reregister`` needs, and the warning of plain ``decommission-controller``."""
 
 import pytest
+import trustme
 
 from kafkaproto.client import ClientConfig, GuardError, PasswordCredentials
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.constants import METADATA_TOPIC_ID, SecurityProtocol
 from kafkaproto.messages import (
     ControllerRegistrationRequest,
     ControllerRegistrationResponse,
     FetchRequest,
     FetchResponse,
 )
+from kafkaproto.messages.controller_registration_request import Listener
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic, ReplicaState
 from mockcontroller import running, running_cluster
+from tests.certificates import Certificates
 from tests.forwarding import forwarding
 from tests.unit.client.broker_registration import register_broker
 from tests.unit.tools.command_lines import run_line
@@ -119,10 +122,11 @@ def test_a_silent_node_with_an_unreachable_endpoint_passes():
     assert (result.not_checked, result.cluster_id) == ((), mock.cluster_id)
 
 
-def test_a_controller_that_responds_without_fetching_is_rejected():
+@pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0"])
+def test_a_controller_that_responds_without_fetching_is_rejected(host):
     with (
         running(node_id=9) as cut_off,
-        running(cluster_id=cut_off.cluster_id, register=f"9=4.4@{cut_off.bootstrap}") as mock,
+        running(cluster_id=cut_off.cluster_id, register=f"9=4.4@{host}:{cut_off.port}") as mock,
     ):
         assert_rejected(mock, 9, "it responds at", assume_stopped=True)
 
@@ -145,6 +149,22 @@ def test_a_stale_address_gets_no_credentials():
         assert_rejected(mock, 9, "does not show which node it is", config=config)
     assert stale.connections == 1
     assert b"alice" not in stale.received
+
+
+def test_a_stale_address_gets_no_client_certificate(tmp_path):
+    certificates = Certificates(tmp_path, trustme.CA())
+    path = certificates.write_controller_properties("127.0.0.1", client_auth="required")
+    config = ClientConfig.from_properties(
+        {"security.protocol": "SSL", **certificates.trust(), **certificates.key("me")}
+    )
+    with running(config=path) as other, running(config=path) as mock:
+        listener = Listener(name="CONTROLLER", host=other.host, port=other.port, security_protocol=SecurityProtocol.SSL)
+        with AdminClient(bootstrap_controllers=mock.bootstrap, config=config) as admin:
+            admin.request(
+                ControllerRegistrationRequest(controller_id=9, listeners=[listener]), ControllerRegistrationResponse
+            )
+        assert other.bootstrap in decommission(mock, 9, config).not_checked[0]
+        assert not other.received
 
 
 def test_a_leader_change_restarts_the_silence_check():

@@ -13,15 +13,25 @@ from kafkaproto.client import (
     ClientConfig,
     ClusterIdError,
     DeadlineError,
+    NodeUnreachableError,
+    PasswordCredentials,
     blocking,
 )
-from kafkaproto.messages import DescribeConfigsResponse, DescribeQuorumResponse
+from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.messages import (
+    DescribeClusterResponse,
+    DescribeConfigsResponse,
+    DescribeQuorumResponse,
+    FetchResponse,
+    UnregisterBrokerRequest,
+    UnregisterBrokerResponse,
+)
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsResult
 from kafkaproto.messages.describe_quorum_response import PartitionData, ReplicaState, TopicData
 from mockcontroller import running, running_cluster
 from tests.certificates import Certificates
 from tests.forwarding import forwarding
-from tests.unit.client.scripted import CLOSE, CONTROLLER_APIS, Network, Raw, ScriptedNode, cluster, retired
+from tests.unit.client.scripted import BROKER_APIS, CLOSE, CONTROLLER_APIS, Network, Raw, ScriptedNode, cluster, retired
 
 FOLLOWER, LEADER, STALE = Address("follower", 9090), Address("leader", 9090), Address("stale", 9090)
 FORWARD = Address("forward", 1)
@@ -159,19 +169,41 @@ def test_a_client_outlives_its_only_bootstrap_node(security):
     assert stale.connections == 0
 
 
+def test_a_stranded_client_sends_no_password_to_a_registration():
+    config = ClientConfig(login=PasswordCredentials("alice", "wonderland", "PLAIN"), retries=3, retry_backoff_ms=0)
+    with (
+        running(sasl_user="alice=wonderland") as other,
+        running_cluster(nodes="1=4.4", sasl_user="alice=wonderland", register=f"9=4.4@{other.bootstrap}") as mock,
+        blocking.AdminClient(bootstrap_controllers=mock.bootstrap, config=config) as admin,
+    ):
+        admin.describe_cluster()
+        mock.kill(1)
+        with pytest.raises(NodeUnreachableError):
+            admin.describe_cluster()
+        assert not other.received
+
+
+async def test_a_fetch_at_a_broker_does_not_verify_the_id(nursery):
+    handlers = {1: FetchResponse(), 60: DescribeClusterResponse(error_code=31)}
+    network = Network(nursery, {FORWARD: ScriptedNode(apis={**BROKER_APIS, 1: (4, 18)}, handlers=handlers)})
+    with pytest.raises(ClusterIdError, match="can't be verified"):
+        await unregister(network, FORWARD, config=ClientConfig(expect_cluster_id="ours"))
+
+
+async def test_an_unverified_leader_is_read_but_not_changed():
+    with running_cluster(nodes="1=4.4,2=4.4", metadata_version="3.6") as mock:
+        async with MetadataObserver(mock.node(2).bootstrap) as observer:
+            assert (await observer.describe_metadata_quorum()).leader_id == 1
+            with pytest.raises(ClusterIdError, match="no cluster id could be learned"):
+                await observer.request(UnregisterBrokerRequest(broker_id=5), UnregisterBrokerResponse)
+
+
 @pytest.fixture
 def tls_mock(tmp_path):
     """A mock whose certificate has only DNS names, and the settings of a client that trusts it."""
     certificates = Certificates(tmp_path, trustme.CA())
     canonical_name, _ = socket.getnameinfo(("127.0.0.1", 0), 0)
-    properties = {
-        "listeners": "CONTROLLER://127.0.0.1:0",
-        "controller.listener.names": "CONTROLLER",
-        "listener.security.protocol.map": "CONTROLLER:SSL",
-        **certificates.key("controller.invalid", canonical_name),
-    }
-    (tmp_path / "server.properties").write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
-    with running(config=tmp_path / "server.properties") as mock:
+    with running(config=certificates.write_controller_properties("controller.invalid", canonical_name)) as mock:
         yield mock, {"security.protocol": "SSL", **certificates.trust()}
 
 
