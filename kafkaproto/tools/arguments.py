@@ -17,6 +17,7 @@ from kafkaproto.tools.connection_options import (
     FALLBACK,
     add_connection_options,
     add_fallback,
+    attach_values,
 )
 
 FAILURE = 1
@@ -110,7 +111,7 @@ class DiscreetParser(argparse.ArgumentParser):
         for command in self._commands():
             command.in_front = (*self.in_front, *self._option_string_actions)
         try:
-            return super().parse_known_args(_attach_cluster_id(self._parsed), namespace)
+            return super().parse_known_args(attach_values(self._parsed), namespace)
         finally:
             self._parsed = ()
 
@@ -162,17 +163,6 @@ class DiscreetParser(argparse.ArgumentParser):
     def refuse(self, message: str) -> NoReturn:
         """Exit with an already redacted message."""
         super().error(message)
-
-
-def _attach_cluster_id(arguments: Sequence[str]) -> list[str]:
-    """Keep a cluster id that begins with a dash from being parsed as an option."""
-    attached: list[str] = []
-    for argument in arguments:
-        if attached[-1:] == [EXPECT_CLUSTER_ID] and re.fullmatch(r"-\w[\w-]{20}", argument):
-            attached[-1] += f"={argument}"
-        else:
-            attached.append(argument)
-    return attached
 
 
 def unrecognized(words: Sequence[str], options: Iterable[str], in_front: Collection[str] = ()) -> str:

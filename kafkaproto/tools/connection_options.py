@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import re
 from collections.abc import Sequence
 from typing import Any
 
@@ -16,8 +17,7 @@ CONNECT_TO_HELP = (
 )
 EXPECT_CLUSTER_ID_HELP = "fail unless the cluster has this id"
 
-_BOOTSTRAP = ("bootstrap-server", "bootstrap-controller")
-_FALLBACK_NAMES = (*_BOOTSTRAP, "command-config", "connect-to", "expect-cluster-id")
+_FALLBACK_OPTIONS = ("--bootstrap-server", "--bootstrap-controller", "--command-config", CONNECT_TO, EXPECT_CLUSTER_ID)
 
 
 class _AppendMapping(argparse.Action):
@@ -46,10 +46,10 @@ def add_fallback(parser: argparse.ArgumentParser) -> None:
     """Add ``--fallback``. The parser's bootstrap options must be optional, and `apply_fallback` must follow."""
     parser.add_argument(
         FALLBACK,
-        metavar="OPTION=VALUE",
+        metavar="OPTION",
         action="append",
         default=[],
-        help="a connection option that applies unless a bootstrap option names other nodes; for generated commands",
+        help="makes the following connection option a default that explicit ones override; for generated commands",
     )
 
 
@@ -59,40 +59,67 @@ def format_option(name: str, value: str) -> tuple[str, ...]:
 
 
 def format_as_fallback(arguments: Sequence[str]) -> tuple[str, ...]:
-    """Rewrite connection options, each as `format_option` returns it, so that explicit ones override them."""
-    fallback: list[str] = []
-    remaining = iter(arguments)
-    for option in remaining:
-        assignment = option if "=" in option else f"{option}={next(remaining)}"
-        fallback += [FALLBACK, assignment.removeprefix("--")]
-    return tuple(fallback)
+    """Mark connection options, each as `format_option` returns it, so that explicit ones override them.
+
+    The options themselves stay as they are, since scripts also replace an address together with its option's name.
+    """
+    marked: list[str] = []
+    for argument in arguments:
+        if argument.startswith("-"):
+            marked.append(FALLBACK)
+        marked.append(argument)
+    return tuple(marked)
+
+
+def attach_values(arguments: Sequence[str]) -> list[str]:
+    """Join our options with the values that argparse would take for options: a fallback, or an id with a dash."""
+    attached: list[str] = []
+    for argument in arguments:
+        previous = attached[-1] if attached else ""
+        is_in_fallback = re.fullmatch(f"{FALLBACK}(=--[a-z-]+)?", previous)
+        is_cluster_id = previous == EXPECT_CLUSTER_ID and re.fullmatch(r"-\w[\w-]{20}", argument)
+        if is_in_fallback or is_cluster_id:
+            attached[-1] += f"={argument}"
+        else:
+            attached.append(argument)
+    return attached
 
 
 def apply_fallback(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> None:
     """Fill in the connection options that were not given. Exits on a usage error, or without a bootstrap option."""
-    fallback: dict[str, list[str]] = {}
+    defaults: dict[str, str] = {}
+    mappings: list[str] = []
     for entry in arguments.fallback:
-        name, equals, value = entry.partition("=")
-        if not equals or name not in _FALLBACK_NAMES:
-            parser.error(f"{FALLBACK}: expected OPTION=VALUE with one of {', '.join(_FALLBACK_NAMES)}")
-        fallback.setdefault(name, []).append(value)
-    explicit = {name: getattr(arguments, _to_dest(name)) for name in _FALLBACK_NAMES}
+        option, equals, value = entry.partition("=")
+        if not equals or option not in _FALLBACK_OPTIONS:
+            parser.error(f"{FALLBACK} must be followed by one of {', '.join(_FALLBACK_OPTIONS)}, and its value")
+        if option == CONNECT_TO:
+            mappings.append(value)
+        else:
+            defaults[option.removeprefix("--").replace("-", "_")] = value
+    explicit_addresses: set[str] = set()
+    for name in ("bootstrap_server", "bootstrap_controller"):
+        if getattr(arguments, name) is not None:
+            explicit_addresses = _split_addresses(getattr(arguments, name))
+            # The credentials, mappings and id of one cluster must not be applied to another, such as its rehearsal.
+            if explicit_addresses.isdisjoint(_split_addresses(defaults.get(name, ""))):
+                return
     if getattr(arguments, "config", None) is not None:
-        explicit["command-config"] = arguments.config
-    for name in _BOOTSTRAP:
-        # The credentials, mappings and id of one cluster must not be applied to another, such as its rehearsal.
-        if explicit[name] is not None and not _is_subset(explicit[name], fallback.get(name, [])):
-            return
-    for name, values in fallback.items():
-        if explicit[name] in (None, []):
-            setattr(arguments, _to_dest(name), values if name == "connect-to" else values[-1])
+        defaults.pop("command_config", None)
+    for name, value in defaults.items():
+        if getattr(arguments, name) is None:
+            setattr(arguments, name, value)
+    # A fallback never redirects an address that was given or mapped explicitly.
+    settled = explicit_addresses.union(map(_get_advertised, arguments.connect_to))
+    remaining = [mapping for mapping in mappings if _get_advertised(mapping) not in settled]
+    arguments.connect_to = [*arguments.connect_to, *remaining]
     if (arguments.bootstrap_server is None) == (arguments.bootstrap_controller is None):
         parser.error("one of the arguments --bootstrap-server --bootstrap-controller is required")
 
 
-def _is_subset(addresses: str, lists: Sequence[str]) -> bool:
-    return set(addresses.split(",")) <= set(",".join(lists).split(","))
+def _split_addresses(text: str) -> set[str]:
+    return {address.strip() for address in text.lower().split(",")}
 
 
-def _to_dest(name: str) -> str:
-    return name.replace("-", "_")
+def _get_advertised(mapping: str) -> str:
+    return mapping.partition("=")[0].strip().lower()

@@ -119,7 +119,9 @@ def test_a_rehearsal_says_the_same(directory: Path, rules: tuple[str, str], caps
     with running(from_=directory, static_configs=True, config_constraints=rules[1]) as mock:
         _, text = upgrade(mock, 31, dry_run=True)
     assert len(reasons) == 4
-    assert all(reason in text and re.sub(r" --fallback \S+", "", remedy) in text for reason, remedy in reasons)
+    assert all(
+        reason in text and re.sub(r" --fallback --[a-z-]+[ =]\S+", "", remedy) in text for reason, remedy in reasons
+    )
 
 
 @pytest.mark.parametrize(

@@ -240,7 +240,7 @@ def test_the_commands_of_a_plan_run_as_printed(capsys, monkeypatch):
     ) as cluster:
         assert explain(cluster.bootstrap, "--gone", "3000") == 2
         report = report_of(capsys, cluster.bootstrap, "--gone", "9991", version="4.4")
-        steps = json.dumps(report["steps"]).replace("--fallback bootstrap-controller=", "--bootstrap-controller ")
+        steps = json.dumps(report["steps"]).replace("--fallback ", "")
         assert json.loads(steps) == report["plan"]
         for step in report["plan"]:
             program, *arguments = shlex.split(step["command"])

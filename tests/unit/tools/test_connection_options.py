@@ -14,7 +14,9 @@ pytestmark = pytest.mark.usefixtures("short_guard_waits")
 @pytest.fixture
 def clusters(tmp_path):
     """An original, its rehearsal, and the report on the copy."""
-    with running(data_dir=tmp_path / "original", metadata_version="4.0", register="9=4.0") as original:
+    with running(
+        cluster_id="original", data_dir=tmp_path / "original", metadata_version="4.0", register="9=4.0"
+    ) as original:
         copy = shutil.copytree(tmp_path / "original", tmp_path / "copy")
         with running(from_=copy) as rehearsal:
             _, out, _ = run_line(f"explain-upgrade --from {copy} --release-version 4.4 --plan --format json")
@@ -29,7 +31,7 @@ def test_an_inserted_address_overrides_that_of_a_step(clusters, position):
         words = command.split()
         indexes = [index for index, word in enumerate(words) if word == "--fallback"]
         words.insert(
-            indexes[0] if position == "first" else indexes[-1] + 2, f"--bootstrap-controller {rehearsal.bootstrap}"
+            indexes[0] if position == "first" else indexes[-1] + 3, f"--bootstrap-controller {rehearsal.bootstrap}"
         )
         assert run_line(" ".join(words))[0] == 0
     assert 9 not in rehearsal.registrations
@@ -46,12 +48,31 @@ def test_an_unchanged_command_goes_to_the_original_and_pins_it(clusters, key):
     assert not rehearsal.received
 
 
+def test_a_script_can_replace_the_address_with_its_option(clusters):
+    original, rehearsal, report = clusters
+    old, new = (f"--bootstrap-controller {mock.bootstrap}" for mock in (original, rehearsal))
+    assert {run_line(step["command"].replace(old, new))[0] for step in report["steps"]} == {0}
+    assert not original.received
+
+
+def test_a_fallback_mapping_yields_only_to_options_for_the_same_address():
+    with running() as original, running() as rehearsal:
+        at = f"--bootstrap-controller {rehearsal.bootstrap}"
+        mapping = f"{rehearsal.bootstrap}={original.bootstrap}"
+        command = f"kafka-cluster cluster-id --fallback {at} --fallback --connect-to {mapping}"
+        assert original.cluster_id in run_line(f"{command} --connect-to a.invalid:1=b.invalid:1")[1]
+        assert rehearsal.cluster_id in run_line(f"{command} {at}")[1]
+
+
 def test_an_explicit_address_drops_the_rest_of_the_fallback_unless_it_is_the_same():
     with running() as mock:
-        command = f"kafka-cluster cluster-id -C {mock.bootstrap} --fallback expect-cluster-id=another"
-        assert run_line(f"{command} --fallback bootstrap-server=HOST:PORT --fallback command-config=missing")[0] == 0
+        command = f"kafka-cluster cluster-id -C {mock.bootstrap} --fallback --expect-cluster-id another"
         assert (
-            "the expected cluster another" in run_line(f"{command} --fallback bootstrap-controller={mock.bootstrap}")[2]
+            run_line(f"{command} --fallback --bootstrap-server HOST:PORT --fallback --command-config missing")[0] == 0
+        )
+        assert (
+            "the expected cluster another"
+            in run_line(f"{command} --fallback --bootstrap-controller {mock.bootstrap}")[2]
         )
 
 
@@ -81,7 +102,7 @@ def test_commands_for_a_copy_never_have_a_wildcard(tmp_path):
         ("--connect-to a=b:1", "--connect-to: 'a' has no port"),
         ("--connect-to a:1=b:0", "the port must be a number from 1"),
         ("--connect-to a:1=b:1 --connect-to A:1=c:1", "A:1 is mapped to both b:1 and c:1"),
-        ("--fallback id=1", "--fallback: expected OPTION=VALUE"),
+        ("--fallback --id 1", "--fallback must be followed by"),
         ("--co missing.properties", "missing.properties: No such file"),
     ],
 )
