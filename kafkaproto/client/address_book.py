@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from kafkaproto.client.errors import (
+    AdminError,
     AuthenticationError,
     ClientError,
     ClusterIdError,
@@ -33,7 +34,9 @@ class AddressBook:
         """Empty until the quorum has been described."""
         self.leader_id = -1
         self._map = address_map
-        self._endpoints: dict[int, Sequence[Address]] = {}
+        self._from_fetch: dict[int, Sequence[Address]] = {}
+        self._from_broker: dict[int, Sequence[Address]] = {}
+        self._from_quorum: dict[int, Sequence[Address]] = {}
         self._owners: dict[Address, tuple[str, int]] = {}
 
     def is_dialable(self, address: Address) -> bool:
@@ -41,9 +44,13 @@ class AddressBook:
         return not address.is_wildcard or address in self.bootstrap or address in self._map
 
     def find_addresses(self, node_id: int) -> list[Address]:
-        """A node's address in the voter set, and then its registered one."""
+        """A node's advertised addresses, those for the client's listener first."""
         registered = [node.address for node in self.nodes if node.id == node_id]
-        return list(dict.fromkeys([*self._endpoints.get(node_id, ()), *registered]))
+        addresses = [*self._from_fetch.get(node_id, ()), *self._from_broker.get(node_id, ()), *registered]
+        if not any(map(self.is_dialable, addresses)):
+            # A static quorum describes only its first listener, which may not be the client's.
+            addresses += self._from_quorum.get(node_id, ())
+        return list(dict.fromkeys(addresses))
 
     def substitute_bootstrap_hosts(self, ports: Sequence[int]) -> list[Address]:
         """Where a wildcard listener with one of these ports may be reached."""
@@ -67,7 +74,7 @@ class AddressBook:
     def record_leader(self, leader_id: int, address: Address | None) -> None:
         self.leader_id = leader_id
         if address is not None:
-            self._endpoints[leader_id] = [address]
+            self._from_fetch[leader_id] = [address]
         self._update_seeds()
 
     def record_quorum(self, quorum: QuorumInfo) -> None:
@@ -76,7 +83,7 @@ class AddressBook:
         self.voter_ids = frozenset(voter.replica_id for voter in quorum.voters)
         # With several listeners, the response does not show which one this client uses.
         if len(quorum.listeners()) == 1:
-            self._endpoints.update(quorum.list_addresses())
+            self._from_quorum.update(quorum.list_addresses())
         self._update_seeds()
 
     def start_from_voters(self, voters: Mapping[int, Sequence[Address]], leader_id: int) -> None:
@@ -84,7 +91,7 @@ class AddressBook:
         self.bootstrap.clear()
         self.seeds.clear()
         self.voter_ids = frozenset(voters)
-        self._endpoints = dict(voters)
+        self._from_broker = dict(voters)
         self.record_leader(leader_id, None)
 
     def record_owner(self, address: Address, role: str, node_id: int) -> None:
@@ -107,6 +114,9 @@ class AddressBook:
 
     def explain(self, error: ClientError) -> None:
         """Add to a connection's error whose address it is, and how to reach that node."""
+        if isinstance(error, AdminError) and error.retriable and error.address in self._map:
+            # With two forwards swapped, a follower responds under the leader's name.
+            error.note = f"{error.address} is dialled at {self._map.to_local(error.address)}"
         if not isinstance(error, NodeUnreachableError | AuthenticationError | ClusterIdError) or error.note:
             return
         address = error.address
@@ -124,7 +134,9 @@ class AddressBook:
     def _describe_owner(self, address: Address) -> str:
         if address not in self._owners:
             return f"a bootstrap {self.role}"
-        role, node_id = self._owners[address]
+        return f"the advertised address of {self.describe_node(*self._owners[address])}"
+
+    def describe_node(self, role: str, node_id: int) -> str:
         if role == CONTROLLER and node_id == self.leader_id:
-            return f"the advertised address of the leader, controller {node_id}"
-        return f"the advertised address of {role} {node_id}"
+            return f"the leader, controller {node_id}"
+        return f"{role} {node_id}"

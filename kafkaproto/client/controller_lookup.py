@@ -30,6 +30,7 @@ class ControllerLookup(QuorumAdmin):
             addresses, config=config, connect=self._connect, schema_set=self._set, on_retry=self._on_retry
         )
         observer.discovery.book.start_from_voters(voters, quorum.leader_id)
+        observer.discovery.identity.origin = self._discovery.identity.origin
         return observer
 
     async def _read_voters(self, deadline: float) -> tuple[QuorumInfo, Mapping[int, Sequence[Address]]]:

@@ -96,9 +96,6 @@ class Guards:
             raise GuardError(f"{reason}. If you know that the controller is stopped, pass --assume-stopped")
         self._skip(f"assumed to be stopped, although {reason}")
 
-    def _make_deadline(self) -> float:
-        return trio.current_time() + self._discovery.pool.config.connection_setup_timeout_ms / 1000
-
     # -- voters
 
     async def _check_membership(self) -> QuorumInfo:
@@ -143,7 +140,7 @@ class Guards:
 
     async def _read_voter_list(self, voter_id: int) -> dict[int, Address]:
         """Ask one voter, which may be down. Only a lost connection is retried, once."""
-        deadline = self._make_deadline()
+        deadline = self._discovery.pool.make_node_deadline()
         addresses = self._discovery.book.find_addresses(voter_id)
 
         async def read() -> dict[int, Address]:
@@ -158,7 +155,8 @@ class Guards:
 
     async def _check_stopped(self, first: QuorumInfo) -> bool:
         """Returns false if the leader changed, since a new one knows no earlier fetches."""
-        broker_evidence = None
+        roles = None
+        roles_error = None
         for share in _SAMPLE_SHARES:
             await trio.sleep(self._silence_s * share)
             quorum = await self._check_membership()
@@ -166,13 +164,23 @@ class Guards:
                 return False
             fetchers = self._find_fetchers(first, quorum)
             if fetchers:
-                broker_evidence = await self._check_fetchers(fetchers)
+                broker = self._require_broker(fetchers)
+                # A combined node fetches once for both roles, so only its config tells it from a broker.
+                try:
+                    roles, roles_error = await self._read_roles(broker), None
+                except ClientError as error:
+                    roles, roles_error = None, error
+                if roles is not None and CONTROLLER in roles:
+                    raise GuardError(_FETCHING)
         occupants = await self._check_endpoints()
-        if isinstance(broker_evidence, ClientError):
+        if roles_error is not None:
             reason = f"a node is fetching as {self._target}, and it may be a combined broker and controller"
-            self._doubt(f"{reason}: cannot read its {PROCESS_ROLES}: {broker_evidence}")
+            self._doubt(f"{reason}: cannot read its {PROCESS_ROLES}: {roles_error}")
             return True
-        evidence = [broker_evidence or self._describe_last_fetch(), *self._judge_endpoints(occupants)]
+        fetch_evidence = self._describe_last_fetch()
+        if roles is not None:
+            fetch_evidence = f"the node that fetches as {self._target} is a broker, with {PROCESS_ROLES}={roles}"
+        evidence = [fetch_evidence, *self._judge_endpoints(occupants)]
         self._pass(f"not fetching during {self._silence_s:g} s under leader {first.leader_id} ({'; '.join(evidence)})")
         return True
 
@@ -183,28 +191,21 @@ class Guards:
             node for node in namesakes if node.last_fetch_timestamp != earlier.get((self._target, node.directory_id))
         ]
 
-    async def _check_fetchers(self, fetchers: list[Replica]) -> str | ClientError:
-        """Reject the target unless a broker has taken over its id. Returns the evidence, or why there is none."""
+    def _require_broker(self, fetchers: list[Replica]) -> RegisterBrokerRecord:
+        """Reject the target unless a broker that has taken over its id can explain the fetches."""
         broker = self._state.brokers.get(self._target)
         if broker is None or len(fetchers) > 1:
             raise GuardError(_FETCHING)
         if broker.fenced and fetchers[0].directory_id not in broker.log_dirs:
             raise GuardError(_FETCHING)
-        # A combined node fetches once for both roles, so only its config tells it from a broker.
-        try:
-            roles = await self._read_roles(broker)
-        except ClientError as error:
-            return error
-        if CONTROLLER in roles:
-            raise GuardError(_FETCHING)
-        return f"the node that fetches as {self._target} is a broker, with {PROCESS_ROLES}={roles}"
+        return broker
 
     async def _read_roles(self, broker: RegisterBrokerRecord) -> str:
         protocol = self._discovery.pool.config.security_protocol
         addresses = [Address(end.host, end.port) for end in broker.end_points if end.security_protocol == protocol]
         if not addresses:
             raise ClientError(f"broker {self._target} has no {protocol.name} listener")
-        deadline = self._make_deadline()
+        deadline = self._discovery.pool.make_node_deadline()
         connection = await self._discovery.connect_to_node(BROKER, self._target, addresses, deadline)
         roles = await read_own_setting(connection, [self._target], PROCESS_ROLES, deadline)
         if not roles:
@@ -231,7 +232,7 @@ class Guards:
             occupant = await self._probe(address, endpoint)
             if occupant not in _VACATED:
                 return {address: occupant}
-        return {wildcard: Occupant.NOTHING}
+        return {wildcard: Occupant.UNKNOWN_HOST}
 
     async def _probe(self, address: Address, endpoint: ControllerEndpoint) -> Occupant:
         uses_tls = endpoint.security_protocol in (SecurityProtocol.SSL, SecurityProtocol.SASL_SSL)
@@ -254,6 +255,8 @@ class Guards:
             finding = f"its endpoint {address} {occupant.value}"
             if occupant in _VACATED:
                 evidence.append(finding)
+            elif occupant is Occupant.UNKNOWN_HOST:
+                self._skip(finding)
             elif self._last_fetch_time is None:
                 # Nothing links this listener to the controller: old addresses are often reused.
                 self._skip(finding)

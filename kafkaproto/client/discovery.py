@@ -119,7 +119,7 @@ class Discovery:
         for address in self._list_seeds():
             is_bootstrap = address in self.book.bootstrap
             try:
-                result = await ask(address, deadline if is_bootstrap else self.pool.limit_detour(deadline))
+                result = await ask(address, deadline if is_bootstrap else self.pool.shorten_deadline(deadline))
             except ConnectionClosedError:
                 raise
             except ClientError as error:
@@ -131,6 +131,9 @@ class Discovery:
             else:
                 self._all_seeds_failed = False
                 return result
+        # One failed round may be no more than a dropped connection.
+        if self._all_seeds_failed and (connection := await self._find_registered_seed(deadline)):
+            return await ask(connection.address, deadline)
         self._all_seeds_failed = True
         raise self._choose_failure(failures)
 
@@ -139,15 +142,24 @@ class Discovery:
         if self.identity.cluster_id is None:
             # Advertised addresses may be unverifiable.
             return sorted(book.seeds, key=lambda address: address not in book.bootstrap)
-        seeds = list(book.seeds)
-        # A client whose only node has died never learned the voters, so only registrations can lead to the next leader.
-        # Some may be stale: they are a last resort, and never get a password or token.
-        is_stranded = self._all_seeds_failed and book.role == CONTROLLER and not book.voter_ids
-        if is_stranded and self.pool.config.login is None:
-            for node in book.nodes:
-                if node.id not in self.retired_ids and node.address not in seeds and book.is_dialable(node.address):
-                    seeds.append(node.address)
-        return seeds
+        return list(book.seeds)
+
+    async def _find_registered_seed(self, deadline: float) -> Connection | None:
+        """The last resort of a client that has lost all its nodes before it learned the voters.
+
+        Only registrations can then lead to the next leader, and some may be stale. So they get no credentials, and the
+        node at an address must have the registered id.
+        """
+        book = self.book
+        if book.role == BROKER or book.voter_ids or self.pool.is_secured or self.identity.cluster_id is None:
+            return None
+        for node in book.nodes:
+            if node.id in self.retired_ids or node.address in book.seeds or not book.is_dialable(node.address):
+                continue
+            with suppress(ClientError):
+                node_deadline = self.pool.shorten_deadline(deadline)
+                return await self._connect_as(CONTROLLER, node.id, node.address, node_deadline, confirm=True)
+        return None
 
     def _choose_failure(self, failures: dict[Address, ClientError]) -> ClientError:
         """The error to report: that of a given address, else the leader's, and a retriable one if there is a choice."""
@@ -168,8 +180,10 @@ class Discovery:
 
         With ``confirm``, the node at an address that several nodes advertise is asked for its id.
         """
+        # A firewalled address must leave time for the bootstrap addresses.
+        halfway = (trio.current_time() + deadline) / 2
         try:
-            return await self.connect_to_advertised(role, node_id, advertised, deadline, confirm=confirm)
+            return await self.connect_to_advertised(role, node_id, advertised, halfway, confirm=confirm)
         except ClientError:
 
             async def is_wanted(connection: Connection, deadline: float) -> bool:
@@ -199,8 +213,11 @@ class Discovery:
             except ClientError as error:
                 failures.append(error)
         if not failures:
-            reason = f"the address of {role} {node_id} is not known: give it as a bootstrap {role}"
-            raise NotReadyError(self.book.seeds[0], reason)
+            failure = NotReadyError(
+                self.book.seeds[0], f"no address is known for {self.book.describe_node(role, node_id)}"
+            )
+            failure.note = f"add its address to the bootstrap {role}s"
+            raise failure
         self.book.explain(failures[0])
         raise failures[0]
 
@@ -208,14 +225,14 @@ class Discovery:
         self, addresses: Iterable[Address], matches: Callable[[Connection, float], Awaitable[bool]], deadline: float
     ) -> Connection | None:
         """Return a connection that ``matches``. All are tried at once, so that a silent one delays no other."""
-        detour_deadline = self.pool.limit_detour(deadline)
+        search_deadline = self.pool.shorten_deadline(deadline)
         match: Connection | None = None
 
         async def examine(address: Address) -> None:
             nonlocal match
             with suppress(ClientError):
-                connection = await self.connect(address, detour_deadline)
-                if await matches(connection, detour_deadline):
+                connection = await self.connect(address, search_deadline)
+                if await matches(connection, search_deadline):
                     match = connection
                     nursery.cancel_scope.cancel()
 
@@ -241,7 +258,7 @@ class Discovery:
         wildcard_ports = [address.port for address in advertised if not self.book.is_dialable(address)]
         listed = None
         if role == self.book.role == CONTROLLER:
-            listed = await self._find_in_voter_list(node_id, self.pool.limit_detour(deadline))
+            listed = await self._find_in_voter_list(node_id, self.pool.shorten_deadline(deadline))
         if listed is None:
             substitutes = self.book.substitute_bootstrap_hosts(wildcard_ports)
         else:

@@ -29,6 +29,7 @@ class Occupant(Enum):
     """What was found. Each value is a predicate about the endpoint."""
 
     NOTHING = "is unreachable"
+    UNKNOWN_HOST = "is a wildcard, so its host is not known"
     SILENT = "accepts connections but does not respond"
     UNIDENTIFIED = "responds, but does not show which node it is without credentials"
     OTHER_NODE = "belongs to another node"

@@ -30,7 +30,7 @@ class ClusterIdentity:
         self._pool = pool
         self._bootstrap = bootstrap
         self._verified: WeakSet[Connection] = WeakSet()
-        self._unverifiable: WeakSet[Connection] = WeakSet()
+        self._already_asked: WeakSet[Connection] = WeakSet()
 
     async def verify(self, connection: Connection, deadline: float, reported_id: str | None = None) -> None:
         """Raise ``ClusterIdError`` unless the connection may be used. ``reported_id`` is an id that it has returned."""
@@ -45,6 +45,7 @@ class ClusterIdentity:
         elif reported_id != self.cluster_id:
             raise self._reject(connection, f"belongs to cluster {reported_id}, not to")
         self._verified.add(connection)
+        self.unverified.discard(connection.address)
 
     def find_connection(self, address: Address) -> Connection | None:
         """An open and verified connection to this address, if there is one."""
@@ -75,10 +76,10 @@ class ClusterIdentity:
         if is_bootstrap and self.origin in (None, connection.address):
             self._set_origin(connection, reported_id)
             return
-        if connection in self._unverifiable:
+        if connection in self._already_asked:
             return
         try:
-            await self._learn_at_origin(connection, self._pool.limit_detour(deadline))
+            await self._learn_at_origin(connection, self._pool.shorten_deadline(deadline))
         except NodeUnreachableError as error:
             if is_bootstrap and error.address != connection.address:
                 # The first node is gone without having named its cluster, and the caller chose this one as well.
@@ -87,7 +88,7 @@ class ClusterIdentity:
             if isinstance(error, ConnectionLostError):
                 raise
         if self.cluster_id is None:
-            self._unverifiable.add(connection)
+            self._already_asked.add(connection)
             if not is_bootstrap:
                 self.unverified.add(connection.address)
 
@@ -98,10 +99,9 @@ class ClusterIdentity:
             self._verified.add(connection)
 
     async def _learn_at_origin(self, other: Connection, deadline: float) -> None:
-        address = self.origin or next(iter(self._bootstrap), None)
-        if address is None:
+        if not self._bootstrap:
             return
-        origin = await self._pool.connect(address, deadline)
+        origin = await self._pool.connect(self.origin or next(iter(self._bootstrap)), deadline)
         self._set_origin(origin, await _read_cluster_id(origin, deadline))
         if self.cluster_id is not None:
             return

@@ -6,17 +6,24 @@ the caller chose it: it may be a port-forward, or a rehearsal that has its origi
 
 from __future__ import annotations
 
+from contextlib import suppress
+
+import trio
+
 from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.cluster_description import is_broker
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
-from kafkaproto.client.errors import AdminError, ClientError, UnsupportedByServerError
+from kafkaproto.client.errors import AdminError, ClientError, ConnectionLostError, UnsupportedByServerError
 from kafkaproto.client.quorum_info import read_quorum
 from kafkaproto.client.raft_fetch import NO_EPOCH, NamedLeader, get_partition, read_leader, send_fetch
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 
 _NOT_LEADER = (ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+_HEAD_START_S = 2.0
+"""How long a silent bootstrap address may delay the attempt at the advertised one."""
+_SMALLEST_REDUNDANT_QUORUM = 3
 
 
 class LeaderFinder:
@@ -44,9 +51,13 @@ class LeaderFinder:
         """Connect to the leader."""
         if self.address is not None:
             return await self._discovery.connect(self.address, deadline)
-        informant, leader = await self._ask_who_leads(deadline)
+        responder, leader = await self._ask_who_leads(deadline)
         self.epoch = leader.epoch
-        connection = await self._locate(leader, informant, deadline)
+        connection = await self._locate(leader, responder, deadline)
+        if not self._by_fetch and self._needs_voters():
+            with suppress(ClientError):
+                self._book.record_quorum(await read_quorum(connection, self._discovery.pool.shorten_deadline(deadline)))
+            connection = await self._discovery.connect(connection.address, deadline)
         self.address = connection.address
         return connection
 
@@ -66,24 +77,49 @@ class LeaderFinder:
             await self._discovery.learn_from(connection, deadline)
         return connection, leader
 
-    async def _locate(self, leader: NamedLeader, informant: Connection, deadline: float) -> Connection:
+    async def _locate(self, leader: NamedLeader, responder: Connection, deadline: float) -> Connection:
         book = self._book
         advertised = book.find_addresses(leader.node_id)
         # If other nodes advertise the same address, it may lead to one of them.
         ambiguous = {address for address in advertised if address in self._denied_by and book.is_shared(address)}
         given = [address for address in advertised if address in book.bootstrap and address not in ambiguous]
-        if informant.address in given:
-            return informant
-        if informant.address in book.bootstrap and await self._leads(informant, deadline):
-            return informant
-        if not given:
-            others = [address for address in book.bootstrap if address != informant.address]
-            connection = await self._discovery.search(others, self._leads, deadline)
-            if connection is not None:
+        if responder.address in given:
+            return responder
+        if responder.address in book.bootstrap and (
+            connection := await self._connect_if_leader(responder.address, deadline)
+        ):
+            return connection
+        others = [] if given else [address for address in book.bootstrap if address != responder.address]
+        with trio.move_on_after(_HEAD_START_S) as head_start:
+            if connection := await self._discovery.search(others, self._leads, deadline):
                 return connection
-        return await self._discovery.connect_to_advertised(
-            CONTROLLER, leader.node_id, given or advertised, deadline, confirm=bool(ambiguous)
-        )
+        # Of several listeners, the one that has just responded is known to work.
+        candidates = sorted(given or advertised, key=lambda address: address != responder.address)
+        try:
+            return await self._discovery.connect_to_advertised(
+                CONTROLLER, leader.node_id, candidates, deadline, confirm=bool(ambiguous)
+            )
+        except ClientError:
+            if head_start.cancelled_caught and (
+                connection := await self._discovery.search(others, self._leads, deadline)
+            ):
+                return connection
+            raise
+
+    async def _connect_if_leader(self, address: Address, deadline: float) -> Connection | None:
+        """One lost response is retried. A node that never responds to this must not block the call."""
+        for _ in range(2):
+            connection = await self._discovery.connect(address, deadline)
+            with suppress(ConnectionLostError):
+                leads = await self._leads(connection, self._discovery.pool.shorten_deadline(deadline))
+                return connection if leads else None
+        return None
+
+    def _needs_voters(self) -> bool:
+        """Whether the client could not follow a failover otherwise, since it sends credentials only to voters."""
+        book = self._book
+        survives_leader = len(book.nodes) >= _SMALLEST_REDUNDANT_QUORUM
+        return self._discovery.pool.is_secured and survives_leader and len(book.seeds) == 1 and not book.voter_ids
 
     async def _leads(self, connection: Connection, deadline: float) -> bool:
         """Whether the node proves to be the leader, which alone responds to these requests without an error."""

@@ -34,13 +34,12 @@ async def probe_members(
     probes: dict[int, Probe] = {}
     failures: dict[int, ClientError] = {}
     limiter = trio.CapacityLimiter(_CONCURRENCY)
-    timeout_s = discovery.pool.config.connection_setup_timeout_ms / 1000
 
     async def probe(node_id: int) -> None:
         async with limiter:
             # A broker's first listener may be firewalled, so each address has its own time.
             for address in addresses[node_id]:
-                deadline = trio.current_time() + timeout_s
+                deadline = discovery.pool.make_node_deadline()
                 try:
                     connection = await discovery.connect_to_node(role, node_id, [address], deadline, confirm=True)
                     static = await _read_static_configs(connection, node_id, deadline)

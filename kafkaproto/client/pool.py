@@ -44,7 +44,16 @@ class ConnectionPool:
         for connection in connections:
             await connection.aclose()
 
-    def limit_detour(self, deadline: float) -> float:
+    @property
+    def is_secured(self) -> bool:
+        """Whether a connection may present credentials."""
+        return self.config.login is not None or self.config.tls is not None
+
+    def make_node_deadline(self) -> float:
+        """The deadline for asking one node once: one attempt at its advertised address, and one elsewhere."""
+        return trio.current_time() + 2 * self.config.connection_setup_timeout_ms / 1000
+
+    def shorten_deadline(self, deadline: float) -> float:
         """The deadline for a node that the call can do without. Its silence must leave time for the others."""
         now = trio.current_time()
         return now + min(self.config.connection_setup_timeout_ms / 1000, (deadline - now) / 3)

@@ -185,10 +185,10 @@ class RequestRouter:
 
     async def _listed(self, node_id: int, deadline: float) -> Connection:
         """A connection to the node with this id. Raises ``NotReadyError`` if it isn't listed."""
-        informant, cluster = await self._discovery.describe(deadline)
+        responder, cluster = await self._discovery.describe(deadline)
         node = cluster.node(node_id)
         if node is None:
-            raise NotReadyError(informant.address, f"no node {node_id} is listed")
+            raise NotReadyError(responder.address, f"no node {node_id} is listed")
         return await self._connect_to_node(node, deadline)
 
     async def _connect_to_node(self, node: Node, deadline: float) -> Connection:
@@ -199,7 +199,9 @@ class RequestRouter:
             connection = await self._leader.connect(deadline)
             if node.id == book.leader_id:
                 return connection
-        return await self._discovery.connect_to_node(book.role, node.id, [node.address], deadline)
+        # A static quorum works although all its controllers advertise one address. Real brokers can't share one.
+        confirm = book.role == CONTROLLER
+        return await self._discovery.connect_to_node(book.role, node.id, [node.address], deadline, confirm=confirm)
 
     async def _for_writing(self, deadline: float) -> Connection:
         """A connection to the node that takes changes: the active controller, or any broker."""

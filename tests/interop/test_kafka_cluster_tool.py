@@ -145,8 +145,10 @@ def test_voters_are_refused_by_a_patched_mock() -> None:
         code, line = retire(bootstrap, 9990)
         assert (code, "INVALID_REQUEST (42)" in line) == (1, True)
         assert "controller.quorum.voters" in line
-        code, line = retire(bootstrap, 9991)
-        assert (code, "INVALID_REQUEST (42)" in line) == (1, True)
+        done = ours("decommission-controller", "-C", bootstrap, "--controller-id", "9991")
+        warning, line = done.stderr.splitlines()
+        assert "warning: node 9991 is a voter" in warning
+        assert (done.returncode, "INVALID_REQUEST (42)" in line) == (1, True)
         assert "kafka-metadata-quorum" in line
 
 

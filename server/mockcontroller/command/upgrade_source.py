@@ -13,6 +13,7 @@ import trio
 from kafkaproto.client import ClientConfig
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.discovery import Discovery
+from kafkaproto.client.errors import ClusterIdError, WrongNodeError
 from kafkaproto.client.node_configs import STATIC_VOTERS
 from kafkaproto.client.node_probe import Probe, probe_members
 from kafkaproto.config import ServerProperties
@@ -55,6 +56,7 @@ from mockcontroller.upgrade.remedies import Connection
 if TYPE_CHECKING:
     from mockcontroller.decisions.configs.rules import ConfigRules
 
+_PLACEHOLDER = "HOST:PORT"
 _NO_NODE = -1
 """As the id of the deciding node, it makes validation check the active controller like any other."""
 
@@ -93,6 +95,7 @@ class UpgradeSource:
         self._brokers: dict[int, Probe] = {}
         self._controllers: dict[int, Probe] = {}
         self._say = say
+        self._met_other_node = False
         if self._live is not None:
             trio.run(self._probe, self._live)
         self._cluster_id = self._find_cluster_id()
@@ -168,11 +171,30 @@ class UpgradeSource:
         assert live.discovery is not None
         async with aclosing(live.discovery) as discovery:
             await self._probe_running_nodes(live, discovery)
+            if live.leader_address in discovery.identity.unverified:
+                await self._recheck_leader(live.leader_address, discovery)
+
+    async def _recheck_leader(self, address: Address, discovery: Discovery) -> None:
+        """The log was read before any id was known. The nodes that it names may since have shown whose it is."""
+        if discovery.identity.cluster_id is not None:
+            await discovery.connect_to_advertised(
+                CONTROLLER, self._leader_id, [address], discovery.pool.make_node_deadline()
+            )
+        if address not in discovery.identity.unverified:
+            return
+        if discovery.identity.cluster_id is not None or self._met_other_node:
+            error = ClusterIdError(
+                address, f"seems to belong to another cluster (pass {EXPECT_CLUSTER_ID} to verify it)"
+            )
+            discovery.book.explain(error)
+            raise error
 
     async def _probe_role(
         self, discovery: Discovery, role: str, addresses: Mapping[int, Sequence[Address]]
     ) -> dict[int, Probe]:
         probes, failures = await probe_members(discovery, role, addresses)
+        if any(isinstance(error, ClusterIdError | WrongNodeError) for error in failures.values()):
+            self._met_other_node = True
         if failures:
             first_error = next(iter(failures.values()))
             self._say(f"warning: {format_names(role, failures)} could not be asked: {first_error}")
@@ -313,12 +335,15 @@ class UpgradeSource:
 
     def _join(self, probes: dict[int, Probe], registered: Iterable[Sequence[Endpoint]]) -> str:
         """A bootstrap list: addresses that responded, or else registered ones."""
+        if self._live is not None and self._cluster_id is None:
+            # The command could not pin the cluster, so the operator must choose the address.
+            return _PLACEHOLDER
         addresses = [probe.address for probe in probes.values()]
         if not addresses:
             for endpoints in registered:
                 candidates = self._matching(endpoints) or _addresses(endpoints)
                 addresses += [address for address in candidates if not address.is_wildcard][:1]
-        return ",".join(map(str, addresses[:5])) or "HOST:PORT"
+        return ",".join(map(str, addresses[:5])) or _PLACEHOLDER
 
 
 def _addresses(endpoints: Iterable[Endpoint]) -> list[Address]:

@@ -113,6 +113,9 @@ def find_quorum(bootstrap_controller: str, *, expect_cluster_id: str | None = No
     addresses = {node.id: node.address for node in cluster.nodes}
     addresses |= {node_id: Address(endpoint.host, endpoint.port) for node_id, endpoint in endpoints.items()}
     addresses[leader.id] = leader.address
+    for node_id, address in addresses.items():
+        if address.is_wildcard:
+            addresses[node_id] = Address(leader.host, address.port)
     voters = [voter.replica_id for voter in quorum.voters if voter.replica_id in addresses]
     listener = next((endpoint.listener for endpoint in endpoints.values()), "CONTROLLER")
     # Only dynamic voters have directory ids. A static 3.9 quorum may report kraft.version 1.

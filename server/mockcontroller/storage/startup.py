@@ -155,9 +155,10 @@ class _Opening:
             config = facts.config(self._given)
         if config.cluster_id is None:
             config = self._named(config)
+            option = "--cluster-id" if self._options.controllers is None else "--expect-cluster-id"
             logger.warning(
-                "%s does not reveal its cluster id, so %s was generated; set the real one with --cluster-id",
-                self._options.source or source.root, config.cluster_id,
+                "%s does not reveal its cluster id, so %s was generated; set the real one with %s",
+                self._options.source or source.root, config.cluster_id, option,
             )  # fmt: skip
         facts.check_voter(config)
         _reported(f"copied {source.partition}, which is left as it is", loaded, source)

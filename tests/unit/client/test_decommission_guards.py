@@ -219,3 +219,8 @@ def test_removing_a_static_voter_points_to_unregistering():
         code, _, err = run_line(f"kafka-metadata-quorum --bootstrap-controller {mock.bootstrap} {removal}")
     assert code == 1
     assert "kafka-cluster unregister-controller --id 9" in err
+
+
+def test_a_wildcard_endpoint_is_shown_as_not_checked():
+    with running(register="9=4.4@0.0.0.0:1") as mock:
+        assert decommission(mock, 9).not_checked == ("its endpoint 0.0.0.0:1 is a wildcard, so its host is not known",)

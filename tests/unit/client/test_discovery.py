@@ -27,11 +27,21 @@ from kafkaproto.messages import (
     UnregisterBrokerResponse,
 )
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsResult
-from kafkaproto.messages.describe_quorum_response import PartitionData, ReplicaState, TopicData
+from kafkaproto.messages.describe_quorum_response import Listener, Node, PartitionData, ReplicaState, TopicData
 from mockcontroller import running, running_cluster
 from tests.certificates import Certificates
 from tests.forwarding import forwarding
-from tests.unit.client.scripted import BROKER_APIS, CLOSE, CONTROLLER_APIS, Network, Raw, ScriptedNode, cluster, retired
+from tests.unit.client.scripted import (
+    BROKER_APIS,
+    CLOSE,
+    CONTROLLER_APIS,
+    SILENCE,
+    Network,
+    Raw,
+    ScriptedNode,
+    cluster,
+    retired,
+)
 
 FOLLOWER, LEADER, STALE = Address("follower", 9090), Address("leader", 9090), Address("stale", 9090)
 FORWARD = Address("forward", 1)
@@ -160,16 +170,13 @@ def test_a_client_outlives_its_only_bootstrap_node(security):
     ):
         config = ClientConfig.from_file(mock.client_properties) if security else None
         with blocking.AdminClient(bootstrap_controllers=mock.node(1).bootstrap, config=config) as admin:
-            admin.describe_cluster()
-            if security:
-                # Credentials go only to known voters.
-                admin.describe_metadata_quorum()
+            admin.describe_features()
             mock.kill(1)
             assert admin.describe_metadata_quorum().leader_id != 1
     assert stale.connections == 0
 
 
-def test_a_stranded_client_sends_no_password_to_a_registration():
+def test_a_client_without_seeds_sends_no_password_to_a_registration():
     config = ClientConfig(login=PasswordCredentials("alice", "wonderland", "PLAIN"), retries=3, retry_backoff_ms=0)
     with (
         running(sasl_user="alice=wonderland") as other,
@@ -181,6 +188,56 @@ def test_a_stranded_client_sends_no_password_to_a_registration():
         with pytest.raises(NodeUnreachableError):
             admin.describe_cluster()
         assert not other.received
+
+
+def test_a_rehearsal_at_a_stale_address_is_not_taken_for_the_next_leader():
+    options = {"nodes": "1=4.4,2=4.4,3=4.4", "cluster_id": "same", "controller_quorum_fetch_timeout_ms": 20}
+    with (
+        running(cluster_id="same") as rehearsal,
+        running_cluster(**options, register=f"0=4.4@{rehearsal.bootstrap}") as mock,
+        blocking.AdminClient(bootstrap_controllers=mock.node(1).bootstrap) as admin,
+    ):
+        admin.describe_features()
+        mock.kill(1)
+        assert admin.describe_metadata_quorum().leader_id in (2, 3)
+
+
+@pytest.mark.parametrize("response", [CLOSE, SILENCE])
+async def test_a_follower_that_never_describes_the_quorum_does_not_block_a_call(nursery, autojump_clock, response):
+    follower, leader = make_controller(1), make_controller(2)
+    follower.handlers[55] = response
+    await unregister(Network(nursery, {FOLLOWER: follower, LEADER: leader}), FOLLOWER)
+    assert leader.keys() == [60, 94]
+
+
+async def test_a_silent_bootstrap_address_delays_the_advertised_one_briefly(nursery, autojump_clock):
+    await unregister(
+        Network(nursery, {FOLLOWER: make_controller(1), FORWARD: None, LEADER: make_controller(2)}), FOLLOWER, FORWARD
+    )
+    assert autojump_clock.current_time() == 2
+
+
+@pytest.mark.parametrize("advertised", [FOLLOWER, LEADER], ids=["firewalled", "shared"])
+async def test_a_follower_is_found_at_a_given_address(nursery, autojump_clock, advertised):
+    follower, leader = (make_controller(node_id, (advertised, LEADER)) for node_id in (1, 2))
+    follower.apis[80] = (0, 0)
+    network = Network(nursery, {FOLLOWER: None, FORWARD: follower, LEADER: leader})
+    config = ClientConfig(request_timeout_ms=5000, default_api_timeout_ms=5000)
+    async with AdminClient(
+        bootstrap_controllers=f"{LEADER},{FORWARD}", connect=network.connect, config=config
+    ) as admin:
+        assert 80 in (await admin.describe_features(node_id=1)).apis
+
+
+async def test_a_failover_stays_on_the_clients_listener(nursery, autojump_clock):
+    leader = make_controller(2)
+    leader.handlers[55].nodes = [Node(node_id=1, listeners=[Listener(name="FIRST", host="follower", port=1)])]
+    network = Network(nursery, {FOLLOWER: make_controller(1), LEADER: leader})
+    async with AdminClient(bootstrap_controllers=str(LEADER), connect=network.connect) as admin:
+        await admin.describe_metadata_quorum()
+        leader.handlers[60] = CLOSE
+        await admin.describe_cluster()
+    assert network.attempts == [LEADER, FOLLOWER]
 
 
 async def test_a_fetch_at_a_broker_does_not_verify_the_id(nursery):

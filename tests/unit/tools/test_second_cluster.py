@@ -180,3 +180,20 @@ def test_the_leader_is_not_searched_at_stale_addresses_before_kafka_3_9():
             _, out, _ = run_line(f"explain-upgrade -C {cluster.node(12).bootstrap} --release-version 4.4")
     assert f"Cluster ID: {cluster.cluster_id}" in out
     assert stale.connections == 0
+
+
+def test_the_brokers_in_an_unverified_log_show_whose_it_is():
+    old = CLUSTER | {"metadata_version": "3.6"}
+    with running_cluster(**old) as ours, running_cluster(**old) as other:
+        command = f"explain-upgrade -C {ours.node(2).bootstrap} --release-version 3.9 --plan"
+        assert f"Cluster ID: {ours.cluster_id}" in run_line(command)[1]
+        code, out, err = run_line(f"{command} --connect-to {ours.active.bootstrap}={other.active.bootstrap}")
+    assert (code, out) == (2, "")
+    assert "another cluster" in err
+
+
+def test_a_command_never_has_a_rejected_address_without_a_pin():
+    old = {"metadata_version": "3.6", "broker_listen": "127.0.0.1:0"}
+    with running(**old) as other, running(**old, broker_advertise=other.bootstrap_server) as ours:
+        _, out, _ = run_line(f"explain-upgrade -C {ours.bootstrap} --release-version 3.9 --plan")
+    assert "kafka-features --bootstrap-server HOST:PORT " in out
