@@ -35,11 +35,14 @@ from kafkaproto.client.errors import (
 from kafkaproto.client.identity import ClusterIdentity
 from kafkaproto.client.node_configs import confirm_node_id, read_static_voters
 from kafkaproto.client.pool import ConnectionPool
+from kafkaproto.client.quorum_info import read_quorum
 from kafkaproto.client.views import ClusterDescription
 from kafkaproto.protocol.addresses import Address, AddressMap
 from kafkaproto.sets import SchemaSet
 
 T = TypeVar("T")
+
+_SMALLEST_REDUNDANT_QUORUM = 3
 
 
 class Discovery:
@@ -91,7 +94,18 @@ class Discovery:
                 reason = f"the active controller {cluster.controller_id} is not registered under this listener"
                 raise NotReadyError(connection.address, reason)
             self.book.record_leader(cluster.controller_id, None)
+            if self._needs_voters():
+                with suppress(ClientError):
+                    self.book.record_quorum(await read_quorum(connection, self.pool.shorten_deadline(deadline)))
+                # A lost response has closed the connection.
+                connection = await self.connect(connection.address, deadline)
         return connection, cluster
+
+    def _needs_voters(self) -> bool:
+        """Whether the client could not follow a failover otherwise, since it sends credentials only to voters."""
+        book = self.book
+        survives_leader = len(book.nodes) >= _SMALLEST_REDUNDANT_QUORUM
+        return self.pool.is_secured and survives_leader and len(book.seeds) == 1 and not book.voter_ids
 
     async def learn_from(self, connection: Connection, deadline: float) -> None:
         """Learn the cluster id and the registered nodes, if this node returns them."""

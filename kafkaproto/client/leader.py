@@ -23,7 +23,6 @@ from kafkaproto.protocol.error_codes import ErrorCode
 _NOT_LEADER = (ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 _HEAD_START_S = 2.0
 """How long a silent bootstrap address may delay the attempt at the advertised one."""
-_SMALLEST_REDUNDANT_QUORUM = 3
 
 
 class LeaderFinder:
@@ -54,10 +53,6 @@ class LeaderFinder:
         responder, leader = await self._ask_who_leads(deadline)
         self.epoch = leader.epoch
         connection = await self._locate(leader, responder, deadline)
-        if not self._by_fetch and self._needs_voters():
-            with suppress(ClientError):
-                self._book.record_quorum(await read_quorum(connection, self._discovery.pool.shorten_deadline(deadline)))
-            connection = await self._discovery.connect(connection.address, deadline)
         self.address = connection.address
         return connection
 
@@ -114,12 +109,6 @@ class LeaderFinder:
                 leads = await self._leads(connection, self._discovery.pool.shorten_deadline(deadline))
                 return connection if leads else None
         return None
-
-    def _needs_voters(self) -> bool:
-        """Whether the client could not follow a failover otherwise, since it sends credentials only to voters."""
-        book = self._book
-        survives_leader = len(book.nodes) >= _SMALLEST_REDUNDANT_QUORUM
-        return self._discovery.pool.is_secured and survives_leader and len(book.seeds) == 1 and not book.voter_ids
 
     async def _leads(self, connection: Connection, deadline: float) -> bool:
         """Whether the node proves to be the leader, which alone responds to these requests without an error."""

@@ -170,7 +170,7 @@ def test_a_client_outlives_its_only_bootstrap_node(security):
     ):
         config = ClientConfig.from_file(mock.client_properties) if security else None
         with blocking.AdminClient(bootstrap_controllers=mock.node(1).bootstrap, config=config) as admin:
-            admin.describe_features()
+            admin.describe_cluster()
             mock.kill(1)
             assert admin.describe_metadata_quorum().leader_id != 1
     assert stale.connections == 0
