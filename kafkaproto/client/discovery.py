@@ -27,6 +27,7 @@ from kafkaproto.client.errors import (
     AdminError,
     ClientError,
     ConnectionClosedError,
+    ConnectionLostError,
     NodeUnreachableError,
     NotReadyError,
     UnsupportedByServerError,
@@ -137,8 +138,8 @@ class Discovery:
             except ConnectionClosedError:
                 raise
             except ClientError as error:
-                # The caller must correct a given address. Whatever has taken over an advertised one is passed over.
-                if is_bootstrap and not isinstance(error, NodeUnreachableError):
+                # A given node's errors are the call's errors. Whatever has an advertised address is passed over.
+                if is_bootstrap and not _failed_to_connect(error):
                     raise
                 failures[address] = error
                 self.book.demote(address)
@@ -292,3 +293,10 @@ class Discovery:
         if address is None or not self.book.is_dialable(address):
             return None
         return address
+
+
+def _failed_to_connect(error: ClientError) -> bool:
+    """A response that is lost after the handshake is a failed attempt instead, and counts against ``retries``."""
+    if isinstance(error, ConnectionLostError):
+        return error.api.startswith(("ApiVersions", "Sasl"))
+    return isinstance(error, NodeUnreachableError)

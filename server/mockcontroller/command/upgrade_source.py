@@ -165,7 +165,9 @@ class UpgradeSource:
         if self._quorum is None:
             return {}
         node_ids = {replica.replica_id for replica in (*self._quorum.voters, *self._quorum.observers)}
-        return {node_id: self._quorum.find_fetch_age_ms(node_id) for node_id in node_ids}
+        # The ages of running nodes would only make two reports on the same cluster differ.
+        silent_ids = [node_id for node_id in node_ids if not self._quorum.is_fetching(node_id)]
+        return {node_id: self._quorum.find_fetch_age_ms(node_id) for node_id in silent_ids}
 
     async def _probe(self, live: LiveCluster) -> None:
         assert live.discovery is not None

@@ -78,7 +78,7 @@ class Upgrade:
     cluster_id: str | None = None
     """``None`` if it could not be learned or verified."""
     fetch_ages_ms: Mapping[int, int | None] = field(default_factory=dict)
-    """The time since each node's last fetch, as far as the leader knows."""
+    """The time since each silent node's last fetch, as far as the leader knows."""
 
     @property
     def image(self) -> Image:

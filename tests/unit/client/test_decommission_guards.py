@@ -224,3 +224,12 @@ def test_removing_a_static_voter_points_to_unregistering():
 def test_a_wildcard_endpoint_is_shown_as_not_checked():
     with running(register="9=4.4@0.0.0.0:1") as mock:
         assert decommission(mock, 9).not_checked == ("its endpoint 0.0.0.0:1 is a wildcard, so its host is not known",)
+
+
+def test_a_report_shows_the_age_of_a_silent_nodes_last_fetch():
+    with running(register="9=4.4") as mock:
+        fetch_once(mock, 9)
+        times = {"currentVoters": {"lastFetchTimestamp": 23_000}, "observers": {"lastFetchTimestamp": 1_000}}
+        mock.fault("DescribeQuorum", edit={"topics": {"partitions": times}})
+        _, out, _ = run_line(f"explain-upgrade -C {mock.bootstrap} --release-version 4.4")
+    assert "not fetching (last fetch 22 s ago)" in out

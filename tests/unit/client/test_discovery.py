@@ -236,8 +236,9 @@ async def test_a_failover_stays_on_the_clients_listener(nursery, autojump_clock)
     async with AdminClient(bootstrap_controllers=str(LEADER), connect=network.connect) as admin:
         await admin.describe_metadata_quorum()
         leader.handlers[60] = CLOSE
+        del network.places[LEADER]
         await admin.describe_cluster()
-    assert network.attempts == [LEADER, FOLLOWER]
+    assert network.attempts == [LEADER, LEADER, FOLLOWER]
 
 
 async def test_a_fetch_at_a_broker_does_not_verify_the_id(nursery):
