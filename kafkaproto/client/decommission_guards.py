@@ -16,14 +16,12 @@ from kafkaproto.client.connection import Connection
 from kafkaproto.client.endpoint_probe import Occupant, identify_occupant, probe_endpoint
 from kafkaproto.client.errors import (
     AdminError,
-    AuthenticationError,
     ClientError,
     ClusterIdError,
     ConnectionLostError,
     GuardError,
     NodeUnreachableError,
     NotReadyError,
-    ProtocolError,
 )
 from kafkaproto.client.node_configs import PROCESS_ROLES, STATIC_VOTERS, read_own_setting, read_static_voters
 from kafkaproto.client.observer import MetadataObserver
@@ -38,7 +36,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 _MAX_LEADERS = 4
 _SAMPLE_SHARES = (0.15, 0.85)
 """The waits before each look at the quorum. The early one rejects a running target without the full wait."""
-_OUT_OF_REACH = (AuthenticationError, ClusterIdError, NodeUnreachableError, NotReadyError, ProtocolError)
+_OUT_OF_REACH = (ClusterIdError, NodeUnreachableError, NotReadyError)
 _VACATED = (Occupant.NOTHING, Occupant.OTHER_NODE)
 _FETCHING = "it is fetching from the leader, so it is running; stop it first"
 

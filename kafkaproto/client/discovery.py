@@ -163,7 +163,7 @@ class Discovery:
         """The last resort of a client that has lost all its nodes before it learned the voters.
 
         Only registrations can then lead to the next leader, and some may be stale. So they get no credentials, and the
-        node at an address must have the registered id.
+        node at an address must confirm the registered id.
         """
         book = self.book
         if book.role == BROKER or book.voter_ids or self.pool.is_secured or self.identity.cluster_id is None:
@@ -173,7 +173,9 @@ class Discovery:
                 continue
             with suppress(ClientError):
                 node_deadline = self.pool.shorten_deadline(deadline)
-                return await self._connect_as(CONTROLLER, node.id, node.address, node_deadline, confirm=True)
+                connection = await self._connect_as(CONTROLLER, node.id, node.address, node_deadline, confirm=False)
+                if await confirm_node_id(connection, node.id, node_deadline):
+                    return connection
         return None
 
     def _choose_failure(self, failures: dict[Address, ClientError]) -> ClientError:

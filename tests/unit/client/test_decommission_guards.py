@@ -233,3 +233,13 @@ def test_a_report_shows_the_age_of_a_silent_nodes_last_fetch():
         mock.fault("DescribeQuorum", edit={"topics": {"partitions": times}})
         _, out, _ = run_line(f"explain-upgrade -C {mock.bootstrap} --release-version 4.4")
     assert "not fetching (last fetch 22 s ago)" in out
+
+
+def test_an_authentication_error_at_a_follower_prevents_the_write():
+    with running_cluster(nodes=THREE, register="9=4.2") as mock, running(tls="auto") as secured:
+        config = ClientConfig(connect_to={mock.node(3).bootstrap: secured.bootstrap})
+        with (
+            AdminClient(bootstrap_controllers=mock.active.bootstrap, config=config) as admin,
+            pytest.raises(GuardError, match=r"speaks TLS.*controller 3"),
+        ):
+            admin.decommission_controller(9, reregister=True)

@@ -190,10 +190,11 @@ def test_a_client_without_seeds_sends_no_password_to_a_registration():
         assert not other.received
 
 
-def test_a_rehearsal_at_a_stale_address_is_not_taken_for_the_next_leader():
+@pytest.mark.parametrize("fault", [[], ["DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED times=always"]])
+def test_a_rehearsal_at_a_stale_address_is_not_taken_for_the_next_leader(fault):
     options = {"nodes": "1=4.4,2=4.4,3=4.4", "cluster_id": "same", "controller_quorum_fetch_timeout_ms": 20}
     with (
-        running(cluster_id="same") as rehearsal,
+        running(cluster_id="same", fault=fault) as rehearsal,
         running_cluster(**options, register=f"0=4.4@{rehearsal.bootstrap}") as mock,
         blocking.AdminClient(bootstrap_controllers=mock.node(1).bootstrap) as admin,
     ):
