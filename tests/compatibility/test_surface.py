@@ -11,7 +11,9 @@ import pytest
 
 import kafkaproto
 import mockcontroller
+from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.messages import ApiVersionsRequest
+from kafkaproto.tools.inspect import dump_log
 from tests.compatibility.surface import ROOT, list_flags, list_http, list_parameters
 
 SURFACES = {path.stem: json.loads(path.read_text()) for path in Path(__file__).with_name("surfaces").iterdir()}
@@ -111,3 +113,13 @@ def test_decode_request_takes_its_frame_by_keyword():
     for arguments, keywords in (((), {}), ((), {"data": frame}), ((frame,), {"frame": frame}), ((frame, frame), {})):
         with pytest.raises(TypeError):
             kafkaproto.decode_request(*arguments, **keywords)
+
+
+def test_dump_log_accepts_the_released_abbreviation_of_show_secrets():
+    assert dump_log.build_parser().parse_args(["--sh", "segment.log"]).show_secrets
+
+
+def test_the_leader_id_of_an_observer_can_be_assigned():
+    observer = MetadataObserver("127.0.0.1:1")
+    observer.leader_id = 2
+    assert observer.leader_id == 2
