@@ -34,6 +34,7 @@ class AddressBook:
         """Empty until the quorum has been described."""
         self.leader_id = -1
         self._map = address_map
+        self._registered: dict[int, Sequence[Address]] = {}
         self._from_fetch: dict[int, Sequence[Address]] = {}
         self._from_broker: dict[int, Sequence[Address]] = {}
         self._from_quorum: dict[int, Sequence[Address]] = {}
@@ -45,7 +46,7 @@ class AddressBook:
 
     def find_addresses(self, node_id: int) -> list[Address]:
         """A node's advertised addresses, those for the client's listener first."""
-        registered = [node.address for node in self.nodes if node.id == node_id]
+        registered = self._registered.get(node_id, ())
         addresses = [*self._from_fetch.get(node_id, ()), *self._from_broker.get(node_id, ()), *registered]
         if not any(map(self.is_dialable, addresses)):
             # A static quorum describes only its first listener, which may not be the client's.
@@ -69,6 +70,7 @@ class AddressBook:
 
     def record_nodes(self, nodes: tuple[Node, ...]) -> None:
         self.nodes = nodes
+        self._registered = {node.id: [node.address] for node in nodes}
         self._update_seeds()
 
     def record_leader(self, leader_id: int, address: Address | None) -> None:

@@ -303,6 +303,6 @@ def upgrade_shape(cluster: Cluster, release_version: str | None) -> UpgradeShape
     report = UpgradeReport(upgrade, plan=True)
     return {
         "blocked": report.blocked, "lines": list(report.lines()),
-        "obstacles": report.as_json()["obstacles"],
+        "obstacles": report.format_obstacles(),
         "sections": [section.as_json() for section in report.sections()],
     }  # fmt: skip

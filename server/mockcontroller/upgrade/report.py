@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -60,7 +60,7 @@ class UpgradeReport:
         return f"Upgrade from {_level(self._upgrade.level)} to {_level(self._upgrade.target_level)}: {result}"
 
     def sections(self) -> list[Section]:
-        """Everything after the verdict."""
+        """Everything after the verdict and the cluster id."""
         nodes = [self._node(member) for member in self._upgrade.members]
         rows = [
             (str(node["nodeId"]), node["kind"], _format_state(node), node["release"] or "unknown", _highest(member))
@@ -92,9 +92,7 @@ class UpgradeReport:
 
     def as_json(self) -> dict[str, Any]:
         upgrade = self._upgrade
-        # Some scripts insert their own address into the commands of ``obstacles`` and ``steps``, and others don't.
-        context = replace(upgrade.context, connection=upgrade.context.connection.as_fallback())
-        overridable = replace(upgrade, context=context)
+        overridable = self._make_overridable()
         whole = self._find_blockers(overridable).whole
         value = {
             "verdict": self.verdict, **whole.as_json(), "complete": not self.unchecked,
@@ -106,6 +104,16 @@ class UpgradeReport:
             value |= UpgradePlan.of(overridable, whole, self._hazards).as_json()
             value["plan"] = [step.as_json() for step in self.steps]
         return value
+
+    def format_obstacles(self) -> list[Mapping[str, Any]]:
+        """The ``obstacles`` of `as_json`, without planning its steps."""
+        whole = self._find_blockers(self._make_overridable()).whole
+        return [blocker.as_json() for blocker in whole.obstacles]
+
+    def _make_overridable(self) -> Upgrade:
+        """Some scripts insert their own address into the commands of ``obstacles`` and ``steps``, and others don't."""
+        context = self._upgrade.context
+        return replace(self._upgrade, context=replace(context, connection=context.connection.as_fallback()))
 
     def _node(self, member: Member) -> dict[str, Any]:
         kind = "broker" if member.is_broker else "voter" if member.is_voter else "non-voter"
