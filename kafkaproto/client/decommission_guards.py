@@ -1,7 +1,7 @@
 """The checks before a controller's registration is replaced. Kafka makes none, so the client must.
 
-A guard needs evidence to pass. Evidence that the controller is a voter or is running always rejects it. Where the
-evidence allows both, the guard rejects too, unless the operator assumes that it is stopped.
+Evidence that the controller is a voter or is running always rejects it. If it may be paused or a combined node, it is
+rejected unless the operator assumes that it is stopped. Other gaps are reported as not checked.
 """
 
 from __future__ import annotations

@@ -80,10 +80,10 @@ class LeaderFinder:
         given = [address for address in advertised if address in book.bootstrap and address not in ambiguous]
         if responder.address in given:
             return responder
-        if responder.address in book.bootstrap and (
-            connection := await self._connect_if_leader(responder.address, deadline)
-        ):
-            return connection
+        if responder.address in book.bootstrap:
+            connection = await self._connect_if_leader(responder.address, deadline)
+            if connection is not None:
+                return connection
         others = [] if given else [address for address in book.bootstrap if address != responder.address]
         with trio.move_on_after(_HEAD_START_S) as head_start:
             if connection := await self._discovery.search(others, self._leads, deadline):
@@ -95,10 +95,11 @@ class LeaderFinder:
                 CONTROLLER, leader.node_id, candidates, deadline, confirm=bool(ambiguous)
             )
         except ClientError:
-            if head_start.cancelled_caught and (
-                connection := await self._discovery.search(others, self._leads, deadline)
-            ):
-                return connection
+            if head_start.cancelled_caught:
+                # A slow port-forward gets its full time once the advertised address has failed.
+                connection = await self._discovery.search(others, self._leads, deadline)
+                if connection is not None:
+                    return connection
             raise
 
     async def _connect_if_leader(self, address: Address, deadline: float) -> Connection | None:

@@ -95,7 +95,7 @@ class UpgradeSource:
         self._brokers: dict[int, Probe] = {}
         self._controllers: dict[int, Probe] = {}
         self._say = say
-        self._met_other_node = False
+        self._found_unexpected_node = False
         if self._live is not None:
             trio.run(self._probe, self._live)
         self._cluster_id = self._find_cluster_id()
@@ -150,10 +150,9 @@ class UpgradeSource:
         )  # fmt: skip
 
     def _find_cluster_id(self) -> str | None:
-        """The id, if all that was read is known to come from that cluster."""
+        """The id of the cluster that was read. Raises ``ToolError`` if a directory lacks the expected one."""
         if self._live is not None and self._live.discovery is not None:
-            identity = self._live.discovery.identity
-            return None if self._live.leader_address in identity.unverified else identity.cluster_id
+            return self._live.discovery.identity.cluster_id
         cluster_id = None if self._directory.meta is None else self._directory.meta.cluster_id
         expected = self._config.expect_cluster_id
         if expected is not None and cluster_id != expected:
@@ -184,7 +183,7 @@ class UpgradeSource:
             )
         if address not in discovery.identity.unverified:
             return
-        if discovery.identity.cluster_id is not None or self._met_other_node:
+        if discovery.identity.cluster_id is not None or self._found_unexpected_node:
             error = ClusterIdError(
                 address, f"seems to belong to another cluster (pass {EXPECT_CLUSTER_ID} to verify it)"
             )
@@ -196,7 +195,7 @@ class UpgradeSource:
     ) -> dict[int, Probe]:
         probes, failures = await probe_members(discovery, role, addresses)
         if any(isinstance(error, ClusterIdError | WrongNodeError) for error in failures.values()):
-            self._met_other_node = True
+            self._found_unexpected_node = True
         if failures:
             first_error = next(iter(failures.values()))
             self._say(f"warning: {format_names(role, failures)} could not be asked: {first_error}")

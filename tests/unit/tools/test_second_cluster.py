@@ -109,7 +109,8 @@ def test_every_command_fails_on_another_id_than_the_expected_one(settings, level
             for command in COMMANDS:
                 code, out, err = run_line(command.format(at=f"--bootstrap-{bootstrap} {' '.join(pin)} {settings}"))
                 assert code != 0, command
-                assert "the expected cluster -vDxz" in out + err or "require" in err, command
+                needs_other_role = "requires --bootstrap-controller" in err or "require --bootstrap-server" in err
+                assert "the expected cluster -vDxz" in out + err or needs_other_role, command
         address = cluster.active.bootstrap
         for main, *arguments in (
             (mock_broker.main, "-C", address, "--id", 7),
