@@ -47,6 +47,18 @@ class Progress:
 
 
 @dataclass(frozen=True, slots=True)
+class Conflict:
+    """A record that contradicts those before it, so that a Kafka node exits when it replays it.
+
+    ``reason`` is a clause about the record. The records of a snapshot have offsets of their own, from 0.
+    """
+
+    offset: int
+    reason: str
+    in_snapshot: bool
+
+
+@dataclass(frozen=True, slots=True)
 class LoadResult:
     """What was read.
 
@@ -54,6 +66,9 @@ class LoadResult:
     ``log_bytes`` is the size of the log that was read after it. ``announced_voters`` are the ids that the latest leader
     named in its LeaderChangeMessage. In a static quorum no other record has the voters. ``epochs`` are those of the log
     that was read, and where they begin; that of the snapshot counts as beginning at its end.
+
+    ``conflicts`` are the first records on which Kafka's replay fails, although the mock loads them. ``highest_level``
+    is the highest metadata.version that was replayed, or 0.
     """
 
     image: Image
@@ -65,6 +80,8 @@ class LoadResult:
     log_bytes: int
     progress: Progress
     dropped: Recovery | None = None
+    conflicts: tuple[Conflict, ...] = ()
+    highest_level: int = 0
 
     @property
     def end_offset(self) -> int:
