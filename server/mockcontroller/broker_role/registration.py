@@ -77,8 +77,7 @@ def _expand_isrs(node: NodeState, running: frozenset[int]) -> Iterator[Message]:
 def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Iterator[Message]:
     """The next records needed to make that node an unfenced broker with these endpoints."""
     before = node.pending.brokers.get(broker_id)
-    location = endpoints, node.raft.racks.get(broker_id)
-    if before is None or before.is_copied or (node.is_own(before) and (before.endpoints, before.rack) != location):
+    if before is None or before.is_copied or (node.is_own(before) and _is_outdated(node, before, endpoints)):
         if before is not None:
             yield from handle_broker_fenced(node, broker_id)
         yield _registration(node, broker_id, endpoints).record(node.pending.features.metadata_version or 0)
@@ -92,6 +91,18 @@ def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -
             yield _moved(node, found, [broker_id], [broker_id])
 
 
+def _is_outdated(node: NodeState, broker: BrokerRegistration, endpoints: tuple[Endpoint, ...]) -> bool:
+    """Whether the node has restarted with other endpoints, another rack or another release since it registered."""
+    current = endpoints, node.raft.racks.get(broker.broker_id), _list_features(node, broker.broker_id)
+    return (broker.endpoints, broker.rack, broker.features) != current
+
+
+def _list_features(node: NodeState, broker_id: int) -> tuple[FeatureRange, ...]:
+    """The ranges of the broker's own release. ``node`` is the leader, which may run another."""
+    facts = node.raft.broker_releases.get(broker_id, node.facts)
+    return tuple(FeatureRange(name, low, high) for name, (low, high) in facts.feature_ranges().items())
+
+
 def _registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> BrokerRegistration:
     incarnation_id = own_incarnation(broker_id)
     return BrokerRegistration(
@@ -99,7 +110,7 @@ def _registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ..
         node.pending.end_offset,
         incarnation_id,
         endpoints,
-        tuple(FeatureRange(name, low, high) for name, (low, high) in node.facts.feature_ranges().items()),
+        _list_features(node, broker_id),
         rack=node.raft.racks.get(broker_id),
         log_dirs=(incarnation_id,),
     )

@@ -28,7 +28,7 @@ from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.configs import InitialTopic
 from mockcontroller.state.node import NodeState
-from mockcontroller.state.raft import NO_LEADER, NotLeaderError
+from mockcontroller.state.raft import NO_LEADER, UNKNOWN_ADDRESS, NotLeaderError
 
 if TYPE_CHECKING:
     from mockcontroller.controller.quorum_check import QuorumCheck
@@ -46,9 +46,6 @@ RESIGNATION_DELAY_S = 0.5
 """How long a leader stays active after the commit that removed it from the voters. Real leaders resign after some
 milliseconds, and the next request mostly still finds them active. Here it always does.
 """
-
-UNKNOWN_ADDRESS = ("127.0.0.1", 1)
-"""The address reported for configured voters that neither run nor are registered."""
 
 logger = logging.getLogger("mockcontroller.controller")
 

@@ -47,6 +47,7 @@ from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.options.table import CONTROLLER_SETTINGS, default_of
 from mockcontroller.state.node import NodeState
+from mockcontroller.state.raft import UNKNOWN_ADDRESS
 
 Configured = tuple[tuple[str, str], ...]
 """Names and values that were set for a resource."""
@@ -220,51 +221,98 @@ def _controller_settings(node: NodeState) -> dict[str, str]:
 
 def _own_static_configs(node: NodeState) -> Mapping[str, str]:
     """The static configs of an equivalent real node, without its directories."""
-    name = node.config.listener_name
-    found = {
+    return {
         **_controller_settings(node),
         "node.id": str(node.node_id),
         "broker.id": str(node.node_id),
-        "process.roles": "controller",
-        "controller.listener.names": name,
+        **_authorizer_configs(node),
+        **_role_configs(node),
+        **_listener_configs(node),
+        **_quorum_configs(node),
     }
-    if node.config.authorizer is not None:
-        found["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-        if node.config.authorizer.super_users:
-            found["super.users"] = ";".join(sorted(node.config.authorizer.super_users))
-        if node.config.authorizer.allow_everyone_if_no_acl_found:
-            found["allow.everyone.if.no.acl.found"] = "true"
-    registration = node.committed.registrations.get(node.node_id)
-    endpoint = None if registration is None else registration.endpoint(name)
-    if endpoint is None and node.node_id in node.raft.addresses:
-        # No controller registers below metadata.version 15.
-        endpoint = Endpoint(name, *node.raft.addresses[node.node_id])
-    own = node.raft.brokers.get(node.node_id, ())
-    if own:
-        found["process.roles"] = "broker,controller"
-        if rack := node.config.values["broker_rack"]:
-            found["broker.rack"] = rack
-    listeners = [*(() if endpoint is None else [endpoint]), *own]
-    if listeners:
-        advertised = {listener.name: Address(listener.host, listener.port) for listener in listeners}
-        bound = {listener.name: listener.listen for listener in node.listeners}
-        found["listeners"] = ",".join(f"{key}://{bound.get(key, address)}" for key, address in advertised.items())
-        explicit = [listener for listener in node.listeners if listener.advertise is not None]
-        if explicit:
-            # Once it is set, a real broker advertises only the listeners that it names.
-            named = (listener for listener in node.listeners if listener in explicit or listener.kind == "broker")
-            found["advertised.listeners"] = ",".join(f"{listener.name}://{listener.advertised}" for listener in named)
-        protocols = [f"{listener.name}:{SecurityProtocol(listener.security_protocol).name}" for listener in listeners]
-        found["listener.security.protocol.map"] = ",".join(protocols)
-    voters = [
-        (voter.voter_id, Address(*node.endpoints_of(voter)[0][1:])) for voter in node.live_voters() if voter.endpoints
-    ]
-    if node.config.dynamic:
-        found["controller.quorum.bootstrap.servers"] = ",".join(str(address) for _, address in voters)
-    # The node's own setting may name ids that are no longer voters, and whose addresses are unknown.
-    addresses = dict(voters)
-    if static := node.config.static_voters or (() if node.config.dynamic else tuple(addresses)):
-        found["controller.quorum.voters"] = ",".join(
-            f"{voter_id}@{addresses.get(voter_id, '127.0.0.1:1')}" for voter_id in static
-        )
-    return found
+
+
+def _authorizer_configs(node: NodeState) -> dict[str, str]:
+    authorizer = node.config.authorizer
+    if authorizer is None:
+        return {}
+    configs = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+    if authorizer.super_users:
+        configs["super.users"] = ";".join(sorted(authorizer.super_users))
+    if authorizer.allow_everyone_if_no_acl_found:
+        configs["allow.everyone.if.no.acl.found"] = "true"
+    return configs
+
+
+def _role_configs(node: NodeState) -> dict[str, str]:
+    if node.node_id not in node.raft.brokers:
+        return {"process.roles": "controller"}
+    configs = {"process.roles": "broker,controller"}
+    if {listener.kind for listener in node.listeners} == {"broker"}:
+        configs["process.roles"] = "broker"
+    if rack := node.config.values["broker_rack"]:
+        configs["broker.rack"] = rack
+    return configs
+
+
+def _listener_configs(node: NodeState) -> dict[str, str]:
+    controller_endpoints = _list_controller_endpoints(node)
+    names = [endpoint.name for endpoint in controller_endpoints] or [node.config.listener_name]
+    configs = {"controller.listener.names": ",".join(names)}
+    endpoints = [*controller_endpoints, *node.raft.brokers.get(node.node_id, ())]
+    if not endpoints:
+        return configs
+    addresses = {endpoint.name: Address(endpoint.host, endpoint.port) for endpoint in endpoints}
+    addresses |= {listener.name: listener.listen for listener in node.listeners if listener.name in addresses}
+    configs["listeners"] = ",".join(f"{name}://{address}" for name, address in addresses.items())
+    explicit = [listener for listener in node.listeners if listener.advertise is not None]
+    if explicit:
+        # Once it is set, a real broker advertises only the listeners that it names.
+        named = (listener for listener in node.listeners if listener in explicit or listener.kind == "broker")
+        configs["advertised.listeners"] = ",".join(f"{listener.name}://{listener.advertised}" for listener in named)
+    protocols = [f"{endpoint.name}:{SecurityProtocol(endpoint.security_protocol).name}" for endpoint in endpoints]
+    configs["listener.security.protocol.map"] = ",".join(protocols)
+    return configs
+
+
+def _list_controller_endpoints(node: NodeState) -> list[Endpoint]:
+    """From the node's listeners if it has any. Its registration may be missing, or be that of an earlier start."""
+    if node.listeners:
+        return [
+            Endpoint(listener.name, *listener.advertised, int(SecurityProtocol[listener.protocol]))
+            for listener in node.listeners
+            if listener.kind == "controller"
+        ]
+    if node.node_id in node.raft.addresses:
+        return [Endpoint(node.config.listener_name, *node.raft.addresses[node.node_id])]
+    return []
+
+
+def _quorum_configs(node: NodeState) -> dict[str, str]:
+    config = node.config
+    voters = [voter for voter in node.live_voters() if voter.endpoints]
+    addresses = {voter.voter_id: Address(*node.endpoints_of(voter)[0][1:]) for voter in voters}
+    configs = {}
+    if config.dynamic:
+        configs["controller.quorum.bootstrap.servers"] = ",".join(map(str, addresses.values()))
+    entries = []
+    # The node's own setting may name ids that are no longer voters.
+    for voter_id in config.static_voters:
+        address = addresses.get(voter_id, Address(*UNKNOWN_ADDRESS))
+        if address == UNKNOWN_ADDRESS:
+            address = _find_controller_address(node, voter_id)
+        entries.append(f"{voter_id}@{address}")
+    if entries:
+        configs["controller.quorum.voters"] = ",".join(entries)
+    return configs
+
+
+def _find_controller_address(node: NodeState, node_id: int) -> Address:
+    """Where that controller runs, or else where it registered."""
+    if node_id in node.raft.addresses:
+        return Address(*node.raft.addresses[node_id])
+    registration = node.committed.registrations.get(node_id)
+    endpoint = None if registration is None else registration.endpoint(node.config.listener_name)
+    if endpoint is None:
+        return Address(*UNKNOWN_ADDRESS)
+    return Address(*node.address_of(node_id, endpoint.name, endpoint.host, endpoint.port))

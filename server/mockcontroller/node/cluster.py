@@ -427,6 +427,7 @@ class Cluster:
         if endpoints:
             self.raft.brokers[node_id] = endpoints
             self.raft.racks[node_id] = config.values["broker_rack"]
+            self.raft.broker_releases[node_id] = config.facts
         node = Node(
             config,
             limits=self.plan.limits,

@@ -22,6 +22,7 @@ from kafkaproto.uuids import random_uuid
 from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 
 if TYPE_CHECKING:
+    from kafkaproto.protocol.releases import ReleaseFacts
     from mockcontroller.exchange.requests import Reply, RequestContext
     from mockcontroller.metadata.image import Image
     from mockcontroller.metadata.quorum import Voter
@@ -31,6 +32,9 @@ if TYPE_CHECKING:
     from mockcontroller.state.node import NodeState
 
 NO_LEADER = -1
+
+UNKNOWN_ADDRESS = ("127.0.0.1", 1)
+"""The address reported for configured voters that neither run nor are registered."""
 
 
 class NotLeaderError(Exception):
@@ -135,6 +139,8 @@ class Raft:
         """The local nodes with the broker role, and their advertised endpoints."""
         self.racks: dict[int, str | None] = {}
         """The ``broker.rack`` of each of them."""
+        self.broker_releases: dict[int, ReleaseFacts] = {}
+        """The release of each of them. A broker without an entry has the leader's."""
         self.group_offsets: dict[str, dict[uuid.UUID, dict[int, tuple[int, int, str]]]] = {}
         """The offset, leader epoch and metadata committed at those brokers, by group, topic id and partition."""
         self.dead: set[int] = set()

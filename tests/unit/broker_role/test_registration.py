@@ -1,0 +1,37 @@
+"""A mock broker registers the feature ranges of its own node."""
+
+import trio.testing
+
+from kafkaproto.protocol.releases import release_facts
+from mockcontroller import running_cluster
+from mockcontroller.decisions.features.validation import range_map
+from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.state.raft import Raft
+from tests.unit.controller.harness import running
+
+
+def test_each_broker_registers_its_own_release():
+    with running_cluster(nodes="1=4.4,2=4.0", broker_listen="127.0.0.1:0") as mock:
+        brokers = mock.cluster.state.committed.brokers
+        assert range_map(brokers[1].features) == release_facts("4.4").feature_ranges()
+        assert range_map(brokers[2].features) == release_facts("4.0").feature_ranges()
+
+
+async def test_a_broker_registers_again_only_after_its_release_has_changed():
+    raft = Raft()
+    raft.brokers[7] = (Endpoint("PLAINTEXT", "broker.example", 9092),)
+    raft.broker_releases[7] = release_facts("4.0")
+    async with running(raft=raft, metadata_version="4.0") as peer:
+        state = peer.controller.state
+        await peer.controller.register_brokers()
+        first = state.committed.brokers[7]
+        await peer.controller.register_brokers()
+        assert state.committed.brokers[7] == first
+
+        raft.broker_releases[7] = release_facts("4.2")
+        await peer.controller.register_brokers()
+        await trio.testing.wait_all_tasks_blocked()
+        second = state.committed.brokers[7]
+        assert range_map(second.features) == release_facts("4.2").feature_ranges()
+        assert second.epoch > first.epoch
+        assert not second.fenced
