@@ -52,7 +52,8 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
     # A node that was killed is fenced when its session is over, as any broker is.
     for broker_id in sorted(own - node.raft.brokers.keys() - node.raft.dead):
         return [data_batch(node, *handle_broker_fenced(node, broker_id), _unregistered(node, broker_id))]
-    running = frozenset(broker_id for broker_id in own & node.raft.brokers.keys() if brokers[broker_id].active)
+    replicating = (own & node.raft.brokers.keys()) - node.raft.lagging_brokers
+    running = frozenset(broker_id for broker_id in replicating if brokers[broker_id].active)
     records = list(_expand_isrs(node, running))
     return [data_batch(node, *records)] if records else []
 

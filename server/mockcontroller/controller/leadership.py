@@ -84,6 +84,10 @@ class Leadership:
     def voter_ids(self) -> Sequence[int]:
         return self._state.voter_ids
 
+    @property
+    def voters(self) -> Sequence[Voter]:
+        return self._state.live_voters()
+
     def lost_broker(self) -> None:
         # Timers are re-evaluated by the commit callbacks.
         self._task.put(self._task.committed)

@@ -7,7 +7,8 @@ Errors, in this order:
 3. NOT_LEADER_OR_FOLLOWER (6) for the partition, if the node does not lead.
 
 The response has the voters at the log end, the high watermark and the leader's log end offset. Local followers are at
-the high watermark. Remote nodes are listed with their last fetch, for five minutes. Non-voters are observers.
+the high watermark, unless they lag. Remote nodes are listed with their last fetch, for five minutes. Non-voters are
+observers, and so is a voter's node after its directory was replaced.
 
 Voters that neither run nor fetch have -1 for offset and times. Version 2 adds the voters' addresses.
 """
@@ -87,7 +88,11 @@ def _observers(node: NodeState) -> list[tuple[int, uuid.UUID]]:
 def _replica(node: NodeState, replica_id: int, directory_id: uuid.UUID) -> ReplicaState:
     found = ReplicaState(replica_id=replica_id, replica_directory_id=directory_id)
     follower = node.raft.replication.followers.find(replica_id, directory_id)
-    if replica_id in node.raft.members:
+    is_local = replica_id in node.raft.members and not node.raft.is_lost(directory_id)
+    if is_local and replica_id in node.raft.lagging:
+        found.log_end_offset, found.last_caught_up_timestamp = node.raft.lagging[replica_id]
+        found.last_fetch_timestamp = node.now_ms
+    elif is_local:
         found.log_end_offset = (node.pending if replica_id == node.node_id else node.committed).end_offset
         found.last_fetch_timestamp = found.last_caught_up_timestamp = node.now_ms
     elif follower is not None:

@@ -142,7 +142,8 @@ class NodeState:
     @property
     def may_lead(self) -> bool:
         """Whether it is a voter, and a majority of the voters would acknowledge what it writes."""
-        return self.node_id in self.voter_ids and self.raft.has_majority(self.voter_ids)
+        is_voter = self.node_id in self.voter_ids and self.raft.acknowledges(self.node_id)
+        return is_voter and self.raft.has_majority(self.voter_ids)
 
     @property
     def now_ms(self) -> int:

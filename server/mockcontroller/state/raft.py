@@ -52,6 +52,11 @@ class Member(Protocol):
         """The voters at its log end."""
         ...
 
+    @property
+    def voters(self) -> Sequence[Voter]:
+        """The same, with their directory ids."""
+        ...
+
     def look_for_leader(self) -> None:
         """A remote node leads or is a candidate. Discover the leader, and lead if there is none."""
         ...
@@ -105,6 +110,13 @@ class LeaderAndEpoch(NamedTuple):
     address: tuple[str, int] | None = None
 
 
+class Lag(NamedTuple):
+    """Where the log of a lagging node ends, and when it was last caught up, in ms since 1970."""
+
+    end_offset: int
+    caught_up_ms: int
+
+
 class Raft:
     """``high_watermark`` is the offset after the last committed record, and ``epoch`` the last epoch that began.
 
@@ -145,6 +157,10 @@ class Raft:
         """The offset, leader epoch and metadata committed at those brokers, by group, topic id and partition."""
         self.dead: set[int] = set()
         """Nodes that neither lead nor acknowledge: killed ones, and absent voters that count as down."""
+        self.lagging: dict[int, Lag] = {}
+        """Local followers that fetch, but make no progress. They neither lead nor acknowledge."""
+        self.lagging_brokers: set[int] = set()
+        """Local brokers whose replicas do not catch up, so that they join no ISR."""
         self.background_changes = True
         """Whether periodic elections run, and brokers that never sent a heartbeat are fenced."""
         self.last_fetch_ms: dict[int, int] = {}
@@ -161,6 +177,7 @@ class Raft:
         """The candidate elsewhere that has the vote in this epoch."""
         self._members: dict[int, Member] = {}
         self._directories = dict(directories or {})
+        self._lost_directories: set[uuid.UUID] = set()
 
     def fork(self, image: Image | None = None) -> Raft:
         """A quorum of its own that begins with what is committed here. ``image`` is that, or what this one began with.
@@ -224,7 +241,44 @@ class Raft:
 
     def has_majority(self, voter_ids: Sequence[int]) -> bool:
         """Whether more than half of these voters acknowledge what a leader writes; nothing else decides that."""
-        return 2 * sum(voter_id not in self.dead for voter_id in voter_ids) > len(voter_ids)
+        return 2 * sum(map(self.acknowledges, voter_ids)) > len(voter_ids)
+
+    def acknowledges(self, voter_id: int) -> bool:
+        """Whether that voter counts towards a majority, and so may lead."""
+        return voter_id not in self.dead and voter_id not in self.lagging and not self.has_lost_directory(voter_id)
+
+    def has_lost_directory(self, voter_id: int) -> bool:
+        """Whether the voter set names that id with a replaced directory. The node is then only an observer."""
+        if not self._lost_directories:
+            return False
+        current = (member for member in self._members.values() if member.node_id not in self.lagging)
+        voters = (voter for member in current for voter in member.voters)
+        return any(voter.voter_id == voter_id and self.is_lost(voter.directory_id) for voter in voters)
+
+    def is_lost(self, directory_id: uuid.UUID) -> bool:
+        """Whether that metadata directory was replaced."""
+        return directory_id in self._lost_directories
+
+    def replace_directory(self, node_id: int) -> None:
+        """Give a stopped node an empty disk. It gets a new directory id when it starts."""
+        assert node_id not in self._members, "stop the node first"
+        if node_id in self._directories:
+            self._lost_directories.add(self._directories.pop(node_id))
+
+    def start_lagging(self, node_id: int, now_ms: int) -> None:
+        """Keep a follower at its present offset. A leader that loses its majority resigns at once."""
+        assert node_id in self._members.keys() - {self.leader_id}, "only a running follower can lag"
+        self.lagging[node_id] = Lag(self.high_watermark, now_ms)
+        if self.leader is not None and not self.has_majority(self.leader.voter_ids):
+            self.elect_next(self.leader, self.leader_id)
+
+    def stop_lagging(self, node_id: int) -> None:
+        """Let a lagging follower catch up. If there is no leader, an election follows."""
+        del self.lagging[node_id]
+        member = self._members[node_id]
+        member.advance(self.high_watermark)
+        if self.leader_id == NO_LEADER:
+            member.miss_leader()
 
     def fetched(
         self, replica_id: int, directory_id: uuid.UUID, offset: int, voters: Iterable[Voter], now_ms: int
@@ -261,7 +315,7 @@ class Raft:
         """Up to where more than half of the voters have the log, if some of them are real."""
 
         def end_of(voter: Voter) -> int:
-            if voter.voter_id in self.dead:
+            if not self.acknowledges(voter.voter_id):
                 return 0
             if voter.voter_id not in self.real:
                 return self.acknowledged_end
@@ -297,6 +351,7 @@ class Raft:
         """
         member = self._members.pop(node_id)
         self.dead.add(node_id)
+        self.lagging.pop(node_id, None)
         self.last_fetch_ms[node_id] = self.log.last_timestamp
         if self.leader_id == node_id:
             member.step_down()
@@ -378,7 +433,8 @@ class Raft:
         if not self.has_majority(voter_ids):
             return
         at = voter_ids.index(former) + 1 if former in voter_ids else 0
-        alive = [voter_id for voter_id in (*voter_ids[at:], *voter_ids[:at]) if voter_id not in self.dead | self.real]
+        in_turn = (*voter_ids[at:], *voter_ids[:at])
+        alive = [voter_id for voter_id in in_turn if self.acknowledges(voter_id) and voter_id not in self.real]
         if not alive or (former in alive and len(alive) == 1 and self.do_without_us(voter_ids)):
             asked.look_for_leader()
             return
@@ -392,7 +448,8 @@ class Raft:
         """Take note that the leader's records are committed up to there, and let the followers replay them."""
         self.high_watermark = max(self.high_watermark, high_watermark)
         for other in self._others(self.leader):
-            other.advance(self.high_watermark)
+            if other.node_id not in self.lagging:
+                other.advance(self.high_watermark)
         self.grew()
         self.on_change()
 

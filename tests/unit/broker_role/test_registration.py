@@ -1,10 +1,14 @@
-"""A mock broker registers the feature ranges of its own node."""
+"""What the mock writes for its own brokers: their registrations, and their places in ISRs."""
+
+import uuid
 
 import trio.testing
 
+from kafkaproto.messages import PartitionRecord, TopicRecord
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller import running_cluster
 from mockcontroller.decisions.features.validation import range_map
+from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.raft import Raft
 from tests.unit.controller.harness import running
@@ -35,3 +39,22 @@ async def test_a_broker_registers_again_only_after_its_release_has_changed():
         assert range_map(second.features) == release_facts("4.2").feature_ranges()
         assert second.epoch > first.epoch
         assert not second.fenced
+
+
+async def test_a_lagging_broker_joins_no_isr():
+    raft = Raft()
+    raft.brokers = dict.fromkeys((7, 8), (Endpoint("PLAINTEXT", "broker.example", 9092),))
+    raft.lagging_brokers.add(8)
+    async with running(raft=raft) as peer:
+        controller = peer.controller
+        await controller.register_brokers()
+        topic = TopicRecord(name="t", topic_id=uuid.UUID(int=1234))
+        partition = PartitionRecord(topic_id=topic.topic_id, partition_id=0, replicas=[7, 8], isr=[7], leader=7)
+        await controller.append(PendingBatch.data(topic, partition))
+        await controller.register_brokers()
+        assert not controller.state.committed.brokers[8].fenced
+        assert controller.state.committed.topics.find("t").partitions[0].isr == [7]
+
+        raft.lagging_brokers.clear()
+        await controller.register_brokers()
+        assert controller.state.committed.topics.find("t").partitions[0].isr == [7, 8]

@@ -1,0 +1,110 @@
+"""Voters that are dead, lag or have lost their disk: what they count for, and how DescribeQuorum shows them."""
+
+import pytest
+import trio
+
+from kafkaproto.messages import NoOpRecord
+from mockcontroller.metadata.log import PendingBatch
+from mockcontroller.state.raft import NO_LEADER
+from tests.unit.controller.quorums import add, described, directory_of, remove, running_quorum
+
+THREE = "1=4.4,2=4.4,3=4.4"
+
+
+async def describe_voters(quorum):
+    partition, _ = await described(quorum.active)
+    return {voter.replica_id: voter for voter in partition.current_voters}
+
+
+async def write(quorum):
+    await quorum.active.controller.append(PendingBatch.data(NoOpRecord()))
+
+
+async def reformat(quorum, node_id):
+    await quorum.kill(node_id)
+    quorum.raft.replace_directory(node_id)
+    await quorum.start(node_id)
+
+
+@pytest.mark.parametrize("form", ["static", "dynamic"])
+async def test_only_a_running_nodes_last_fetch_advances(autojump_clock, form):
+    async with running_quorum(THREE, quorum=form) as quorum:
+        quorum.active.controller.state.clock = trio.current_time
+        await write(quorum)
+        await quorum.kill(3)
+        before = await describe_voters(quorum)
+        await trio.sleep(2)
+        await write(quorum)
+        after = await describe_voters(quorum)
+        assert after[2].last_fetch_timestamp == before[2].last_fetch_timestamp + 2000
+        assert after[3].last_fetch_timestamp == before[3].last_fetch_timestamp
+
+
+async def test_a_lagging_voter_fetches_without_progress(autojump_clock):
+    async with running_quorum(THREE) as quorum:
+        leader = quorum.active.controller.state
+        leader.clock = trio.current_time
+        end_offset, since_ms = leader.committed.end_offset, leader.now_ms
+        quorum.raft.start_lagging(3, since_ms)
+        await trio.sleep(2)
+        await write(quorum)
+        voter = (await describe_voters(quorum))[3]
+        assert (voter.log_end_offset, voter.last_caught_up_timestamp) == (end_offset, since_ms)
+        assert voter.last_fetch_timestamp == leader.now_ms
+        assert quorum[3].controller.state.committed.end_offset == end_offset
+
+        quorum.raft.stop_lagging(3)
+        assert (await describe_voters(quorum))[3].log_end_offset == end_offset + 1
+        assert quorum[3].controller.state.committed.end_offset == end_offset + 1
+
+
+async def test_a_lagging_voter_counts_once_it_has_caught_up(autojump_clock):
+    async with running_quorum(THREE) as quorum:
+        quorum.raft.start_lagging(2, 0)
+        await quorum.kill(1)
+        await trio.sleep(10)
+        assert quorum.raft.leader_id == NO_LEADER
+        quorum.raft.stop_lagging(2)
+        await trio.sleep(10)
+        assert quorum.active.controller.state.is_active
+
+
+async def test_a_lagging_voter_is_not_elected():
+    async with running_quorum(THREE) as quorum:
+        quorum.raft.start_lagging(2, 0)
+        quorum.active.controller.hand_over()
+        assert quorum.raft.leader_id == 3
+        quorum.raft.start_lagging(1, 0)
+        assert quorum.raft.leader_id == NO_LEADER
+
+
+async def test_a_reformatted_voter_is_a_dead_voter_and_a_live_observer():
+    async with running_quorum(THREE) as quorum:
+        old_directory = directory_of(quorum.active, 3)
+        await reformat(quorum, 3)
+        partition, _ = await described(quorum.active)
+        (observer,) = partition.observers
+        voter = partition.current_voters[2]
+        assert (voter.replica_id, voter.replica_directory_id, voter.last_fetch_timestamp) == (3, old_directory, -1)
+        assert (observer.replica_id, observer.log_end_offset) == (3, partition.high_watermark)
+        assert observer.replica_directory_id != old_directory
+        await quorum.kill(2)
+        assert quorum.raft.leader_id == NO_LEADER
+
+
+async def test_a_reformatted_voter_counts_after_it_is_removed_and_added():
+    async with running_quorum(THREE) as quorum:
+        await reformat(quorum, 3)
+        partition, _ = await described(quorum.active)
+        new_directory = partition.observers[0].replica_directory_id
+        assert await remove(quorum.active, 3) == 0
+        assert await add(quorum.active, voter_id=3, voter_directory_id=new_directory) == 0
+        await quorum.kill(2)
+        assert quorum.raft.leader_id == 1
+
+
+async def test_a_reformatted_voter_of_a_static_quorum_still_counts():
+    async with running_quorum(THREE, quorum="static") as quorum:
+        await reformat(quorum, 3)
+        await quorum.kill(2)
+        assert quorum.raft.leader_id == 1
