@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, ClassVar, NamedTuple, Self, TypeVar
 
 from kafkaproto import messages
 from kafkaproto.constants import AclResourceType, PatternType
+from kafkaproto.uuids import uuid_to_text
 from mockcontroller.metadata.section import ImageSection
 from mockcontroller.metadata.shared_dict import SharedDict
 
@@ -108,6 +109,8 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         self._prefix_lengths: Counter[int] = Counter()
         self._ranges: Counter[str] = Counter()
         self._ranges_now: frozenset[str] | None = None
+        # ACLs that were removed under one id while another id still had them. Kafka's controller counts them as gone.
+        self._removed_duplicates: set[Acl] = set()
         for acl_id, acl in (by_id or {}).items():
             self._put(acl_id, acl)
 
@@ -166,11 +169,22 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
     def add(self, record: AccessControlEntryRecord) -> None:
         """Replay the record."""
         self._take(record.id)
-        self._put(record.id, Acl.of(record))
+        acl = Acl.of(record)
+        self._put(record.id, acl)
+        if self._removed_duplicates:
+            self._removed_duplicates.discard(acl)
 
-    def remove(self, record: RemoveAccessControlEntryRecord) -> None:
+    def remove(self, record: RemoveAccessControlEntryRecord) -> str | None:
         """Replay the record. Its ACL may be gone already."""
+        acl = self._by_id.get(record.id)
+        if acl is None:
+            return f"it removes the ACL with id {uuid_to_text(record.id)}, which does not exist"
         self._take(record.id)
+        if acl in self._removed_duplicates:
+            return f"it removes the ACL with id {uuid_to_text(record.id)}, but an equal one was removed before"
+        if self.has(acl):
+            self._removed_duplicates.add(acl)
+        return None
 
     def _put(self, acl_id: uuid.UUID, acl: Acl) -> None:
         self._by_id[acl_id] = acl
@@ -201,6 +215,7 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         copy = Acls()
         copy._by_id, copy._by_pattern = self._by_id.copy(), self._by_pattern.clone()
         copy._prefix_lengths, copy._ranges = self._prefix_lengths.copy(), self._ranges.copy()
+        copy._removed_duplicates = self._removed_duplicates.copy()
         return copy
 
     def unshared_records(self, other: Self, metadata_version: int) -> Iterator[AccessControlEntryRecord]:

@@ -170,16 +170,18 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
         self._by_id[record.broker_id] = BrokerRegistration.of(record)
         self._offsets[record.broker_id] = offset
 
-    def unregister(self, record: UnregisterBrokerRecord) -> None:
+    def unregister(self, record: UnregisterBrokerRecord) -> str | None:
         """Replay the record. The registration may be gone already."""
+        conflict = self._find_conflict("unregisters", record.broker_id, record.broker_epoch)
         self._by_id.pop(record.broker_id, None)
         self._offsets.pop(record.broker_id, None)
+        return conflict
 
-    def change(self, record: BrokerRegistrationChangeRecord) -> None:
+    def change(self, record: BrokerRegistrationChangeRecord) -> str | None:
         """Replay the record. As in Kafka, an empty list of log directories leaves them unchanged."""
-        found = self._current(record.broker_id, record.broker_epoch)
-        if found is None:
-            return
+        if conflict := self._find_conflict("changes", record.broker_id, record.broker_epoch):
+            return conflict
+        found = self._by_id[record.broker_id]
         if record.fenced:
             found = found._replace(fenced=record.fenced > 0)
         if record.in_controlled_shutdown:
@@ -189,14 +191,20 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
         if record.cordoned_log_dirs is not None:
             found = found._replace(cordoned_log_dirs=tuple(record.cordoned_log_dirs))
         self._by_id[record.broker_id] = found
+        if record.fenced not in (-1, 0, 1):
+            return f"it changes broker {record.broker_id} with the invalid Fenced value {record.fenced}"
+        # Only a new registration ends a controlled shutdown.
+        if (shutdown := record.in_controlled_shutdown) not in (0, 1):
+            return f"it changes broker {record.broker_id} with the invalid InControlledShutdown value {shutdown}"
+        return None
 
-    def fence(self, record: FenceBrokerRecord) -> None:
+    def fence(self, record: FenceBrokerRecord) -> str | None:
         """Replay the record."""
-        self._set_fenced(record.id, record.epoch, fenced=True)
+        return self._set_fenced(record.id, record.epoch, fenced=True)
 
-    def unfence(self, record: UnfenceBrokerRecord) -> None:
+    def unfence(self, record: UnfenceBrokerRecord) -> str | None:
         """Replay the record."""
-        self._set_fenced(record.id, record.epoch, fenced=False)
+        return self._set_fenced(record.id, record.epoch, fenced=False)
 
     def leave_addresses_out(self) -> None:
         """See ``address_redaction``."""
@@ -210,18 +218,20 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
     def records(self, metadata_version: int) -> Iterator[RegisterBrokerRecord]:
         return (self[broker_id].record(metadata_version) for broker_id in self)
 
-    def _set_fenced(self, broker_id: int, epoch: int, *, fenced: bool) -> None:
-        found = self._current(broker_id, epoch)
-        if found is not None:
-            self._by_id[broker_id] = found._replace(fenced=fenced)
+    def _set_fenced(self, broker_id: int, epoch: int, *, fenced: bool) -> str | None:
+        conflict = self._find_conflict("fences" if fenced else "unfences", broker_id, epoch)
+        if conflict is None:
+            self._by_id[broker_id] = self._by_id[broker_id]._replace(fenced=fenced)
+        return conflict
 
-    def _current(self, broker_id: int, epoch: int) -> BrokerRegistration | None:
-        """The registration that a record is about.
-
-        ``None`` if it was an earlier one, since the record then has no effect.
-        """
+    def _find_conflict(self, verb: str, broker_id: int, epoch: int) -> str | None:
+        """The conflict of a record that is not about the broker's current registration."""
         found = self._by_id.get(broker_id)
-        return found if found is not None and found.epoch == epoch else None
+        if found is None:
+            return f"it {verb} broker {broker_id}, which is not registered"
+        if found.epoch != epoch:
+            return f"it {verb} broker {broker_id} with epoch {epoch}, but its registration has epoch {found.epoch}"
+        return None
 
     REPLAYS: ClassVar = {
         "UnregisterBrokerRecord": unregister,

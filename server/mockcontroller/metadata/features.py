@@ -30,6 +30,8 @@ class FinalizedFeatures(ImageSection, Mapping[str, int]):
         self.migration_state = 0
         self.has_legacy_record = False
         """Whether a metadata.version was replayed that Kafka 4.0 and later cannot read."""
+        self.highest_level = 0
+        """The highest metadata.version that was replayed. After a downgrade it is above the finalized one."""
 
     def __getitem__(self, name: str) -> int:
         return self._levels[name]
@@ -66,10 +68,13 @@ class FinalizedFeatures(ImageSection, Mapping[str, int]):
             self._levels[record.name] = record.feature_level
         self.epoch = batch_last_offset
         self.has_legacy_record |= record.name == METADATA_VERSION and record.feature_level < CONTROLLED_SHUTDOWN_LEVEL
+        if record.name == METADATA_VERSION:
+            self.highest_level = max(self.highest_level, record.feature_level)
 
     def clone(self) -> FinalizedFeatures:
         clone = FinalizedFeatures(self._levels, self.epoch)
         clone.migration_state, clone.has_legacy_record = self.migration_state, self.has_legacy_record
+        clone.highest_level = self.highest_level
         return clone
 
     def records(self, metadata_version: int) -> Iterator[FeatureLevelRecord | ZkMigrationStateRecord]:

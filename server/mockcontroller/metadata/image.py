@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, get_type_hints
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.base import Message
+from kafkaproto.uuids import uuid_to_text
 from mockcontroller.metadata.acls import Acls
 from mockcontroller.metadata.address_redaction import HoldsAddresses
 from mockcontroller.metadata.brokers import Brokers
@@ -82,25 +83,29 @@ class Image:
         copy._before_transaction = self._before_transaction
         return copy
 
-    def replay(self, batch: Batch) -> None:
-        """Take in one batch.
+    def replay(self, batch: Batch) -> dict[int, str]:
+        """Take in one batch, and return its conflicts by offset: see ``ImageSection.REPLAYS``.
 
         Raises ``ValueError`` if it doesn't begin at ``end_offset``, and ``UnknownRecordError`` if no part knows a
         record of it.
         """
         if batch.base_offset != self.end_offset:
             raise ValueError(f"the image ends at offset {self.end_offset}, the batch begins at {batch.base_offset}")
+        conflicts = {}
         for offset, record in enumerate(batch.records, batch.base_offset):
             message = record.message
             name = message.NAME
             if name in _BY_PART:
                 part, replay = _BY_PART[name]
-                replay(getattr(self, part), message)
+                conflict = replay(getattr(self, part), message)
             elif name in _BY_IMAGE:
-                _BY_IMAGE[name](self, message, offset, batch)
+                conflict = _BY_IMAGE[name](self, message, offset, batch)
             else:
                 raise UnknownRecordError(message, offset)
+            if conflict is not None:
+                conflicts[offset] = conflict
         self.end_offset = batch.end_offset
+        return conflicts
 
     def records(self) -> Iterator[Message]:
         """The data records of a snapshot of this image.
@@ -129,21 +134,30 @@ class Image:
         """Whether a metadata transaction is open, so that its records may still be aborted."""
         return self._before_transaction is not None
 
-    def begin_transaction(self) -> None:
+    def begin_transaction(self) -> str | None:
         """Replay the record. What comes next may be taken back."""
+        was_open = self.in_transaction
         self._before_transaction = self.clone()
+        return "it begins a transaction inside another" if was_open else None
 
-    def end_transaction(self) -> None:
+    def end_transaction(self) -> str | None:
         """Replay the record, which commits the transaction."""
+        if self._before_transaction is None:
+            return "it ends a transaction, but none is open"
         self._before_transaction = None
+        return None
 
-    def abort_transaction(self) -> None:
+    def abort_transaction(self) -> str | None:
         """Replay the record. Data records of the transaction are taken back."""
-        if self._before_transaction is not None:
-            before = self._before_transaction.clone()
-            for name in _OF_DATA_RECORDS:
-                setattr(self, name, getattr(before, name))
+        if self._before_transaction is None:
+            return "it aborts a transaction, but none is open"
+        before = self._before_transaction.clone()
+        # A node replays aborted records too.
+        before.features.highest_level = self.features.highest_level
+        for name in _OF_DATA_RECORDS:
+            setattr(self, name, getattr(before, name))
         self._before_transaction = None
+        return None
 
     def leave_addresses_out(self) -> None:
         """Forget the addresses of the nodes that the log names: see ``address_redaction``."""
@@ -152,11 +166,13 @@ class Image:
             if isinstance(part, HoldsAddresses):
                 part.leave_addresses_out()
 
-    def remove_topic(self, record: RemoveTopicRecord) -> None:
+    def remove_topic(self, record: RemoveTopicRecord) -> str | None:
         """Replay the record. The topic's partitions and configs go with it."""
         name = self.topics.remove_topic(record)
-        if name is not None:
-            self.configs.drop(Resource(ConfigResourceType.TOPIC, name))
+        if name is None:
+            return f"it removes the topic with id {uuid_to_text(record.topic_id)}, which does not exist"
+        self.configs.drop(Resource(ConfigResourceType.TOPIC, name))
+        return None
 
 
 _PARTS: Mapping[str, type[ImageSection]] = get_type_hints(Image)
@@ -164,10 +180,10 @@ _OF_DATA_RECORDS = tuple(name for name in _PARTS if name != "quorum")
 """The sections built from data records. Control records are separate in a snapshot, and never aborted."""
 
 # By name, not by class: an overlay's records have classes of their own.
-_BY_PART: Mapping[str, tuple[str, Callable[[Any, Any], object]]] = {
+_BY_PART: Mapping[str, tuple[str, Callable[[Any, Any], str | None]]] = {
     record: (name, replay) for name, part in _PARTS.items() for record, replay in part.REPLAYS.items()
 }
-_BY_IMAGE: Mapping[str, Callable[[Image, Any, int, Batch], None]] = {
+_BY_IMAGE: Mapping[str, Callable[[Image, Any, int, Batch], str | None]] = {
     "RegisterBrokerRecord": lambda image, record, offset, _: image.brokers.register(record, offset),
     "RemoveTopicRecord": lambda image, record, *_: image.remove_topic(record),
     "FeatureLevelRecord": lambda image, record, _, batch: image.features.set_level(record, batch.last_offset),

@@ -103,9 +103,16 @@ class ScramCredentials(LatestRecordByKey):
     def key(record: UserScramCredentialRecord | RemoveUserScramCredentialRecord) -> Hashable:
         return record.name, record.mechanism
 
+    def remove(self, record: RemoveUserScramCredentialRecord) -> str | None:
+        """Replay the record."""
+        if self.key(record) not in self._by_key:
+            return f"it removes a SCRAM credential of user {record.name!r}, which does not exist"
+        self.drop(record)
+        return None
+
     REPLAYS: ClassVar = {
         "UserScramCredentialRecord": LatestRecordByKey.keep,
-        "RemoveUserScramCredentialRecord": LatestRecordByKey.drop,
+        "RemoveUserScramCredentialRecord": remove,
     }
 
 

@@ -18,9 +18,12 @@ class ProducerIds(PlainSection):
     def __init__(self) -> None:
         self.next_id = -1
 
-    def set_next(self, record: ProducerIdsRecord) -> None:
+    def set_next(self, record: ProducerIdsRecord) -> str | None:
         """Replay the record."""
-        self.next_id = record.next_producer_id
+        previous, self.next_id = self.next_id, record.next_producer_id
+        if previous >= 0 and self.next_id <= previous:
+            return f"it sets the next producer id to {self.next_id}, which is not above {previous}"
+        return None
 
     def records(self, metadata_version: int) -> Iterator[ProducerIdsRecord]:
         if self.next_id >= 0:

@@ -128,9 +128,11 @@ class Registrations(ImageSection, Mapping[int, ControllerRegistration]):
         """Replay the record, which replaces the whole registration."""
         self._by_id[record.controller_id] = ControllerRegistration.of(record)
 
-    def unregister(self, record: UnregisterControllerRecord) -> None:
+    def unregister(self, record: UnregisterControllerRecord) -> str | None:
         """Replay the record. The registration may be gone already."""
-        self._by_id.pop(record.controller_id, None)
+        if self._by_id.pop(record.controller_id, None) is None:
+            return f"it unregisters controller {record.controller_id}, which is not registered"
+        return None
 
     def leave_addresses_out(self) -> None:
         """See ``address_redaction``."""

@@ -15,8 +15,12 @@ class ImageSection(ABC):
 
     __slots__ = ()
 
-    REPLAYS: ClassVar[Mapping[str, Callable[[Any, Any], object]]] = {}
-    """The replay methods by record name, except for records that also affect other sections."""
+    REPLAYS: ClassVar[Mapping[str, Callable[[Any, Any], str | None]]] = {}
+    """The replay methods by record name, except for records that also affect other sections.
+
+    If Kafka's replay would fail on the record, the method returns the conflict, as a clause that begins with "it". The
+    section still applies as much of the record as it can, so that a damaged log can be examined.
+    """
 
     @abstractmethod
     def clone(self) -> ImageSection:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 from kafkaproto import messages
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL, ELIGIBLE_LEADER_REPLICAS_LEVEL
+from kafkaproto.uuids import uuid_to_text
 from mockcontroller.metadata.keyed_records import drop_unknown_tags
 from mockcontroller.metadata.section import ImageSection
 from mockcontroller.metadata.shared_dict import SharedDict
@@ -29,6 +30,8 @@ if TYPE_CHECKING:
 
 NO_LEADER_CHANGE = -2
 NO_RECOVERY_STATE_CHANGE = -1
+_RECOVERY_STATES = (0, 1)
+_DIRECTORY_COUNT = "number of directories for its replicas"
 
 
 T = TypeVar("T")
@@ -163,16 +166,18 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
 
     __hash__ = None  # type: ignore[assignment]
 
-    def add_topic(self, record: TopicRecord) -> None:
+    def add_topic(self, record: TopicRecord) -> str | None:
         """Replay the record."""
         name = record.name
         self._topics.writable(record.topic_id.int, Topic(name, record.topic_id, {})).name = name
-        if name not in self._ids:
+        is_new = name not in self._ids
+        if is_new:
             metric_name = name.replace(".", "_")
             self._by_metric_name[metric_name] = (*self._by_metric_name.get(metric_name, ()), name)
             if self._sorted_names is not None:
                 insort(self._sorted_names, name)
         self._ids[name] = record.topic_id
+        return None if is_new else f"it creates topic {name!r}, which already exists"
 
     def remove_topic(self, record: RemoveTopicRecord) -> str | None:
         """Replay the record, and return the topic's name."""
@@ -190,10 +195,11 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
                 del self._sorted_names[bisect_left(self._sorted_names, topic.name)]
         return topic.name
 
-    def set_partition(self, record: PartitionRecord) -> None:
+    def set_partition(self, record: PartitionRecord) -> str | None:
         """Replay the record."""
         key = record.topic_id.int
-        topic = self._topics.get(key) or self._topics.writable(key, Topic("", record.topic_id, {}))
+        known_topic = self._topics.get(key)
+        topic = known_topic or self._topics.writable(key, Topic("", record.topic_id, {}))
         # Sharing equal values halves the memory of a partition.
         record.topic_id = topic.topic_id
         record.adding_replicas = record.adding_replicas or _NO_REPLICAS
@@ -201,21 +207,39 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
         directories, intern = record.directories, self._directories.setdefault
         for index, directory in enumerate(directories):
             directories[index] = intern(directory.int, directory)
-        self._store(drop_unknown_tags(record) if record.unknown_tagged_fields else record)
+        conflict = self._store(drop_unknown_tags(record) if record.unknown_tagged_fields else record)
+        if known_topic is None:
+            return _describe_unknown_topic(record)
+        # Before metadata.version 3.7-IV2, a partition has no directories.
+        if directories and len(directories) != len(record.replicas):
+            return _describe_invalid(topic, record, _DIRECTORY_COUNT)
+        return conflict
 
-    def change_partition(self, record: PartitionChangeRecord) -> None:
+    def change_partition(self, record: PartitionChangeRecord) -> str | None:
         """Replay the record, if its partition exists."""
         topic = self._topics.get(record.topic_id.int)
-        if topic is not None and record.partition_id in topic.partitions:
-            self._store(apply_change(topic.partitions[record.partition_id], record))
+        if topic is None:
+            return _describe_unknown_topic(record)
+        partition = topic.partitions.get(record.partition_id)
+        if partition is None:
+            return f"it changes partition {record.partition_id} of topic {topic.name!r}, which has no such partition"
+        changed = apply_change(partition, record)
+        conflict = self._store(changed)
+        # Kafka resizes the list itself while every entry is MIGRATING, whose id is 0.
+        if len(changed.directories) != len(changed.replicas) and any(map(int, changed.directories)):
+            return _describe_invalid(topic, changed, _DIRECTORY_COUNT)
+        return conflict
 
-    def clear_eligible_leader_replicas(self, record: ClearElrRecord) -> None:
+    def clear_eligible_leader_replicas(self, record: ClearElrRecord) -> str | None:
         """Replay the record, for one topic, or for all if the name is empty."""
+        if record.topic_name and record.topic_name not in self._ids:
+            return f"it clears the eligible leader replicas of topic {record.topic_name!r}, which does not exist"
         for topic in filter(None, [self.find(record.topic_name)]) if record.topic_name else self.all():
             for partition in filter(_has_elr, topic.partitions.values()):
                 self._store(_without_elr(partition))
+        return None
 
-    def _store(self, partition: PartitionRecord) -> None:
+    def _store(self, partition: PartitionRecord) -> str | None:
         """Every partition change passes through here, which invalidates all results derived from its topic."""
         key = partition.topic_id.int
         topic = self._topics.writable(key)
@@ -225,6 +249,9 @@ class Topics(ImageSection, Mapping[uuid.UUID, str]):
             self._reassigning[key] = None
         if _is_out_of_sync(partition):
             self._out_of_sync[key] = self._unchecked[key] = None
+            if partition.leader_recovery_state not in _RECOVERY_STATES:
+                return _describe_invalid(topic, partition, f"leader recovery state {partition.leader_recovery_state}")
+        return None
 
     def clone(self) -> Topics:
         copy = Topics()
@@ -277,6 +304,15 @@ def apply_change(old: PartitionRecord, change: PartitionChangeRecord) -> Partiti
     new.last_known_elr = (old.last_known_elr if last_known is None else last_known) or None
     new.unknown_tagged_fields = ()
     return new
+
+
+def _describe_unknown_topic(record: PartitionRecord | PartitionChangeRecord) -> str:
+    topic_id = uuid_to_text(record.topic_id)
+    return f"it sets partition {record.partition_id} of the topic with id {topic_id}, which does not exist"
+
+
+def _describe_invalid(topic: Topic, partition: PartitionRecord, subject: str) -> str:
+    return f"it gives partition {partition.partition_id} of topic {topic.name!r} an invalid {subject}"
 
 
 def _is_out_of_sync(partition: PartitionRecord) -> bool:

@@ -26,6 +26,10 @@ from mockcontroller.storage.errors import LoadError
 from mockcontroller.storage.unknown_records import UnknownRecords
 
 _FRAMING = frozenset({"SnapshotHeaderRecord", "SnapshotFooterRecord"})
+_TRANSACTION_MARKERS = frozenset({"BeginTransactionRecord", "EndTransactionRecord", "AbortTransactionRecord"})
+
+MAX_CONFLICTS = 10
+"""A node exits at the first conflict, and later ones often follow from it."""
 
 
 @dataclass(slots=True)
@@ -48,7 +52,7 @@ class Progress:
 
 @dataclass(frozen=True, slots=True)
 class Conflict:
-    """A record that contradicts those before it, so that a Kafka node exits when it replays it.
+    """A record that contradicts those before it, so that a Kafka controller exits when it replays it.
 
     ``reason`` is a clause about the record. The records of a snapshot have offsets of their own, from 0.
     """
@@ -116,6 +120,7 @@ class Replay:
         self._snapshot: SnapshotId | None = None
         self._snapshot_bytes = 0
         self._snapshot_ended = False
+        self._conflicts: list[Conflict] = []
 
     @property
     def end_offset(self) -> int:
@@ -130,7 +135,8 @@ class Replay:
         """What was replayed. ``dropped`` is what was left out at the end of the log."""
         return LoadResult(
             self._image, self._epoch, self._timestamp, self._snapshot, self._announced, tuple(self._epochs),
-            self.progress.bytes - self._snapshot_bytes, self.progress, dropped,
+            self.progress.bytes - self._snapshot_bytes, self.progress, dropped, tuple(self._conflicts),
+            self._image.features.highest_level,
         )  # fmt: skip
 
     def begin_snapshot(self, snapshot: SnapshotId, path: Path) -> None:
@@ -151,8 +157,9 @@ class Replay:
         if (found.base_offset == 0) != ("SnapshotHeaderRecord" in kinds):
             raise LoadError(path, f"at byte {position}: a snapshot has its header at the start, and only there")
         self._snapshot_ended = "SnapshotFooterRecord" in kinds
-        kept = tuple(record for record in batch.records if record.message.NAME not in _FRAMING)
-        self._feed(Batch(found.base_offset, found.leader_epoch, found.max_timestamp, batch.control, kept), path)
+        if batch.control:
+            batch = batch._replace(records=tuple(one for one in batch.records if one.message.NAME not in _FRAMING))
+        self._add_conflicts(self._feed(batch, path) | _find_transaction_markers(batch), in_snapshot=True)
         image.end_offset = found.last_offset + 1
         self._timestamp = max(self._timestamp, found.max_timestamp)
         self._count(found)
@@ -179,7 +186,8 @@ class Replay:
             for record in batch.records:
                 if isinstance(record.message, LeaderChangeMessage):
                     self._announced = tuple(voter.voter_id for voter in record.message.voters)
-        self._feed(batch, self._where)
+        if conflicts := self._feed(batch, self._where):
+            self._add_conflicts(conflicts, in_snapshot=False)
         if found.leader_epoch != self._epoch:
             self._begin_epoch(found.leader_epoch, found.base_offset)
         self._timestamp = found.max_timestamp
@@ -189,19 +197,32 @@ class Replay:
         self._epoch = epoch
         self._epochs.append(EpochStart(epoch, offset))
 
-    def _feed(self, batch: Batch, where: Path) -> None:
+    def _feed(self, batch: Batch, where: Path) -> dict[int, str]:
         try:
-            self._image.replay(batch)
+            return self._image.replay(batch)
         except UnknownRecordError as error:
             raise LoadError(where, f"a mock can't replay a {error.record.NAME}", error.offset) from None
         except BatchError as error:
             raise LoadError(where, str(error)) from None
+
+    def _add_conflicts(self, reasons: dict[int, str], *, in_snapshot: bool) -> None:
+        room = MAX_CONFLICTS - len(self._conflicts)
+        self._conflicts += [Conflict(offset, reasons[offset], in_snapshot) for offset in sorted(reasons)[:room]]
 
     def _count(self, batch: RecordBatch) -> None:
         self.progress.records += batch.count
         self.progress.bytes += batch.size
         if self._report is not None:
             self._report(self.progress)
+
+
+def _find_transaction_markers(batch: Batch) -> dict[int, str]:
+    """Kafka rejects them in a snapshot, even if they are balanced."""
+    return {
+        offset: "it is a transaction marker, which a snapshot may not contain"
+        for offset, record in enumerate(batch.records, batch.base_offset)
+        if record.message.NAME in _TRANSACTION_MARKERS
+    }
 
 
 @contextlib.contextmanager

@@ -176,7 +176,7 @@ def test_a_change_of_a_partition_loses_no_field() -> None:
     assert changed(PartitionChangeRecord()) == same
     for name in set(PartitionChangeRecord.FIELDS) - {"topic_id", "partition_id"}:
         change = PartitionChangeRecord()
-        value = [99] if name in ("isr", "replicas") else 99
+        value = [99] if name in ("isr", "replicas", "directories") else 99
         setattr(change, name, value)
         more = {"leader_epoch": before.leader_epoch + 1} if name == "leader" else {}
         assert changed(change) == {**same, name: value, **more}
