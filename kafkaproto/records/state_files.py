@@ -45,7 +45,10 @@ def _lines(path: Path) -> list[str]:
 
 @dataclass(frozen=True, slots=True)
 class MetaProperties:
-    """The content of ``meta.properties``, version 1. Before Kafka 3.7 it has no ``directory_id``."""
+    """The content of ``meta.properties``, version 1. Before Kafka 3.7 it has no ``directory_id``.
+
+    ``cluster_id`` may be empty: Kafka formats and runs such a directory if a start script's variable is unset.
+    """
 
     cluster_id: str
     node_id: int
@@ -78,7 +81,7 @@ def read_meta_properties(path: Path) -> MetaProperties:
         text, at = found["directory.id"]
         directory_id = _uuid(text, "directory.id", path, at)
     cluster_id, at = value("cluster.id")
-    if not cluster_id or not cluster_id.isprintable():
+    if not cluster_id.isprintable():
         raise FileError(f"cluster.id is {cluster_id!r}, no text that names a cluster", path, at)
     return MetaProperties(cluster_id, int(node_id), directory_id)
 

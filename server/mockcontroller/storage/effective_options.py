@@ -41,10 +41,12 @@ class EffectiveOptions:
     def of(cls, directory: MetadataDirectory, loaded: LoadResult) -> EffectiveOptions:
         image, meta = loaded.image, directory.meta
         voters = voters_of(directory, loaded)
+        # A mock cannot run with an empty cluster id, so that counts as none.
+        cluster_id = meta.cluster_id if meta is not None and meta.cluster_id else None
         return cls(
             directory,
             image,
-            None if meta is None else meta.cluster_id,
+            cluster_id,
             image.quorum.kraft_version > 0,
             voters,
             _listener(image, [*filter(None, [_candidate(directory, voters)]), *voters]),

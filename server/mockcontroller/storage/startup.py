@@ -156,10 +156,11 @@ class _Opening:
         if config.cluster_id is None:
             config = self._named(config)
             option = "--cluster-id" if self._options.controllers is None else "--expect-cluster-id"
-            logger.warning(
-                "%s does not reveal its cluster id, so %s was generated; set the real one with %s",
-                self._options.source or source.root, config.cluster_id, option,
-            )  # fmt: skip
+            if source.meta is None:
+                message = "%s does not reveal its cluster id, so %s was generated; set the real one with %s"
+            else:
+                message, option = "%s has an empty cluster id, so %s was generated; set another with %s", "--cluster-id"
+            logger.warning(message, self._options.source or source.root, config.cluster_id, option)
         facts.check_voter(config)
         _reported(f"copied {source.partition}, which is left as it is", loaded, source)
         if target is None:
@@ -300,6 +301,8 @@ class _Opening:
     def _check_ids(self, found: MetadataDirectory) -> None:
         if found.meta is None:
             return
+        if not found.meta.cluster_id:
+            raise DirectoryError(found.meta_file, "cluster.id is empty, and a mock needs one; start a copy with --from")
         for option, name, value in (
             ("node_id", "node.id", str(found.meta.node_id)),
             ("cluster_id", "cluster.id", found.meta.cluster_id),
