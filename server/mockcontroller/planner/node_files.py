@@ -97,11 +97,13 @@ def _read_properties(path: Path, given_id: int | None, lines: Sequence[Entry], o
     if finding is not None:
         is_meta = other_format is None and is_meta_properties(values)
         cluster_id = values.get("cluster.id") if is_meta else None
-        node_id = _require_id(node_id, finding)
-        return NodeFile(path, node_id, _reject_file(path, finding), declared_id, cluster_id, is_meta)
-    node_id = _require_id(node_id)
-    _check_voters(values)
+        rejected = _reject_file(path, finding)
+        # A meta.properties is welcome, so its kind does not explain a missing id.
+        node_id = _require_id(node_id, {} if is_meta else rejected)
+        return NodeFile(path, node_id, rejected, declared_id, cluster_id, is_meta)
     configs = {name: interpret_value(path, name, text) for name, text in values.items() if is_config_name(name)}
+    node_id = _require_id(node_id, configs)
+    _check_voters(values)
     skipped = tuple(find_skipped_lines(path, lines))
     return NodeFile(path, node_id, MappingProxyType(configs), declared_id, not_understood=skipped)
 
@@ -115,7 +117,7 @@ def _read_environment(path: Path, given_id: int | None, environment: Environment
     # An unknown node.id must not be mistaken for a missing one, which broker.id would replace.
     texts = {name: value if isinstance(value, str) else PLACEHOLDER for name, value in configs.items()}
     declared_id = _find_node_id(texts)
-    node_id = _require_id(declared_id if given_id is None else given_id)
+    node_id = _require_id(declared_id if given_id is None else given_id, configs)
     _check_voters(texts)
 
     skipped = [*environment.not_understood, *containers.find_skipped_variables(path, variables)]
@@ -141,10 +143,11 @@ def _find_node_id(values: Mapping[str, str]) -> int | None:
         return None
 
 
-def _require_id(node_id: int | None, finding: str | None = None) -> int:
+def _require_id(node_id: int | None, configs: Mapping[str, str | Unknown] | Unknown) -> int:
     if node_id is not None:
         return node_id
-    note = "" if finding is None else f" (the file {finding})"
+    cause = configs if isinstance(configs, Unknown) else configs.get("node.id", configs.get("broker.id"))
+    note = f" ({cause.reason})" if isinstance(cause, Unknown) else ""
     raise ValueError(f"no valid node.id; give the id as ID=FILE{note}")
 
 

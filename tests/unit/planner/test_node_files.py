@@ -1,0 +1,282 @@
+"""The files of ``--server-properties``: what is read, what is unknown, and what is rejected."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Mapping
+from pathlib import Path
+
+import pytest
+
+from kafkaproto.tools.runner import ToolError
+from mockcontroller.planner.node_files import NodeFile, read_node_files
+from mockcontroller.upgrade.unknown import Unknown
+
+SECRET = "hunter2"
+META = "#\n#Fri Dec 25 09:19:10 UTC 2026\nnode.id=0\nversion=1\ncluster.id=abc\n"
+FETCHERS = "num.replica.fetchers"
+
+
+@pytest.fixture(autouse=True)
+def in_empty_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def read(text: str, prefix: str = "0=", name: str = "node.conf", encoding: str = "utf-8") -> NodeFile:
+    Path(name).write_bytes(text.encode(encoding))
+    (file,) = read_node_files([prefix + name])
+    return file
+
+
+def read_configs(text: str) -> Mapping[str, str | Unknown]:
+    file = read(text)
+    assert file.not_understood == ()
+    assert not isinstance(file.properties, Unknown)
+    return file.properties
+
+
+def list_reasons(file: NodeFile) -> list[str]:
+    values = [file.properties] if isinstance(file.properties, Unknown) else file.properties.values()
+    return [value.reason for value in (*values, *file.not_understood) if isinstance(value, Unknown)]
+
+
+def test_a_properties_file_gives_its_id_and_stripped_values() -> None:
+    file = read(f"broker.id = 3 \nlog.dirs: /a,\\\n  /b\nacme.tier=gold\nssl.key.password={SECRET}\n", prefix="")
+    assert (file.path, file.node_id, file.declared_node_id) == (Path("node.conf"), 3, 3)
+    assert file.properties == {"broker.id": "3", "log.dirs": "/a,/b", "acme.tier": "gold", "ssl.key.password": SECRET}
+    assert (file.cluster_id, file.is_meta_properties, file.not_understood) == (None, False, ())
+    assert SECRET not in repr(file)
+
+
+@pytest.mark.parametrize("text", ["node.id=3", "KAFKA_NODE_ID=3", "KAFKA_CFG_BROKER_ID=3"])
+def test_the_given_id_wins_and_the_declared_one_is_kept(text: str) -> None:
+    file = read(text)
+    assert (file.node_id, file.declared_node_id) == (0, 3)
+
+
+def test_an_id_from_a_provider_is_not_declared(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("NODE", "4")
+    provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+    file = read(f"config.providers=env\nconfig.providers.env.class={provider}\nnode.id=${{env:NODE}}", prefix="")
+    assert (file.node_id, file.declared_node_id) == (4, None)
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        (FETCHERS, "0"),
+        ("listeners", "PLAINTEXT://:9092,"),
+        ("listeners", ""),
+        ("zookeeper.connect", "zk:2181"),
+        ("ssl.key.password", '"a #b$HOME'),
+        ("principal.builder.class", "acme.Outer$INNER"),
+        ("ssl.principal.mapping.rules", "RULE:^CN=(.*?)$/$1/L,DEFAULT"),
+        ("auto.create.topics.enable", "FALSE"),
+    ],
+)
+def test_a_value_of_the_right_type_is_kept(name: str, value: str) -> None:
+    assert read_configs(f"{name}={value}") == {name: value}
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "reason"),
+    [
+        (FETCHERS, "{{ fetchers }}", "is a template"),
+        (FETCHERS, "0 # none", "has a comment"),
+        (FETCHERS, '"0"', "has quotes"),
+        (FETCHERS, "", "whole number"),
+        (FETCHERS, "2147483648", "whole number"),
+        ("listener.name.a.max.connections", "many", "whole number"),
+        ("zookeeper.metadata.migration.enable", "yes", "true or false"),
+        ("process.roles", "broker # only", "has a comment"),
+        ("process.roles", "broker,'controller'", "has quotes"),
+        ("process.roles", "[broker]", "has brackets"),
+        ("advertised.listeners", "A://$(POD_NAME):1", "has a variable"),
+        ("acme.tier", "<%= @tier %>", "is a template"),
+    ],
+)
+def test_a_value_that_is_not_understood_is_unknown(name: str, value: str, reason: str) -> None:
+    unknown = read_configs(f"node.id=0\n{name}={value}")[name]
+    assert isinstance(unknown, Unknown)
+    assert not unknown.inherent
+    assert unknown.reason.startswith(f"{name} in node.conf ")
+    assert reason in unknown.reason
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "controller.quorum.voters=${env:V}",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS='${env:V}'",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS=1@$HOST:9093",
+        'KAFKA_CONTROLLER_QUORUM_VOTERS="${V:-1@a:9093}"',
+        "KAFKA_CONTROLLER_QUORUM_VOTERS=$(cat voters)",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS",
+    ],
+)
+def test_a_value_that_only_the_node_can_resolve_is_inherently_unknown(text: str) -> None:
+    unknown = read_configs(text)["controller.quorum.voters"]
+    assert isinstance(unknown, Unknown)
+    assert unknown.inherent
+
+
+@pytest.mark.parametrize(
+    ("text", "finding"),
+    [
+        ("", "is empty"),
+        ("# node.id=0\n", "is empty"),
+        ('{\n  "num.replica.fetchers": 0\n}', "is JSON"),
+        ('[{"name": "num.replica.fetchers"}]', "is JSON"),
+        ('num.replica.fetchers: "0"\n', "is YAML"),
+        ("config:\n  # tuned\n  num.replica.fetchers: 0\n", "is YAML"),
+        ("data:\n  server.properties: |\n    num.replica.fetchers=0\n", "is YAML"),
+        ("environment:\n- KAFKA_NUM_REPLICA_FETCHERS=0\n", "is YAML"),
+        ("  controller.quorum.voters=1@a:1 sensitive=false synonyms={}\n", "is output of kafka-configs"),
+        (f"security.protocol=SSL\nssl.key.password={SECRET}\n", "configures a client"),
+        (META, "is a meta.properties"),
+        ("log4j.rootLogger=INFO\n", "sets no config"),
+        ("KAFKA_HEAP_OPTS=-Xmx1g\n", "sets no config"),
+    ],
+)
+def test_another_kind_of_file_is_unknown_as_a_whole(text: str, finding: str) -> None:
+    unknown = read(text).properties
+    assert isinstance(unknown, Unknown)
+    assert not unknown.inherent
+    assert unknown.reason.startswith(f"node.conf {finding}")
+
+
+def test_client_configs_in_a_nodes_file_are_tolerated() -> None:
+    assert read_configs("node.id=0\nsecurity.protocol=SSL")["node.id"] == "0"
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["{% if big %}", "{{ extra }}", "${EXTRA}", "export num.replica.fetchers=0", "KAFKA_NUM_REPLICA_FETCHERS=0"],
+)
+def test_a_line_that_may_set_a_config_is_reported(line: str) -> None:
+    file = read(f"node.id=0\n[kafka]\n{line}\nport=9092\n")
+    assert file.properties == {"node.id": "0"}
+    (skipped,) = file.not_understood
+    assert skipped.reason.startswith("line 3 of node.conf ")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_an_environment_file_gives_configs_and_the_cluster_id(encoding: str, newline: str) -> None:
+    lines = [
+        "KAFKA_NODE_ID=7",
+        "# KAFKA_NODE_ID=8",
+        "set -a",
+        "",
+        "CLUSTER_ID='abc'",
+        'export KAFKA_MIN_INSYNC_REPLICAS="2" # safe',
+        "  KAFKA_NUM_REPLICA_FETCHERS = 0 # none",
+        "export KAFKA_NUM_REPLICA_FETCHERS",
+        'KAFKA_LISTENER_NAME_A__B_SCRAM___SHA___256_SASL_JAAS_CONFIG="M required \\',
+        'password=\\"\\$x\\";"',
+        'KAFKA_OPTS="-Da=b',
+        '  -Dc=C:\\users"',
+        "KAFKA_LOG4J_ROOT_LOGLEVEL=WARN",
+        "KAFKA_JMX_PORT=9999",
+        "PATH=$PATH:/opt/kafka/bin",
+    ]
+    file = read(newline.join(lines), prefix="", encoding=encoding)
+    assert (file.node_id, file.cluster_id, file.not_understood) == (7, "abc", ())
+    assert file.properties == {
+        "node.id": "7",
+        "min.insync.replicas": "2",
+        FETCHERS: "0",
+        "listener.name.a_b.scram-sha-256.sasl.jaas.config": 'M required password="$x";',
+    }
+
+
+def test_bitnamis_own_variables_are_no_configs() -> None:
+    file = read(
+        "KAFKA_CFG_NODE_ID=0\nKAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH=none\nKAFKA_NODE_ID=0\n"
+        "KAFKA_KRAFT_CLUSTER_ID=abc\nKAFKA_CLIENT_USERS=a\nKAFKA_LOG_DIR=/opt/bitnami/kafka/logs\n"
+    )
+    assert file.properties == {"node.id": "0", "listener.name.sasl_ssl.ssl.client.auth": "none"}
+    assert (file.cluster_id, file.not_understood) == ("abc", ())
+
+
+@pytest.mark.parametrize(("usual", "stray"), [("KAFKA_", "KAFKA_CFG_"), ("KAFKA_CFG_", "KAFKA_")])
+def test_a_config_in_the_other_convention_is_unknown(usual: str, stray: str) -> None:
+    configs = read_configs(f"{usual}NODE_ID=0\n{usual}PROCESS_ROLES=broker\n{stray}NUM_REPLICA_FETCHERS=0")
+    assert configs["process.roles"] == "broker"
+    assert "depends on the image" in configs[FETCHERS].reason
+
+
+@pytest.mark.parametrize("value", ['"0', "'0'1", "0 \\", "two", "{{ n }}"])
+def test_a_variable_that_is_not_understood_is_unknown(value: str) -> None:
+    configs = read_configs(f"KAFKA_NUM_REPLICA_FETCHERS={value}\nKAFKA_NODE_ID=0")
+    assert configs["node.id"] == "0"
+    assert not configs[FETCHERS].inherent
+
+
+@pytest.mark.parametrize(
+    ("line", "reason"),
+    [
+        ("source more.env", "line 3 of node.conf"),
+        ("unset KAFKA_NODE_ID", "line 3 of node.conf"),
+        ("export A=1 KAFKA_NUM_REPLICA_FETCHERS=0", "line 3 of node.conf"),
+        ('A="1" KAFKA_NUM_REPLICA_FETCHERS=0', "line 3 of node.conf"),
+        ("KAFKA_EXTRA_FLAGS=--override num.replica.fetchers=0", "--override"),
+        ("num.replica.fetchers=0", "is not a KAFKA_* variable"),
+        ("KAFKA_CLUSTER_ID=other", "different cluster ids"),
+    ],
+)
+def test_other_parts_of_an_environment_file_are_reported(line: str, reason: str) -> None:
+    (skipped,) = read(f"KAFKA_NODE_ID=0\nCLUSTER_ID=abc\n{line}\n").not_understood
+    assert reason in skipped.reason
+
+
+@pytest.mark.parametrize("cluster_id", ["abc", ""])
+def test_a_node_may_have_a_meta_properties_beside_its_configuration(cluster_id: str) -> None:
+    Path("meta").write_text(META.replace("abc", cluster_id))
+    Path("a=b").write_text("node.id=0")
+    meta, configuration = read_node_files(["meta", "a=b"])
+    assert (meta.node_id, meta.cluster_id, meta.is_meta_properties) == (0, cluster_id, True)
+    assert (configuration.node_id, configuration.is_meta_properties) == (0, False)
+
+
+@pytest.mark.parametrize(("first", "second"), [(META, META), ("node.id=0", "KAFKA_NODE_ID=0")])
+def test_two_files_of_one_kind_are_rejected(first: str, second: str) -> None:
+    Path("first").write_text(first)
+    Path("second").write_text(second)
+    with pytest.raises(ToolError, match=r"^--server-properties second: node 0 is given twice$"):
+        read_node_files(["first", "second"])
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("process.roles=broker", "no valid node.id; give the id as ID=FILE$"),
+        ("", "no valid node.id.*is empty"),
+        ('node.id="1"', "no valid node.id.*has quotes"),
+        ("KAFKA_NODE_ID=$ID\nKAFKA_BROKER_ID=1", "no valid node.id.*has a substitution"),
+        ("node.id=1\ncontroller.quorum.voters=a:1", "controller.quorum.voters: "),
+        ("KAFKA_NODE_ID=1\nKAFKA_CONTROLLER_QUORUM_VOTERS=a:1", "controller.quorum.voters: "),
+        ("node.id=1\nlog.dirs=C:\\users", r"has a \\u without"),
+        ("node.id=1\n\0", "contains NUL bytes"),
+    ],
+)
+def test_an_invalid_file_is_rejected(text: str, message: str) -> None:
+    with pytest.raises(ToolError, match=f"^--server-properties node.conf: {message}"):
+        read(text, prefix="")
+
+
+def test_a_missing_file_is_rejected() -> None:
+    with pytest.raises(ToolError, match=r"^--server-properties nosuch: No such file or directory$"):
+        read_node_files(["0=nosuch"])
+
+
+def test_no_reason_quotes_a_value() -> None:
+    names = ["ssl.key.password", FETCHERS, "KAFKA_SSL_KEY_PASSWORD", "KAFKA_CFG_LISTENERS", "export KAFKA_OPTS", "a b"]
+    parts = [SECRET, SECRET, '"', "'", "\\", " ", "#", "$", "${", "{{", ",", ":", "\n", "--override"]
+    source = random.Random(1)
+    reasons = []
+    for _ in range(300):
+        lines = [f"{source.choice(names)}={''.join(source.choices(parts, k=4))}" for _ in range(3)]
+        reasons += list_reasons(read("\n".join(lines)))
+    assert len(reasons) > 300
+    assert [reason for reason in reasons if SECRET in reason or "node.conf" not in reason] == []
