@@ -167,7 +167,20 @@ def _described(
     details = request.include_synonyms, request.include_documentation
     if resource.type == ConfigResourceType.TOPIC:
         return _describe_topic(find_topic_defaults(node, node.committed.configs), configured, *details)
+    configs = node.committed.configs
+    if resource == Resource(ConfigResourceType.BROKER, str(node.node_id)):
+        layers = configs.get(resource, {}), configs.get(ALL_BROKERS, {}), list_static_configs(node)
+        definitions = rules_of(node.config.configs).broker
+        return _describe_node(definitions, tuple(tuple(layer.items()) for layer in layers), *details)
     return [_result(entry, *details) for entry in _entries(node, resource, dict(configured))]
+
+
+@lru_cache(maxsize=64)
+def _describe_node(
+    definitions: ConfigDef, layers: tuple[Configured, ...], *details: bool
+) -> list[DescribeConfigsResourceResult]:
+    """A node has hundreds of configs, and a client that waits for a restart asks for them every second."""
+    return [_result(entry, *details) for entry in NodeConfigs(definitions, *map(dict, layers)).entries()]
 
 
 @lru_cache(maxsize=256)
@@ -192,8 +205,6 @@ def _entries(node: NodeState, resource: Resource, own: Mapping[str, str]) -> Ite
     if not resource.name:
         return itself().default_entries()
     broker_id = whole_number(resource.name, 32)
-    if broker_id == node.node_id:
-        return itself().entries()
     assert broker_id is not None, "the name was checked"
     broker = image.brokers.get(broker_id)
     if broker is None or not node.config.configs.static_configs:
@@ -205,7 +216,7 @@ def _entries(node: NodeState, resource: Resource, own: Mapping[str, str]) -> Ite
 
 def describe_own_configs(node: NodeState, configs: Configs) -> NodeConfigs:
     """The configs of the node itself. ``configs`` is what was set, from one of its images."""
-    return _node_configs(node, configs, node.node_id, _own_static_configs(node))
+    return _node_configs(node, configs, node.node_id, list_static_configs(node))
 
 
 def _node_configs(node: NodeState, configs: Configs, node_id: int, static: Mapping[str, str]) -> NodeConfigs:
@@ -219,7 +230,7 @@ def _controller_settings(node: NodeState) -> dict[str, str]:
     return {name.replace("_", "."): str(values[name]).lower() for name in changed}
 
 
-def _own_static_configs(node: NodeState) -> Mapping[str, str]:
+def list_static_configs(node: NodeState) -> Mapping[str, str]:
     """The static configs of an equivalent real node, without its directories."""
     return {
         **_controller_settings(node),
