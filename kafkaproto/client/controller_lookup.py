@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 
+from kafkaproto.client.config import ClientConfig
 from kafkaproto.client.errors import AdminError, ClientError, ConnectionLostError, NotReadyError
 from kafkaproto.client.node_configs import read_static_voters
 from kafkaproto.client.observer import MetadataObserver
@@ -18,16 +19,21 @@ from kafkaproto.protocol.error_codes import ErrorCode
 class ControllerLookup(QuorumAdmin):
     """A client with bootstrap servers."""
 
-    async def make_observer(self) -> MetadataObserver:
-        """Return a reader of the log that accepts only controllers of the broker's cluster."""
+    async def make_observer(
+        self, config: ClientConfig | None = None, on_retry: Callable[[ClientError], None] | None = None
+    ) -> MetadataObserver:
+        """Return a reader of the log that accepts only controllers of the broker's cluster.
+
+        It has this client's ``config`` and ``on_retry``, unless the controllers need others.
+        """
         quorum, voters = await self._call(self._read_voters)
-        config = replace(self._config, expect_cluster_id=self._discovery.identity.cluster_id)
+        config = replace(config or self._config, expect_cluster_id=self._discovery.identity.cluster_id)
         addresses = [str(address) for address in chain.from_iterable(voters.values())]
         if not addresses:
             reason = "it doesn't report the addresses of the controllers; give one as a bootstrap controller"
             raise NotReadyError(self._bootstrap[0], reason)
         observer = MetadataObserver(
-            addresses, config=config, connect=self._connect, schema_set=self._set, on_retry=self._on_retry
+            addresses, config=config, connect=self._connect, schema_set=self._set, on_retry=on_retry or self._on_retry
         )
         observer.discovery.book.start_from_voters(voters, quorum.leader_id)
         observer.discovery.identity.origin = self._discovery.identity.origin

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 import trio
@@ -13,6 +13,7 @@ from kafkaproto.client.errors import ClientError, WrongNodeError
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.constants import ConfigSource
+from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.protocol.addresses import Address
 
 _CONCURRENCY = 32
@@ -64,5 +65,10 @@ async def _read_static_configs(connection: Connection, node_id: int, deadline: f
         raise
     except ClientError:
         return None
+    return select_source(configs, ConfigSource.STATIC_BROKER_CONFIG)
+
+
+def select_source(configs: Iterable[DescribeConfigsResourceResult], source: ConfigSource) -> dict[str, str | None]:
+    """The values from one source, among configs that were described with their synonyms."""
     synonyms = (synonym for config in configs for synonym in config.synonyms)
-    return {synonym.name: synonym.value for synonym in synonyms if synonym.source == ConfigSource.STATIC_BROKER_CONFIG}
+    return {synonym.name: synonym.value for synonym in synonyms if synonym.source == source}

@@ -81,7 +81,7 @@ def read_cluster(
     """
     config = config or ClientConfig()
     on_retry = report_retries(say, config)
-    consumer = _ImageConsumer(Path(bootstrap), codec or SchemaSet.bundled(), report, unknown)
+    consumer = ImageConsumer(Path(bootstrap), codec or SchemaSet.bundled(), report, unknown)
 
     async def read() -> LiveCluster:
         if brokers:
@@ -96,16 +96,12 @@ def read_cluster(
         return trio.run(read)
 
 
-async def _read(observer: MetadataObserver, consumer: _ImageConsumer) -> LiveCluster:
+async def _read(observer: MetadataObserver, consumer: ImageConsumer) -> LiveCluster:
     # The id comes first, so that the next leader can be verified if this one fails during the read.
     cluster_id = await observer.cluster_id()
-    quorum = await _describe_quorum(observer)
-    try:
-        await read_committed(observer, consumer)
-    except (BatchError, StalledReadError) as error:
-        raise LoadError(consumer.where, str(error)) from None
-    loaded = consumer.replay.loaded()
-    leader_address = await observer.ask_leader(_get_address)
+    quorum = await describe_quorum_if_permitted(observer)
+    loaded = await consumer.catch_up(observer)
+    leader_address = await find_leader_address(observer)
     state = QuorumStateData(leader_id=observer.leader_id, leader_epoch=loaded.epoch)
     if quorum is not None:
         state.current_voters = [Voter(voter_id=voter.replica_id) for voter in quorum.voters]
@@ -114,11 +110,16 @@ async def _read(observer: MetadataObserver, consumer: _ImageConsumer) -> LiveClu
     return LiveCluster(directory, loaded, quorum, leader_address, observer.discovery)
 
 
+async def find_leader_address(observer: MetadataObserver) -> Address:
+    """The address at which the observer reaches the leader."""
+    return await observer.ask_leader(_get_address)
+
+
 async def _get_address(connection: Connection, deadline: float) -> Address:
     return connection.address
 
 
-async def _describe_quorum(observer: MetadataObserver) -> QuorumInfo | None:
+async def describe_quorum_if_permitted(observer: MetadataObserver) -> QuorumInfo | None:
     try:
         return await observer.describe_metadata_quorum()
     except AdminError as error:
@@ -127,7 +128,7 @@ async def _describe_quorum(observer: MetadataObserver) -> QuorumInfo | None:
         raise
 
 
-class _ImageConsumer:
+class ImageConsumer:
     """Replays committed batches into a metadata image. Errors name ``where``."""
 
     def __init__(
@@ -138,6 +139,14 @@ class _ImageConsumer:
         self._report = report
         self._unknown = unknown
         self.reset()
+
+    async def catch_up(self, observer: MetadataObserver) -> LoadResult:
+        """Replay what has been committed since the last call. Raises ``ClientError`` or ``LoadError``."""
+        try:
+            await read_committed(observer, self, self.replay.end_offset, self.replay.epoch)
+        except (BatchError, StalledReadError) as error:
+            raise LoadError(self.where, str(error)) from None
+        return self.replay.loaded()
 
     def reset(self) -> None:
         self.replay = Replay(self.where, self._codec, Progress(0), self._report, self._unknown)
