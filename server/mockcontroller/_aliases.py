@@ -52,7 +52,7 @@ MODULES = {
     "mockcontroller.decisions.placement": "mockcontroller.decisions.partitions.replica_placement",
     "mockcontroller.decisions.refusals": "mockcontroller.exchange.api_error",
     "mockcontroller.decisions.retirement": "mockcontroller.decisions.quorum.decommission",
-    "mockcontroller.decisions.upgrade_plan": "mockcontroller.upgrade.plan",
+    "mockcontroller.decisions.upgrade_plan": "mockcontroller.upgrade.released.plans",
     "mockcontroller.decisions.voter_changes": "mockcontroller.decisions.quorum.voter_changes",
     "mockcontroller.decisions.why_blocked": "mockcontroller.upgrade.blockers",
     "mockcontroller.embedded_cluster": "mockcontroller.embedded.start",
@@ -137,6 +137,12 @@ MODULES = {
     "mockcontroller.testing.running": "mockcontroller.embedded.start",
     "mockcontroller.testing.runs": "mockcontroller.embedded.portal",
     "mockcontroller.testing.waiting": "mockcontroller.embedded.handle",
+    "mockcontroller.upgrade.cluster": "mockcontroller.upgrade.released.cluster",
+    "mockcontroller.upgrade.hazards": "mockcontroller.upgrade.released.rules",
+    "mockcontroller.upgrade.min_isr": "mockcontroller.upgrade.released.rules",
+    "mockcontroller.upgrade.plan": "mockcontroller.upgrade.released.plans",
+    "mockcontroller.upgrade.report": "mockcontroller.upgrade.released.report",
+    "mockcontroller.upgrade.restarts": "mockcontroller.upgrade.released.plans",
     "mockcontroller.why_blocked": "mockcontroller.upgrade.blockers",
 }
 
@@ -439,4 +445,5 @@ NAMES = {
         "escaped": "escape_markdown",
         "why_blocked": "find_blockers",
     },
+    "mockcontroller.upgrade.steps": {"format_steps": "mockcontroller.upgrade.rendering:format_steps"},
 }

@@ -12,6 +12,9 @@ from importlib import import_module
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.runner import SUCCESS
 
+_KAFKAS_TOOLS = "kafkaproto.tools.kafka."
+"""The package of the programs that are also subcommands of ``kafkaproto``."""
+
 
 def add_completion(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of the command."""
@@ -34,7 +37,7 @@ def _print_scripts(arguments: argparse.Namespace, _: SchemaSet) -> int:
     for name, module in modules.items():
         commands = getattr(module, "COMMANDS", {})
         _add(parsers[name], {command: import_module(path).build_parser() for command, path in commands.items()})
-    kafkas = {name: parser for name, parser in parsers.items() if name.startswith("kafka-")}
+    kafkas = {name: parser for name, parser in parsers.items() if modules[name].__name__.startswith(_KAFKAS_TOOLS)}
     _add(parsers["kafkaproto"], {"dump-log": dump_log.build_parser(), **kafkas})
     for parser in parsers.values():
         _mark_files(parser)

@@ -14,6 +14,8 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping
 from itertools import chain
 from typing import Any, NamedTuple, TypedDict, TypeVar, cast
 
+import trio
+
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller.control.clusters import Clusters
 from mockcontroller.embedded.cluster import AsyncMockCluster
@@ -34,9 +36,9 @@ from mockcontroller.embedded.json_views import (
     stream_state,
     summarize_activity,
     summarize_topics,
-    upgrade_shape,
 )
 from mockcontroller.embedded.start import plan_of_any
+from mockcontroller.embedded.upgrade_view import UpgradeView
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.faults.typed import FaultOptions
 from mockcontroller.options.faults import PARAMETERS, api_keys
@@ -317,4 +319,6 @@ async def list_metadata_versions(clusters: Clusters) -> Mapping[str, str]:
 @_serves("GET", "/clusters/{number}/upgrade")
 async def explain_upgrade(clusters: Clusters, number: int, release_version: str | None = None) -> UpgradeShape:
     """What blocks an upgrade to that version, or to the newest one that the controllers know."""
-    return upgrade_shape(_mock(clusters, number).cluster, release_version)
+    view = UpgradeView(_mock(clusters, number).cluster, release_version)
+    # Planning visits every partition, and the mock's clients must not wait for that.
+    return await trio.to_thread.run_sync(view.render)

@@ -1,4 +1,4 @@
-"""What each Kafka release changed that matters to an upgrade. ``explain-upgrade`` and the mock both read it here.
+"""What each Kafka release changed that matters to an upgrade. The planner and the mock both read it here.
 
 The sources are Kafka's upgrade notes and a comparison of the config definitions of 3.6 to 4.4. ``make upgrade-test``
 confirms on real nodes that each rejected value stops the release that is named.
@@ -22,6 +22,10 @@ STATIC_VOTER_EDITS = "3.8"
 """Earlier releases do not start if controller.quorum.voters differs from their quorum-state file."""
 IGNORES_REMOVED_CONFIGS = "4.2"
 """From 4.0 until this release, a topic that has a removed config rejects every other config change (4.2.1 does not)."""
+ALWAYS_IGNORES_REMOVED_CONFIGS = "4.3"
+"""4.2.0 still rejects those changes, and no request shows a node's patch release."""
+CAPS_MIN_ISR = "3.7"
+"""From this release on, a partition with fewer replicas than min.insync.replicas needs only all of them in sync."""
 GROUP_CONFIGS = "4.0"
 CLIENT_METRICS_DEFAULTS = "4.1"
 """Earlier releases describe only the values that a client metrics subscription sets."""
@@ -31,6 +35,19 @@ REGISTERED_CONTROLLER_CONFIGS = "4.3"
 UNREGISTERS_CONTROLLERS = "4.4"
 TIMESTAMP_BOUNDS = "3.6"
 """Introduced the configs that replace message.timestamp.difference.max.ms."""
+
+
+class Patch(NamedTuple):
+    """The lowest patch release to upgrade to, and the defect of the earlier ones."""
+
+    version: str
+    reason: str
+
+
+LOWEST_PATCHES: Mapping[str, Patch] = {
+    "3.9": Patch("3.9.1", "3.9.0 does not start with a controller listener on 0.0.0.0"),
+    "4.2": Patch("4.2.1", "4.2.0 can break transactional producers during the restart (KAFKA-20322)"),
+}
 
 
 class Bound(NamedTuple):

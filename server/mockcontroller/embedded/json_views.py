@@ -4,19 +4,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import replace
 from itertools import repeat
 from typing import TYPE_CHECKING, Any, TypedDict
 
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import RELEASES, release_facts
 from kafkaproto.sets import SchemaSet
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.record_versions import record_version
-from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -268,41 +265,6 @@ def _state_with(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]]
 
 def upgrade_shape(cluster: Cluster, release_version: str | None) -> UpgradeShape:
     """The report of ``explain-upgrade --plan``, from the state of the leader, or of any node if there is none."""
-    from kafkaproto.tools.kafka.feature_levels import upgrade_levels
-    from kafkaproto.tools.runner import ToolError
-    from mockcontroller.decisions.features.validation import Update
-    from mockcontroller.handlers.update_features import build_feature_context
-    from mockcontroller.upgrade.blockers import UpgradeContext
-    from mockcontroller.upgrade.cluster import Upgrade
-    from mockcontroller.upgrade.remedies import Connection
-    from mockcontroller.upgrade.report import UpgradeReport
+    from mockcontroller.embedded.upgrade_view import UpgradeView
 
-    leader = cluster.nodes.get(cluster.active_id)
-    node = cluster.state if leader is None else leader.controller.state
-    version = release_version or node.facts.release
-    try:
-        levels = upgrade_levels(version)
-    except ToolError as error:
-        raise OptionError(f"release_version: {error}") from None
-    features = replace(
-        build_feature_context(node), facts=release_facts(RELEASES[-1]), node_id=-1, release=node.facts.release,
-        advertised={node.node_id: node.facts.feature_ranges()},
-    )  # fmt: skip
-    at = ("--bootstrap-controller", str(cluster.ready_facts["bootstrap_controller"]))
-    context = replace(UpgradeContext.of(node), connection=Connection(at, at))
-    updates = tuple(Update(name, level) for name, level in levels.items())
-    upgrade = Upgrade(
-        features,
-        context,
-        updates,
-        version,
-        cluster.active_id,
-        properties={n: {} for n in cluster.nodes},
-        cluster_id=node.cluster_id,
-    )
-    report = UpgradeReport(upgrade, plan=True)
-    return {
-        "blocked": report.blocked, "lines": list(report.lines()),
-        "obstacles": report.format_obstacles(),
-        "sections": [section.as_json() for section in report.sections()],
-    }  # fmt: skip
+    return UpgradeView(cluster, release_version).render()

@@ -5,7 +5,6 @@ An UpdateFeatures response names only the first blocker. The mock's log, a dry r
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
@@ -18,6 +17,7 @@ from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.image import Image
 from mockcontroller.options.behaviour import Behaviour
 from mockcontroller.upgrade import remedies
+from mockcontroller.upgrade.advice import Action, Advice, Clause
 from mockcontroller.upgrade.document import escape_markdown
 
 if TYPE_CHECKING:
@@ -54,7 +54,7 @@ class UpgradeContext:
 
     voters: frozenset[int]
     behaviour: Behaviour = field(default_factory=Behaviour)
-    is_connected: Callable[[int], bool] | None = None
+    is_connected: Callable[[int], bool | None] | None = None
     rules: ConfigRules | None = None
     connection: remedies.Connection = field(default_factory=remedies.Connection)
 
@@ -86,7 +86,9 @@ def rules_if_checked(settings: ConfigSettings) -> ConfigRules | None:
 
 OBSTACLES_MAX = 1_000
 """The most rejections that a report names. A request may have thousands of features."""
-_WORDS = re.compile(r"\w+")
+
+_UPGRADE = "start it with a release that supports the level"
+_UNLIST = "remove its id from controller.quorum.voters on every node and restart them"
 
 CONFIG = "config"
 """The cause of an obstacle that the audit of configs found."""
@@ -96,13 +98,18 @@ CONFIG = "config"
 class Blocker:
     """One thing that blocks ``update``: a rejection by feature validation, or a config that the audit found.
 
-    ``role`` is ``None`` if the obstacle is not a node of the cluster.
+    ``role`` is ``None`` if the obstacle is not a node of the cluster. ``remedy`` is the ``advice`` as one line.
     """
 
     update: Update
     found: Rejection | Finding
     role: Role | None
     remedy: str
+    advice: Advice | None = None
+
+    @classmethod
+    def of(cls, update: Update, found: Rejection | Finding, role: Role | None, advice: Advice | None) -> Blocker:
+        return cls(update, found, role, "" if advice is None else str(advice), advice)
 
     @property
     def is_config(self) -> bool:
@@ -133,8 +140,11 @@ class Blocker:
         """Equal for what the same remedy helps against, be it at one node or at several."""
         if not self.remedy or self.node_id is None:
             return self.in_the_way
-        own = str(self.node_id)
-        return self.update, self.role, tuple(word for word in _WORDS.findall(self.remedy) if word != own)
+        if self.advice is None:
+            return self.update, self.role, self.remedy
+        if isinstance(self.found, Rejection):
+            return self.update, self.role, self.advice.action, self.advice.text
+        return self.update, self.role, self.found.static or self.found.violation.config
 
     def as_json(self) -> dict[str, object]:
         found = self.found
@@ -223,7 +233,7 @@ class Report:
             "blocked": self.blocked,
             "updates": [{"feature": update.feature, "level": update.level} for update in self.updates],
             "obstacles": [obstacle.as_json() for obstacle in self.obstacles],
-            "skipped": [{"nodeId": omission, "reason": "decommissioned"} for omission in self.skipped],
+            "skipped": [{"nodeId": controller_id, "reason": "decommissioned"} for controller_id in self.skipped],
             "notAudited": [omission.as_json() for omission in self.omissions],
         }
 
@@ -232,11 +242,10 @@ def _text(alike: Sequence[Blocker]) -> str:
     """One line for obstacles with the same remedy."""
     first = alike[0]
     text = first.update.refused("; ".join(obstacle.found.reason for obstacle in alike))
-    others = [
-        str(obstacle) for obstacle in dict.fromkeys(obstacle.node_id for obstacle in alike) if obstacle != first.node_id
-    ]
+    node_ids = dict.fromkeys(blocker.node_id for blocker in alike)
+    others = [str(node_id) for node_id in node_ids if node_id != first.node_id]
     if first.role is not None:
-        text += f" [{'each: ' * bool(others)}{first.role}]"
+        text += f" [each: {first.role}]" if others else f" [{first.role}]"
     if first.remedy:
         text += f"; {first.remedy}"
     return f"{text}; the same for {', '.join(others)}" if others else text
@@ -247,14 +256,14 @@ def find_blockers(situation: FeatureContext, updates: Sequence[Update], around: 
     obstacles = []
     for rejection in islice(find_rejections(situation, updates), OBSTACLES_MAX):
         role = _role(situation, rejection, around)
-        obstacles.append(Blocker(rejection.update, rejection, role, _remedy(situation, rejection, role, around)))
+        obstacles.append(Blocker.of(rejection.update, rejection, role, _advise(situation, rejection, role, around)))
     change, found = _audited(situation, updates, around.rules)
     if change is None or found is None:
         return Report(tuple(updates), tuple(obstacles), situation.skipped())
     image = situation.image
     for finding in found.findings:
         role = _broker_role(image, finding.broker_id)
-        obstacles.append(Blocker(change, finding, role, _config_remedy(image, finding, around.connection)))
+        obstacles.append(Blocker.of(change, finding, role, _advise_on_config(image, finding, around.connection)))
     return Report(tuple(updates), tuple(obstacles), situation.skipped(), found.omissions)
 
 
@@ -290,48 +299,49 @@ def _broker_role(image: Image, broker_id: int | None) -> Role | None:
     return Role.FENCED_BROKER if broker.fenced else Role.BROKER
 
 
-def _remedy(situation: FeatureContext, rejection: Rejection, role: Role | None, around: UpgradeContext) -> str:
-    node_id, at, quorum = rejection.node_id, around.connection, situation.image.quorum
+def _advise(
+    features: FeatureContext, rejection: Rejection, role: Role | None, context: UpgradeContext
+) -> Advice | None:
+    """Choose the remedy for a rejection."""
+    node_id, at = rejection.node_id, context.connection
     if role is None:
-        return "" if rejection.needs is None else f"first, or with it: {remedies.upgrade_feature(*rejection.needs, at)}"
-    upgrade = "start it with a release that supports the level"
+        if rejection.needs is None:
+            return None
+        return Advice.of("first, or with it", remedies.upgrade_feature(*rejection.needs, at))
     if role is Role.ACTIVE:
-        return "run a release that supports the level on the controllers"
+        return Advice.of("run a release that supports the level on the controllers", action=Action.UPGRADE_CONTROLLERS)
     if role in (Role.BROKER, Role.FENCED_BROKER):
-        return f"{upgrade}, or if it is gone: {remedies.unregister_broker(node_id, at)}"
+        unregister = remedies.unregister_broker(node_id, at)
+        return Advice.of(f"{_UPGRADE}, or if it is gone", unregister, action=Action.UPGRADE_OR_UNREGISTER)
     if role is Role.STATIC:
-        return _static_remedy(situation, rejection)
-    retire = remedies.retire(around.behaviour, situation.level(METADATA_VERSION), node_id, at)
+        text = f"start it, so that it registers, or {_UNLIST}"
+        if node_id in features.image.registrations:
+            text += "; it is decommissioned"
+        return Advice.of(text, action=Action.START_OR_UNLIST)
+    retire = remedies.retire(context.behaviour, features.level(METADATA_VERSION), node_id, at)
     if role is Role.OBSERVER:
-        return f"{upgrade}, or stop it and then: {retire}"
-    if role in (Role.VOTER, Role.GONE_VOTER):
-        remove = "remove its id from controller.quorum.voters on every node and restart them"
-        if quorum.kraft_version > 0:
-            remove = remedies.remove_voter(quorum, node_id, at)
-        return f"{upgrade}, or if it is gone: {remove}, then: {retire}"
-    return retire if role is Role.STALE else f"if it is gone: {retire}; if it runs, {upgrade}"
+        return Advice.of(f"{_UPGRADE}, or stop it and then", retire, action=Action.UPGRADE_OR_STOP)
+    if role is Role.STALE:
+        return Advice.of("", retire, action=Action.DECOMMISSION)
+    if role is Role.NO_VOTER:
+        clauses = Clause("if it is gone", retire), Clause(f"; if it runs, {_UPGRADE}")
+        return Advice(clauses, Action.DECOMMISSION_IF_GONE)
+    removal = Clause(f"{_UPGRADE}, or if it is gone: {_UNLIST}")
+    if features.image.quorum.kraft_version > 0:
+        removal = Clause(f"{_UPGRADE}, or if it is gone", remedies.remove_voter(features.image.quorum, node_id, at))
+    return Advice((removal, Clause(", then", retire)), Action.UPGRADE_OR_REMOVE_VOTER)
 
 
-def _config_remedy(image: Image, finding: Finding, at: remedies.Connection) -> str:
+def _advise_on_config(image: Image, finding: Finding, at: remedies.Connection) -> Advice:
     resource, config, broker_id = finding.resource, finding.violation.config, finding.broker_id
     if finding.static:
-        return (
-            f"change it in server.properties of broker {broker_id} and restart the broker, or if it is gone: "
-            f"{remedies.unregister_broker(broker_id, at)}"
-        )
+        text = f"change it in server.properties of broker {broker_id} and restart the broker, or if it is gone"
+        return Advice.of(text, remedies.unregister_broker(broker_id, at))
     if not resource.name and config == MIN_INSYNC_REPLICAS and image.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION):
         # The cluster-wide value cannot be deleted while the feature is enabled.
-        return remedies.alter_configs(resource, {config: "VALUE"}, at)
+        return Advice.of("", remedies.alter_configs(resource, {config: "VALUE"}, at))
     delete = remedies.alter_configs(resource, {config: None}, at)
     if broker_id is not None and broker_id not in image.brokers and broker_id not in image.registrations:
         # Configs outlive a registration, but can be altered only while the node is registered.
-        return f"start a broker with the id {broker_id}, as no such node is registered, then: {delete}"
-    return f"give it another value, or: {delete}"
-
-
-def _static_remedy(situation: FeatureContext, rejection: Rejection) -> str:
-    marked = "; it is decommissioned" if rejection.node_id in situation.image.registrations else ""
-    return (
-        "start it, so that it registers, or remove its id from controller.quorum.voters on every node and restart "
-        f"them{marked}"
-    )
+        return Advice.of(f"start a broker with the id {broker_id}, as no such node is registered, then", delete)
+    return Advice.of("give it another value, or", delete)

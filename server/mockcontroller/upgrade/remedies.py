@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kafkaproto.constants import ConfigResourceType
-from kafkaproto.tools.connection_options import format_as_fallback, format_option
+from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID, format_as_fallback, format_option
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.metadata.configs import Resource
-from mockcontroller.metadata.quorum import QuorumState
+from mockcontroller.metadata.quorum import QuorumState, Voter
 from mockcontroller.options.behaviour import Behaviour
 
 
@@ -20,13 +20,41 @@ class Connection(NamedTuple):
     options: tuple[str, ...] = ()
     controller_options: tuple[str, ...] = ()
     """For commands that work only at controllers."""
+    planner_options: tuple[str, ...] = ()
+    """For ``kafka-upgrade``, which needs both brokers and controllers."""
+
+    def pin(self, cluster_id: str, *, every_command: bool) -> Connection:
+        """The same connection, which fails at another cluster: for ``kafka-upgrade``, or for every command."""
+        pinned = self._replace(planner_options=_pin(self.planner_options, cluster_id))
+        if not every_command:
+            return pinned
+        return pinned._replace(
+            options=_pin(self.options, cluster_id), controller_options=_pin(self.controller_options, cluster_id)
+        )
 
     def as_fallback(self) -> Connection:
         """The same connection, in a form that a script can override by inserting its own bootstrap option."""
-        return Connection(format_as_fallback(self.options), format_as_fallback(self.controller_options))
+        return self._replace(
+            options=format_as_fallback(self.options), controller_options=format_as_fallback(self.controller_options)
+        )
 
 
 _NONE = Connection()
+_STOP_WAIT_S = 600
+
+
+def _pin(options: tuple[str, ...], cluster_id: str) -> tuple[str, ...]:
+    if any(option.partition("=")[0] == EXPECT_CLUSTER_ID for option in options):
+        return options
+    return (*options, *format_option(EXPECT_CLUSTER_ID, cluster_id))
+
+
+def wait_until_ok_to_stop(node_id: int, at: Connection, *, accept_unavoidable: bool) -> str:
+    command = ["kafka-upgrade", "ok-to-stop", *at.planner_options, "--node-id", str(node_id)]
+    command += ["--wait", str(_STOP_WAIT_S)]
+    if accept_unavoidable:
+        command.append("--accept-unavoidable")
+    return shlex.join(command)
 
 
 def unregister_broker(broker_id: int | None, at: Connection = _NONE) -> str:
@@ -56,8 +84,17 @@ def upgrade_feature(feature: str, level: int, at: Connection = _NONE) -> str:
 
 
 def upgrade_features(levels: Mapping[str, int], at: Connection) -> str:
+    return _change_features("upgrade", levels, at)
+
+
+def downgrade_features(levels: Mapping[str, int], at: Connection) -> str:
+    """Never with ``--unsafe``, which would discard metadata."""
+    return _change_features("downgrade", levels, at)
+
+
+def _change_features(direction: str, levels: Mapping[str, int], at: Connection) -> str:
     features = [argument for name, level in levels.items() for argument in ("--feature", f"{name}={level}")]
-    return shlex.join(["kafka-features", *at.options, "upgrade", *features])
+    return shlex.join(["kafka-features", *at.options, direction, *features])
 
 
 def upgrade_release(version: str, at: Connection) -> str:
@@ -66,9 +103,22 @@ def upgrade_release(version: str, at: Connection) -> str:
 
 def remove_voter(quorum: QuorumState, voter_id: int | None, at: Connection = _NONE) -> str:
     """For a voter of a dynamic quorum."""
-    directory = next(uuid_to_text(voter.directory_id) for voter in quorum.recorded_voters if voter.voter_id == voter_id)
-    target = ["--controller-id", str(voter_id), *format_option("--controller-directory-id", directory)]
+    return remove_controller(next(voter for voter in quorum.recorded_voters if voter.voter_id == voter_id), at)
+
+
+def remove_controller(voter: Voter, at: Connection) -> str:
+    directory = format_option("--controller-directory-id", uuid_to_text(voter.directory_id))
+    target = ["--controller-id", str(voter.voter_id), *directory]
     return shlex.join(["kafka-metadata-quorum", *at.options, "remove-controller", *target])
+
+
+def add_controller(at: Connection) -> str:
+    """To be run on the new voter's machine: the tool reads the id, directory and listeners from the node's file."""
+    options = list(at.options)
+    if "--command-config" in options:
+        position = options.index("--command-config")
+        del options[position : position + 2]
+    return shlex.join(["kafka-metadata-quorum", *options, "--command-config", "server.properties", "add-controller"])
 
 
 def alter_configs(resource: Resource, changes: Mapping[str, str | None], at: Connection = _NONE) -> str:

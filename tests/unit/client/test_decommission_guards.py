@@ -230,7 +230,7 @@ def test_a_report_shows_the_age_of_a_silent_nodes_last_fetch():
     with running(register="9=4.4") as mock:
         fetch_once(mock, 9)
         times = {"currentVoters": {"lastFetchTimestamp": 23_000}, "observers": {"lastFetchTimestamp": 1_000}}
-        mock.fault("DescribeQuorum", edit={"topics": {"partitions": times}})
+        mock.fault("DescribeQuorum", times=None, edit={"topics": {"partitions": times}})
         _, out, _ = run_line(f"explain-upgrade -C {mock.bootstrap} --release-version 4.4")
     assert "not fetching (last fetch 22 s ago)" in out
 

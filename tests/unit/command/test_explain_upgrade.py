@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shlex
 import signal
 import socket
@@ -134,7 +135,7 @@ def test_unregistered_controllers_are_asked_or_reported_as_unchecked(tmp_path, c
         assert report_of(capsys, mock.bootstrap, version="4.4")["obstacles"][0]["supported"] == {"min": 7, "max": 29}
     report = report_of(capsys, tmp_path, version="4.4")
     assert "the check is incomplete" in report["verdict"]
-    assert "The release of controller 3000" in report["notChecked"][0]
+    assert any(line.startswith("The release of node 3000") for line in report["notChecked"])
 
 
 def test_a_truncated_copy_is_no_all_clear(tmp_path, capsys):
@@ -266,14 +267,14 @@ def test_n6_rights(tmp_path: Path, capsys: Capture) -> None:
         permission_type=AclPermission.ALLOW,
     )  # fmt: skip
     with running(authorizer="standard") as closed:
-        assert explain(closed.bootstrap) == 2
+        assert explain(closed.bootstrap, version="4.4") == 2
         out, err = capsys.readouterr()
-        assert (out, err.count("\n")) == ("", 1)
+        assert ("the check is incomplete" in out, err.count("\n")) == (True, 1)
         assert "needs the permission CLUSTER_ACTION on the cluster" in err
     with running(from_=directory(tmp_path, controller(9990, OF_4_0), acl), authorizer="standard") as mock:
         assert explain(mock.bootstrap) == 1
         out, err = capsys.readouterr()
-        assert "Which nodes are running: that needs DESCRIBE permission" in out
+        assert re.search("the state of nodes 3001, 9990.*: that needs DESCRIBE permission", out, re.IGNORECASE)
 
 
 @pytest.mark.parametrize(

@@ -12,9 +12,9 @@ from mockcontroller.decisions.features.validation import Update
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.options.behaviour import VANILLA
 from mockcontroller.upgrade.blockers import UpgradeContext
-from mockcontroller.upgrade.cluster import Upgrade
-from mockcontroller.upgrade.plan import plan_upgrade
-from mockcontroller.upgrade.report import UpgradeReport
+from mockcontroller.upgrade.released.cluster import Upgrade
+from mockcontroller.upgrade.released.plans import plan_upgrade
+from mockcontroller.upgrade.released.report import UpgradeReport
 from tests.unit.decisions.features.test_validation import ELR, OF_4_0, OF_4_4, broker, controller, image_of, situation
 from tests.unit.upgrade.test_blockers import config
 
@@ -49,10 +49,10 @@ def test_silent_voters_and_brokers_are_removed_only_when_named():
     nodes = controller(3001, OF_4_0), controller(3002, OF_4_0), broker(1, OF_4_0)
     restart, finalize = actions(report(*nodes, voters=(3000, 3001, 3002)))
     assert (restart, finalize.split()[0]) == ([3002, 1, 3001], "kafka-features")
-    restart, *commands = actions(report(*nodes, voters=(3000, 3001, 3002), gone=frozenset({1, 3002})))
+    removal, restart, *commands = actions(report(*nodes, voters=(3000, 3001, 3002), gone=frozenset({1, 3002})))
     assert restart == [3001]
-    assert [command.split()[1] for command in commands] == [
-        "unregister", "remove-controller", "decommission-controller", "upgrade", "unregister-controller",
+    assert [command.split()[1] for command in (removal, *commands)] == [
+        "remove-controller", "unregister", "decommission-controller", "upgrade", "unregister-controller",
     ]  # fmt: skip
 
 
@@ -63,8 +63,11 @@ def test_an_id_leaves_the_static_list_before_it_is_decommissioned(dynamic):
         controller(3001, OF_4_4), controller(3002, OF_4_0), voters=ids, static=ids, dynamic=dynamic,
         gone=frozenset({3002}),
     )  # fmt: skip
-    assert [(each.node_id, each.drop_voters) for each in result.steps[0].restarts] == [(3001, (3002,)), (3000, (3002,))]
-    assert not any("3002" in step["command"] or step["done"] for step in result.as_json()["steps"])
+    restarts = [restart for step in result.steps for restart in step.restarts]
+    assert [(each.node_id, each.drop_voters) for each in restarts] == [(3001, (3002,)), (3000, (3002,))]
+    *_, finalization = commands = result.as_json()["steps"]
+    assert not finalization["done"]
+    assert not any("decommission" in step["command"] for step in commands)
 
 
 @pytest.mark.parametrize(

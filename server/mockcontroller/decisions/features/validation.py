@@ -114,9 +114,9 @@ class FeatureContext:
         if not self.asks_controllers:
             return ()
         return tuple(
-            registration
-            for registration in self.image.registrations
-            if registration != self.node_id and not self.counts(registration)
+            controller_id
+            for controller_id in self.image.registrations
+            if controller_id != self.node_id and not self.counts(controller_id)
         )
 
 
@@ -151,6 +151,7 @@ class Rejection:
             node=self.node_id,
             support=_support(self.supported),
             current=self.current,
+            direction="a downgrade" if self.update.level < self.current else "an upgrade",
             needs=f"{self.needs[0]} at level {self.needs[1]}" if self.needs else "",
             version=f" ({self.needs_version})" if self.needs_version else "",
             safe="" if self.update.upgrade_type == UpgradeType.UNSAFE_DOWNGRADE else ", as metadata might get lost",
@@ -165,7 +166,7 @@ _REASONS: Mapping[Cause, str] = {
     Cause.CONTROLLER: "controller {node} {support}",
     Cause.NOT_REGISTERED: "controller {node} is in controller.quorum.voters and has not registered, so its supported "
     "levels are unknown",
-    Cause.DIRECTION: "it is at level {current}, which an update of type {type} does not go from to {level}",
+    Cause.DIRECTION: "it is at level {current}, so this would be {direction}",
     Cause.WAY_BACK: "it cannot be downgraded from level {current}{safe}",
     Cause.UNKNOWN_FEATURE: "the active controller {node} knows no such feature",
     Cause.DEPENDENCY: "it needs {needs}{version}",
@@ -190,7 +191,7 @@ def find_rejections(situation: FeatureContext, updates: Sequence[Update]) -> Ite
     """
     wanted = sort_updates(updates)
     proposed = {**situation.image.features, **{update.feature: update.level for update in wanted}}
-    requested = list(_requested(situation))
+    requested = list(_iter_node_ranges(situation))
     for update in wanted:
         found = False
         for rejection in _unsupported(requested, update):
@@ -238,7 +239,7 @@ class _Asked(NamedTuple):
     supported: Mapping[str, tuple[int, int]] | None
 
 
-def _requested(situation: FeatureContext) -> Iterator[_Asked]:
+def _iter_node_ranges(situation: FeatureContext) -> Iterator[_Asked]:
     """In the order of the checks."""
     yield _Asked(Cause.LOCAL, situation.node_id, situation.facts.feature_ranges())
     for broker_id, broker in situation.image.brokers.items():

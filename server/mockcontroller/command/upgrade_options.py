@@ -1,0 +1,209 @@
+"""The options that ``kafka-upgrade`` and ``explain-upgrade`` share, and the inspection and goal that they describe."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import math
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from kafkaproto.protocol.addresses import parse_voter, parse_voter_id
+from kafkaproto.tools.arguments import USAGE, add_bootstrap, add_command_config
+from kafkaproto.tools.runner import ToolError, apply_connection_options, print_error, read_config
+from mockcontroller.command.arguments import add_options
+from mockcontroller.options.table import OPTIONS
+
+if TYPE_CHECKING:
+    from mockcontroller.upgrade.assessment import Assessment
+    from mockcontroller.upgrade.facts import ClusterFacts
+    from mockcontroller.upgrade.goal import Goal
+
+
+def add_source_options(parser: argparse.ArgumentParser, *, directory: bool = True) -> None:
+    """Add the options that say what to read. With ``directory``, ``--from`` can replace the bootstrap options."""
+    sources = add_bootstrap(parser)
+    if directory:
+        sources.add_argument(
+            "--from",
+            dest="source",
+            metavar="DIR",
+            type=Path,
+            help="instead of a running cluster, the metadata directory of a controller: the one that holds "
+            "__cluster_metadata-0, a copy or archive of it, or a snapshot",
+        )
+    parser.set_defaults(source=None)
+    add_command_config(parser)
+    for role in ("broker", "controller"):
+        parser.add_argument(
+            f"--{role}-command-config", metavar="FILE", help=f"client properties for {role}s; default: --command-config"
+        )
+    parser.add_argument(
+        "--static-voters",
+        metavar="ID,...",
+        help="controller.quorum.voters of the active controller, which in a static quorum is the voter set; default: "
+        "read from the cluster, or from the last election in the log",
+    )
+    parser.add_argument(
+        "--server-properties",
+        metavar="[ID=]FILE",
+        action="extend",
+        nargs="+",
+        default=[],
+        help="nodes' server.properties, environment files (KAFKA_* or KAFKA_CFG_*) or meta.properties; default: ask "
+        "the running nodes",
+    )
+    parser.add_argument(
+        "--schemas",
+        metavar="PATH",
+        type=Path,
+        action="append",
+        default=[],
+        help="a vendor's record definitions, in a directory or jar; default: count and skip unknown records",
+    )
+    parser.add_argument(
+        "--behaviour",
+        choices=("patched", "vanilla"),
+        help="whether the controllers have the decommission patch; default: vanilla, unless they show that they do",
+    )
+    parser.add_argument(
+        "--format",
+        choices=("text", "json", "markdown"),
+        default="text",
+        help="markdown is for a ticket; default: %(default)s",
+    )
+
+
+def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> None:
+    target_help = "the target version: 4.2, or 4.2-IV1"
+    if not needs_target:
+        target_help += "; default: check the cluster as it is"
+    parser.add_argument("--release-version", metavar="VERSION", required=needs_target, help=target_help)
+    parser.add_argument(
+        "--gone",
+        metavar="ID,...",
+        action="append",
+        default=[],
+        help="voters and brokers that are permanently gone; the plan removes no others",
+    )
+    parser.add_argument(
+        "--dynamic-quorum",
+        action="store_true",
+        help="make a static quorum dynamic, which cannot be undone, if each voter's endpoint is verified",
+    )
+    add_options(parser, [OPTIONS["config_validation"], OPTIONS["config_constraints"]])
+
+
+@contextmanager
+def exit_on_error(program: str) -> Iterator[None]:
+    """Turn invalid input and an unreadable cluster into one line on stderr and the exit code 2."""
+    from kafkaproto.client import ClientError
+    from mockcontroller.upgrade.goal import GoalError
+
+    try:
+        yield
+    except (ClientError, GoalError, ToolError) as error:
+        print_error(program, str(error))
+        raise SystemExit(USAGE) from None
+
+
+def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> Goal:
+    """Raises ``GoalError`` or ``ToolError``."""
+    from mockcontroller.options.configs import ConfigSettings
+    from mockcontroller.upgrade.blockers import rules_if_checked
+    from mockcontroller.upgrade.goal import Goal
+
+    try:
+        rules = rules_if_checked(ConfigSettings.of(vars(options)))
+    except ValueError as error:
+        raise ToolError(str(error)) from None
+    return Goal(
+        release_version=options.release_version,
+        gone=frozenset(_parse_ids("--gone", ",".join(options.gone))),
+        dynamic_quorum=options.dynamic_quorum,
+        downgrade=getattr(options, "downgrade", False),
+        config_rules=rules,
+        predicts_kafka=predicts_kafka,
+    )
+
+
+def build_inputs(options: argparse.Namespace, program: str, *, leader_wait_s: float = math.inf) -> dict[str, Any]:
+    """The arguments of an inspection. Raises ``ClientError`` or ``ToolError``."""
+    from kafkaproto.client import ClientConfig
+
+    inputs: dict[str, Any] = {"config": apply_connection_options(ClientConfig(), options)}
+    files = {
+        "config": options.command_config,
+        "broker_config": options.broker_command_config,
+        "controller_config": options.controller_command_config,
+    }
+    for name, path in files.items():
+        if path is not None:
+            inputs[name] = apply_connection_options(read_config(path, program), options)
+            inputs[f"{name}_file"] = str(path)
+    return inputs | describe_source(options) | {"leader_wait_s": leader_wait_s}
+
+
+def describe_source(options: argparse.Namespace) -> dict[str, Any]:
+    """The arguments of an inspection other than the client settings. Raises ``ToolError``."""
+    inputs = {
+        "bootstrap_controllers": options.bootstrap_controller,
+        "bootstrap_servers": options.bootstrap_server,
+        "server_properties": options.server_properties,
+        "schemas": options.schemas,
+        "patched": None if options.behaviour is None else options.behaviour == "patched",
+        "release_version": getattr(options, "release_version", None),
+    }
+    voter_list = getattr(options, "static_voters", None)
+    if voter_list is not None:
+        inputs["static_voters"] = _parse_ids("--static-voters", voter_list)
+        inputs["voter_addresses"] = dict(parse_voter(entry) for entry in voter_list.split(",") if "@" in entry)
+    return inputs
+
+
+def _parse_ids(option: str, text: str) -> tuple[int, ...]:
+    if not text:
+        return ()
+    try:
+        return tuple(map(parse_voter_id, text.split(",")))
+    except ValueError:
+        raise ToolError(f"{option} {text}: expected node ids separated by commas") from None
+
+
+def inspect_source(source: Path | None, inputs: dict[str, Any], program: str, *, quiet: bool = False) -> ClusterFacts:
+    """Read the directory, or else the cluster, and show the progress. Raises ``ClientError`` or ``ToolError``."""
+    from kafkaproto.errors import SchemaError
+    from mockcontroller.planner import inspect_cluster, inspect_directory
+    from mockcontroller.storage.errors import DirectoryError
+    from mockcontroller.storage.progress import ProgressLine
+
+    progress = ProgressLine(f"reading {source or inputs['bootstrap_controllers'] or inputs['bootstrap_servers']}")
+
+    def notify(text: str) -> None:
+        if not quiet:
+            progress.end()
+            print_error(program, text)
+
+    try:
+        if source is None:
+            return inspect_cluster(**inputs, on_progress=progress, on_notice=notify)
+        return inspect_directory(source, **inputs, on_progress=progress)
+    except DirectoryError as error:
+        raise ToolError(str(error) if source is None else f"--from: {error}") from None
+    except SchemaError as error:
+        raise ToolError(f"--schemas: {error}") from None
+    finally:
+        progress.end()
+
+
+def print_assessment(assessment: Assessment, form: str) -> None:
+    from mockcontroller.planner import render_json, render_markdown, render_text
+
+    if form == "json":
+        print(json.dumps(render_json(assessment)))
+    elif form == "markdown":
+        print(render_markdown(assessment))
+    else:
+        print(render_text(assessment))

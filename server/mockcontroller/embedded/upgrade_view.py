@@ -1,0 +1,91 @@
+"""The inspect stage for a mock in this process, whose state needs no requests: the live page's upgrade report."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from mockcontroller.handlers.describe_configs import list_static_configs
+from mockcontroller.handlers.update_features import build_feature_context
+from mockcontroller.options.table import OptionError
+from mockcontroller.planner.file_facts import add_listed_controllers
+from mockcontroller.upgrade.assessment import plan_upgrade
+from mockcontroller.upgrade.blockers import rules_if_checked
+from mockcontroller.upgrade.facts import ClusterFacts, Controller, StaticConfig
+from mockcontroller.upgrade.goal import Goal, GoalError
+from mockcontroller.upgrade.image_facts import build_facts
+from mockcontroller.upgrade.released.prediction import list_overridable_obstacles
+from mockcontroller.upgrade.remedies import Connection
+from mockcontroller.upgrade.rendering import build_sections, iter_text_lines
+
+if TYPE_CHECKING:
+    from mockcontroller.embedded.json_views import UpgradeShape
+    from mockcontroller.node.cluster import Cluster
+
+
+class UpgradeView:
+    """A copy of the leader's state, or of any node's if there is none. Raises ``OptionError``.
+
+    Making it is cheap. `render` visits every partition, and may run in another thread.
+    """
+
+    def __init__(self, cluster: Cluster, release_version: str | None) -> None:
+        states = {node_id: node.controller.state for node_id, node in cluster.nodes.items()}
+        node = states.get(cluster.active_id, cluster.state)
+        rules = rules_if_checked(node.config.configs)
+        try:
+            self._goal = Goal(
+                release_version=release_version or node.facts.release, config_rules=rules, predicts_kafka=True
+            )
+        except GoalError as error:
+            raise OptionError(str(error).replace("--release-version", "release_version")) from None
+        self._image = node.pending.clone()
+        self._image.abort_transaction()
+        self._cluster_id = node.cluster_id
+        self._leader_id = cluster.active_id if cluster.active_id >= 0 else None
+        self._voter_ids = tuple(node.voter_ids)
+        self._silent_ids = build_feature_context(node).silent_voters
+        self._patched = node.config.behaviour.patched
+        self._local = {node_id: (state.facts, state.config.behaviour.patched) for node_id, state in states.items()}
+        self._configs = {node_id: list_static_configs(state) for node_id, state in states.items()}
+        controller_ids = {*self._image.registrations, *self._voter_ids}
+        is_connected = node.is_connected or states.__contains__
+        self._running_ids = {*states, *filter(is_connected, controller_ids)}
+        self._lagging_ids = set(cluster.raft.lagging)
+        self._bootstrap = ("--bootstrap-controller", str(cluster.ready_facts["bootstrap_controller"]))
+
+    def render(self) -> UpgradeShape:
+        assessment = plan_upgrade(self._build_facts(), self._goal)
+        return {
+            "blocked": bool(assessment.blockers),
+            "lines": list(iter_text_lines(assessment)),
+            "obstacles": list_overridable_obstacles(assessment.situation),
+            "sections": [section.as_json() for section in build_sections(assessment)],
+        }
+
+    def _build_facts(self) -> ClusterFacts:
+        facts = build_facts(self._image, self._voter_ids, self._leader_id)
+        facts = replace(
+            facts,
+            cluster_id=self._cluster_id,
+            quorum=replace(facts.quorum, has_leader=self._leader_id is not None),
+            static_configs={node_id: StaticConfig(values, values) for node_id, values in self._configs.items()},
+            connection=Connection(self._bootstrap, self._bootstrap, self._bootstrap),
+        )
+        facts = add_listed_controllers(facts, running=False)
+        return facts.with_controllers(*map(self._observe, facts.controllers.values()))
+
+    def _observe(self, controller: Controller) -> Controller:
+        node_id = controller.node_id
+        is_running = node_id in self._running_ids
+        controller = replace(
+            controller,
+            running=is_running,
+            caught_up=is_running and node_id not in self._lagging_ids,
+            has_reported=node_id not in self._silent_ids,
+            patched=self._patched,
+        )
+        if node_id not in self._local:
+            return controller
+        release, patched = self._local[node_id]
+        return replace(controller, ranges=release.feature_ranges(), patched=patched)

@@ -1,0 +1,36 @@
+"""The upgrade planner as a library. It never changes a cluster.
+
+    facts = inspect_cluster(bootstrap_controllers="127.0.0.1:9093")
+    assessment = plan_upgrade(facts, Goal(release_version="4.4"))
+    print(render_text(assessment))
+
+This package is the inspect stage, the only one that does I/O. The check, plan and render stages are in
+``mockcontroller.upgrade``.
+"""
+
+from mockcontroller.planner.directory import inspect_directory
+from mockcontroller.planner.live import inspect_cluster, inspect_cluster_async
+from mockcontroller.upgrade.assessment import Assessment, Outcome, check_cluster, check_stop, plan_upgrade
+from mockcontroller.upgrade.facts import ClusterFacts
+from mockcontroller.upgrade.goal import Goal, GoalError
+from mockcontroller.upgrade.json_report import render_json
+from mockcontroller.upgrade.rendering import render_markdown, render_text
+from mockcontroller.upgrade.unknown import Unknown
+
+__all__ = [
+    "Assessment",
+    "ClusterFacts",
+    "Goal",
+    "GoalError",
+    "Outcome",
+    "Unknown",
+    "check_cluster",
+    "check_stop",
+    "inspect_cluster",
+    "inspect_cluster_async",
+    "inspect_directory",
+    "plan_upgrade",
+    "render_json",
+    "render_markdown",
+    "render_text",
+]

@@ -1,0 +1,53 @@
+"""Builds facts from a replayed metadata log, whether it came from a directory or over the wire."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+
+from kafkaproto.protocol.releases import KRAFT_VERSION
+from mockcontroller.planner.inputs import Inputs
+from mockcontroller.storage.replay import Conflict, LoadResult
+from mockcontroller.storage.unknown_records import UnknownRecords
+from mockcontroller.upgrade.facts import ClusterFacts, Gap, LogFacts, UnreplayableRecord
+from mockcontroller.upgrade.image_facts import build_facts
+from mockcontroller.upgrade.unknown import Unknown
+
+
+def describe_log(
+    loaded: LoadResult, unknown_records: UnknownRecords, voter_ids: Iterable[int], leader_id: int, inputs: Inputs
+) -> ClusterFacts:
+    """``voter_ids`` count in a static quorum, unless the operator has given others. ``leader_id`` may be -1."""
+    image = loaded.image
+    # A new leader aborts a transaction that the last one left open.
+    image.abort_transaction()
+    inputs.on_image(image)
+    declared = None if inputs.static_voters is None else frozenset(inputs.static_voters)
+    facts = build_facts(image, voter_ids if declared is None else declared, leader_id if leader_id >= 0 else None)
+    assert isinstance(facts.log, LogFacts)
+    log = replace(
+        facts.log,
+        highest_level=loaded.highest_level,
+        # The snapshot that formatting writes ends at offset 0, and hides no history.
+        begins_with_snapshot=loaded.snapshot is not None and loaded.snapshot.end_offset > 0,
+        unreplayable=tuple(map(_describe_conflict, loaded.conflicts)),
+    )
+    gaps = tuple(Gap("unknown records", Unknown(line)) for line in unknown_records.lines())
+    return replace(facts, log=log, gaps=gaps, quorum=replace(facts.quorum, declared_voter_ids=declared))
+
+
+def _describe_conflict(conflict: Conflict) -> UnreplayableRecord:
+    position = f"offset {conflict.offset}"
+    if conflict.in_snapshot:
+        position += " of the snapshot"
+    return UnreplayableRecord(position, conflict.reason)
+
+
+def supply_levels(facts: ClusterFacts, levels: Mapping[str, int], source: str) -> ClusterFacts:
+    """Fill in the finalized levels of a log that has none."""
+    reason = f"the log has no metadata.version, which brokers need to start, so the level comes from {source}"
+    return replace(
+        facts,
+        levels={name: level for name, level in levels.items() if name != KRAFT_VERSION},
+        gaps=(Gap("the finalized levels", Unknown(reason)), *facts.gaps),
+    )

@@ -1,0 +1,149 @@
+"""Works out which partitions are offline or below min.insync.replicas, now or while one more broker is stopped."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from kafkaproto.constants import ConfigResourceType
+from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
+from mockcontroller.metadata.configs import ALL_BROKERS, Resource
+from mockcontroller.upgrade.facts import ClusterFacts
+from mockcontroller.upgrade.findings import Outage, OutageKind
+from mockcontroller.upgrade.node_settings import parse_min_isr, read_min_isr
+from mockcontroller.upgrade.partitions import Layout
+from mockcontroller.upgrade.situation import Situation
+from mockcontroller.upgrade.unknown import Unknown
+
+_LOWEST_MIN_ISR = 1
+
+
+def find_dynamic_min_isr(facts: ClusterFacts, resource: Resource) -> int | Unknown | None:
+    if isinstance(facts.dynamic_configs, Unknown):
+        return facts.dynamic_configs
+    return parse_min_isr(facts.dynamic_configs.get(resource, {}).get(MIN_INSYNC_REPLICAS, ""))
+
+
+def find_default_min_isr(facts: ClusterFacts, broker_id: int) -> int | Unknown:
+    """The value that a broker applies to topics without their own."""
+    reported = facts.brokers[broker_id].reported_min_isr
+    if reported is not None:
+        return reported
+    for resource in (Resource(ConfigResourceType.BROKER, str(broker_id)), ALL_BROKERS):
+        dynamic = find_dynamic_min_isr(facts, resource)
+        if dynamic is not None:
+            return dynamic
+    return read_min_isr(facts.get_static_config(broker_id).current)
+
+
+class Availability:
+    """The partitions of a situation. An unknown minimum counts as the lowest, so the caller must report it."""
+
+    def __init__(self, situation: Situation) -> None:
+        facts = situation.facts
+        self._partitions = situation.partitions
+        self._stopped_id = situation.stopped_id
+        self._defaults: dict[int, int] = {}
+        self._unknown_defaults: dict[int, Unknown] = {}
+        self.doubtful: dict[int, Unknown] = {}
+        """The brokers that may or may not be running."""
+        for member in situation.broker_members:
+            assert member.broker is not None
+            running = member.broker.running
+            if running is False:
+                continue
+            if isinstance(running, Unknown) and member.node_id != self._stopped_id:
+                self.doubtful[member.node_id] = running
+            default = find_default_min_isr(facts, member.node_id)
+            if isinstance(default, Unknown):
+                self._unknown_defaults[member.node_id] = default
+                default = _LOWEST_MIN_ISR
+            self._defaults[member.node_id] = default
+        self._highest_default = max(self._defaults.values(), default=_LOWEST_MIN_ISR)
+        self._down = frozenset(self._partitions.broker_ids).difference(self._defaults)
+        self.affected = self._list_affected()
+        """The layouts that may have an outage."""
+
+    def _list_affected(self) -> Sequence[Layout]:
+        partitions, stopped_id = self._partitions, self._stopped_id
+        if stopped_id is None:
+            return [*partitions.unsettled, *partitions.find_on([*self._down, *self.doubtful])]
+        if stopped_id not in self._defaults:
+            return []
+        # An unconfirmed ISR may have the broker although it does not say so.
+        hosted = [
+            layout for layout in partitions.find_on([stopped_id]) if stopped_id in layout.isr or not layout.is_confirmed
+        ]
+        return [*hosted, *(layout for layout in partitions.with_unplaced if stopped_id not in layout.replicas)]
+
+    def find_outages(self, also_down: Iterable[int] = ()) -> list[Outage]:
+        """One outage for each kind that occurs, apart for the avoidable and the unavoidable."""
+        absent = self._down.union(also_down)
+        if self._stopped_id is not None:
+            absent |= {self._stopped_id}
+        layouts_by_outage: dict[tuple[OutageKind, bool], list[Layout]] = {}
+        for layout in self._list_endangered(absent):
+            outage = self._judge(layout, absent)
+            if outage is not None:
+                layouts_by_outage.setdefault(outage, []).append(layout)
+        return [
+            Outage(self._stopped_id, kind, unavoidable, self._partitions.list_topics(layouts))
+            for (kind, unavoidable), layouts in sorted(layouts_by_outage.items())
+        ]
+
+    def _list_endangered(self, absent: frozenset[int]) -> list[Layout]:
+        """A cheap first pass, which drops the partitions that keep enough replicas under any broker's default."""
+        highest = self._highest_default
+        return [
+            layout
+            for layout in self.affected
+            if len(layout.isr - absent) < (layout.min_isr if type(layout.min_isr) is int else highest)
+            or not layout.has_leader
+        ]
+
+    def _judge(self, layout: Layout, absent: frozenset[int]) -> tuple[OutageKind, bool] | None:
+        """The kind of the outage, and whether it is unavoidable."""
+        is_stop = self._stopped_id is not None
+        if not layout.has_leader:
+            return None if is_stop else (OutageKind.OFFLINE, False)
+        survivors = layout.isr - absent
+        in_sync = len(survivors) + layout.unplaced
+        if is_stop and self._stopped_id not in layout.replicas:
+            # The operator may have chosen this broker for one of the new replicas.
+            in_sync -= 1
+        required = self._count_required(layout, survivors)
+        kind = _classify(in_sync, required)
+        if kind is None:
+            return None
+        return kind, is_stop and kind is _classify(layout.size - 1, required)
+
+    def _count_required(self, layout: Layout, survivors: frozenset[int]) -> int:
+        if isinstance(layout.min_isr, int):
+            minimum = layout.min_isr
+        elif isinstance(layout.min_isr, Unknown):
+            minimum = _LOWEST_MIN_ISR
+        elif layout.unplaced:
+            minimum = self._highest_default
+        else:
+            # Any survivor may become the leader, whose default then applies.
+            minimum = max((self._defaults[broker_id] for broker_id in survivors), default=_LOWEST_MIN_ISR)
+        # Kafka never requires more replicas than the partition has.
+        return min(minimum, layout.size)
+
+    def find_unknown_defaults(self) -> Mapping[int, Unknown]:
+        """The brokers whose unknown default may apply to an affected partition."""
+        if not self._unknown_defaults:
+            return {}
+        leaders: set[int] = set()
+        for layout in self.affected:
+            if layout.min_isr is None and layout.has_leader:
+                leaders.update(self._defaults if layout.unplaced else layout.isr)
+        leaders.discard(-1 if self._stopped_id is None else self._stopped_id)
+        return {broker_id: unknown for broker_id, unknown in self._unknown_defaults.items() if broker_id in leaders}
+
+
+def _classify(in_sync: int, required: int) -> OutageKind | None:
+    if in_sync == 0:
+        return OutageKind.OFFLINE
+    if in_sync < required:
+        return OutageKind.UNDER_MIN_ISR
+    return None

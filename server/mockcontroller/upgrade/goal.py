@@ -1,0 +1,77 @@
+"""What the operator wants, and has declared."""
+
+from __future__ import annotations
+
+from collections.abc import Set as AbstractSet
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from kafkaproto.errors import KafkaProtoError
+from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, RELEASES, known_metadata_versions
+from kafkaproto.tools.kafka.feature_levels import metadata_version, upgrade_levels
+from kafkaproto.tools.runner import ToolError
+from mockcontroller.decisions.features.validation import Update
+
+if TYPE_CHECKING:
+    from mockcontroller.decisions.configs.rules import ConfigRules
+
+
+class GoalError(KafkaProtoError):
+    """The goal is invalid, or does not fit the cluster. The message names the option."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Goal:
+    """The target of a check or plan. Raises ``GoalError`` for an invalid ``release_version``."""
+
+    release_version: str | None = None
+    """As in Kafka's ``upgrade --release-version``. With ``None``, the cluster is checked as it is."""
+    gone: AbstractSet[int] = frozenset()
+    """The voters and brokers that are permanently gone. A plan removes no others."""
+    dynamic_quorum: bool = False
+    """Whether to convert a static quorum."""
+    downgrade: bool = False
+    """Whether to plan the command for a lower ``release_version``."""
+    config_rules: ConfigRules | None = None
+    """The constraints that config validation applies when metadata.version changes."""
+    explicit_updates: tuple[Update, ...] | None = None
+    """The levels to finalize, if not those of ``release_version``."""
+    predicts_kafka: bool = False
+    """Whether the verdict is only whether ``upgrade --release-version`` succeeds now and every node survives it."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "gone", frozenset(self.gone))
+        if self.release_version is None or self.explicit_updates is not None:
+            return
+        try:
+            version = metadata_version(self.release_version)
+        except ToolError as error:
+            raise GoalError(f"--release-version: {error}") from None
+        if not version.production:
+            raise GoalError(f"--release-version {self.release_version}: this metadata.version is not production-ready")
+
+    @cached_property
+    def updates(self) -> tuple[Update, ...]:
+        """All levels of the target, including those that a plan leaves out."""
+        if self.explicit_updates is not None:
+            return self.explicit_updates
+        levels = {}
+        if self.release_version is not None:
+            levels = upgrade_levels(self.release_version)
+        if self.dynamic_quorum:
+            levels.setdefault(KRAFT_VERSION, 1)
+        return tuple(Update(name, level) for name, level in levels.items())
+
+    @cached_property
+    def level(self) -> int | None:
+        """The target metadata.version."""
+        return next((update.level for update in self.updates if update.feature == METADATA_VERSION), None)
+
+    @cached_property
+    def release(self) -> str | None:
+        """The release that introduced the target level."""
+        if self.level is None:
+            return None
+        version = known_metadata_versions().get(self.level)
+        return RELEASES[-1] if version is None else version.release

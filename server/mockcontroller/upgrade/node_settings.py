@@ -1,0 +1,127 @@
+"""Reads the settings that rules need from a node's static configs. An unknown input gives an unknown result."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import TYPE_CHECKING
+
+from kafkaproto.client.node_configs import PROCESS_ROLES, STATIC_VOTERS
+from kafkaproto.config import node_listeners
+from kafkaproto.config.values import ConfigError, whole_number
+from kafkaproto.protocol.addresses import Address, parse_addresses, parse_voter_list
+from mockcontroller.metadata.bootstrap import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
+from mockcontroller.upgrade.unknown import Unknown
+
+if TYPE_CHECKING:
+    from mockcontroller.upgrade.facts import Properties
+
+BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
+_LOCAL_HOSTS = ("localhost", "127.0.0.1", "::1")
+
+
+def read_setting(properties: Properties | Unknown, name: str, default: str = "") -> str | Unknown:
+    if isinstance(properties, Unknown):
+        return properties
+    return properties.get(name, default)
+
+
+def parse_min_isr(text: str) -> int | None:
+    """``None`` for an invalid value, which a broker ignores."""
+    number = whole_number(text.strip(), 32)
+    if number is None or number < 1:
+        return None
+    return number
+
+
+def read_min_isr(properties: Properties | Unknown) -> int | Unknown:
+    text = read_setting(properties, MIN_INSYNC_REPLICAS, DEFAULT_MIN_INSYNC_REPLICAS)
+    if isinstance(text, Unknown):
+        return text
+    return parse_min_isr(text) or Unknown(f"{MIN_INSYNC_REPLICAS} is not a positive number")
+
+
+def read_voter_list(properties: Properties | Unknown) -> Mapping[int, Address] | Unknown:
+    """The entries of ``controller.quorum.voters``."""
+    text = read_setting(properties, STATIC_VOTERS)
+    if isinstance(text, Unknown):
+        return text
+    return _parse_voter_list(text)
+
+
+@lru_cache(maxsize=64)
+def _parse_voter_list(text: str) -> Mapping[int, Address] | Unknown:
+    # Each planned restart asks for every node's list, and nearly all are the same.
+    try:
+        return parse_voter_list(text)
+    except ValueError as error:
+        return Unknown(f"{STATIC_VOTERS} is invalid: {error}")
+
+
+def read_bootstrap_servers(properties: Properties | Unknown) -> tuple[Address, ...] | Unknown:
+    text = read_setting(properties, BOOTSTRAP_SERVERS)
+    if isinstance(text, Unknown):
+        return text
+    if not node_listeners.split_list(text):
+        return ()
+    try:
+        return parse_addresses(text)
+    except ValueError as error:
+        return Unknown(f"{BOOTSTRAP_SERVERS} is invalid: {error}")
+
+
+def has_controller_role(properties: Properties | Unknown) -> bool | Unknown:
+    roles = read_setting(properties, PROCESS_ROLES)
+    if isinstance(roles, Unknown):
+        return roles
+    return "controller" in node_listeners.split_list(roles)
+
+
+def read_listener_name(properties: Properties | Unknown) -> str | Unknown:
+    """The first controller listener, which is the one that voters use among themselves."""
+    text = read_setting(properties, node_listeners.OF_CONTROLLERS)
+    if isinstance(text, Unknown):
+        return text
+    names = node_listeners.split_list(text)
+    if not names:
+        return Unknown(f"{node_listeners.OF_CONTROLLERS} is not set", inherent=True)
+    return names[0].upper()
+
+
+def read_bound_address(properties: Properties | Unknown) -> Address | Unknown:
+    """Where the first controller listener accepts connections."""
+    address = _read_controller_address(properties, node_listeners.LISTENERS)
+    if address is None:
+        return Unknown(f"{node_listeners.LISTENERS} has no controller listener", inherent=True)
+    return address
+
+
+def read_advertised_address(properties: Properties | Unknown) -> Address | Unknown:
+    """The address that a controller reports as its own. If it is a wildcard, Kafka derives a host name."""
+    address = _read_controller_address(properties, node_listeners.ADVERTISED)
+    if address is None:
+        return read_bound_address(properties)
+    return address
+
+
+def _read_controller_address(properties: Properties | Unknown, setting: str) -> Address | Unknown | None:
+    name = read_listener_name(properties)
+    if isinstance(name, Unknown):
+        return name
+    text = read_setting(properties, setting)
+    if isinstance(text, Unknown):
+        return text
+    try:
+        return node_listeners.addresses({setting: text}, setting).get(name)
+    except ConfigError:
+        return Unknown(f"{setting} is invalid")
+
+
+def is_same_address(first: Address, second: Address) -> bool:
+    """Names are compared as text, since only the nodes' own resolvers know where they lead."""
+    return first.port == second.port and first.host.lower() == second.host.lower()
+
+
+def is_local_only(address: Address) -> bool:
+    """Whether the address leads every machine that dials it to itself."""
+    return address.is_wildcard or address.host.lower() in _LOCAL_HOSTS

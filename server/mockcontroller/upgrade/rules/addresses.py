@@ -1,0 +1,186 @@
+"""Rules about how voters find and recognize each other: addresses, node ids and the cluster id."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from kafkaproto.client.node_configs import STATIC_VOTERS
+from kafkaproto.protocol.addresses import Address
+from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
+from mockcontroller.upgrade.advice import Advice
+from mockcontroller.upgrade.facts import Properties, StoredIdentity
+from mockcontroller.upgrade.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
+from mockcontroller.upgrade.members import Member
+from mockcontroller.upgrade.node_settings import (
+    BOOTSTRAP_SERVERS,
+    is_local_only,
+    is_same_address,
+    read_advertised_address,
+    read_bootstrap_servers,
+    read_bound_address,
+    read_listener_name,
+    read_voter_list,
+)
+from mockcontroller.upgrade.rules.quorum import count_majority
+from mockcontroller.upgrade.situation import Situation
+from mockcontroller.upgrade.unknown import Unknown
+
+
+class Listing(NamedTuple):
+    """A voter's address in the ``controller.quorum.voters`` of the node ``owner_id``."""
+
+    owner_id: int
+    address: Address
+
+
+def find_listings(situation: Situation, voter_id: int) -> list[Listing]:
+    """The distinct addresses at which the nodes dial this voter, as far as their lists are known."""
+    listings: dict[Address, Listing] = {}
+    for member in situation.members.values():
+        listed = read_voter_list(member.config.next)
+        if not isinstance(listed, Unknown) and voter_id in listed:
+            listings.setdefault(listed[voter_id], Listing(member.node_id, listed[voter_id]))
+    return list(listings.values())
+
+
+@rule(source="KIP-853; measured on real nodes")
+def voter_addresses_match_configs(situation: Situation) -> Iterator[Finding]:
+    """Nodes dial a voter at the address in the voter set or the static list, whatever the voter listens on."""
+    mismatches = {}
+    for member in situation.voting_members:
+        advertised = read_advertised_address(member.config.next)
+        if isinstance(advertised, Unknown):
+            yield report_unknown_setting("controller listener", advertised, member)
+            continue
+        if situation.is_dynamic:
+            mismatch = _compare_with_voter_set(situation, member, advertised)
+        else:
+            mismatch = _compare_with_lists(situation, member, advertised)
+        if mismatch is not None:
+            mismatches[member.node_id] = mismatch
+    if not mismatches:
+        return
+    text = " ".join(mismatches.values())
+    if situation.is_dynamic and len(situation.voters) == 1:
+        # The only voter elects itself, and then records its new address.
+        yield Finding(Severity.WARNING, text, node_ids=tuple(mismatches))
+        return
+    severity = Severity.HAZARD
+    if len(situation.voter_ids) - len(mismatches) < count_majority(situation.voter_ids):
+        severity = Severity.BLOCKER
+        text += " With these configs, no majority can reach each other, so no leader is elected."
+    advice = Advice.of("restore the listeners. Change the address of one voter at a time, while the others run")
+    yield Finding(severity, text, advice, node_ids=tuple(mismatches), needs_operator=True)
+
+
+def _find_recorded_address(situation: Situation, member: Member) -> Address | None:
+    """``None`` if the voter set has none, as in a rehearsal."""
+    voter = situation.voters.get(member.node_id)
+    if voter is None:
+        return None
+    addresses = {name.upper(): Address(host, port) for name, host, port in voter.endpoints if host != LEFT_OUT_HOST}
+    listener = read_listener_name(member.config.next)
+    if isinstance(listener, str) and listener in addresses:
+        return addresses[listener]
+    return next(iter(addresses.values()), None)
+
+
+def _compare_with_voter_set(situation: Situation, member: Member, advertised: Address) -> str | None:
+    recorded = _find_recorded_address(situation, member)
+    if recorded is None or is_same_address(recorded, advertised):
+        return None
+    if advertised.is_wildcard and advertised.port == recorded.port:
+        # The recorded host is the name that the node has derived for itself.
+        return None
+    return f"The voter set has {recorded} for voter {member.node_id}, but its config has {advertised}."
+
+
+def _compare_with_lists(situation: Situation, member: Member, advertised: Address) -> str | None:
+    """Only ports are compared, since a static quorum dials the listed host and ignores the advertised one."""
+    bound = read_bound_address(member.config.next)
+    ports = {advertised.port} if isinstance(bound, Unknown) else {advertised.port, bound.port}
+    for owner_id, address in find_listings(situation, member.node_id):
+        if address.port not in ports:
+            return (
+                f"{STATIC_VOTERS} of node {owner_id} has {address} for voter {member.node_id}, but its config has "
+                f"{advertised}."
+            )
+    return None
+
+
+@rule(source="KIP-853, KAFKA-20380; measured on 4.1.2 and 4.4.0")
+def voter_set_is_reachable(situation: Situation) -> Iterator[Finding]:
+    """Open connections hide an unusable address in the voter set until the leader changes or a node restarts."""
+    if not situation.is_dynamic:
+        return
+    for member in situation.voting_members:
+        servers = read_bootstrap_servers(member.config.next)
+        if isinstance(servers, Unknown):
+            yield report_unknown_setting(BOOTSTRAP_SERVERS, servers, member)
+    owners: dict[Address, int] = {}
+    for member in situation.voting_members:
+        recorded = _find_recorded_address(situation, member)
+        if recorded is None or member.is_down:
+            continue
+        owner_id = owners.setdefault(recorded, member.node_id)
+        contradiction = _find_remote_address(situation, member, recorded)
+        if owner_id != member.node_id:
+            contradiction = f"voter {owner_id} has the same"
+        if contradiction is not None:
+            text = (
+                f"The voter set has {recorded} for voter {member.node_id}, but {contradiction}. Other nodes cannot "
+                "reach it there after a restart or a leader change."
+            )
+            advice = Advice.of("set its advertised.listeners to a reachable address and restart it, the leader last")
+            yield Finding(Severity.HAZARD, text, advice, node_ids=(member.node_id,), needs_operator=True)
+
+
+def _find_remote_address(situation: Situation, member: Member, recorded: Address) -> str | None:
+    """The evidence that a voter with a local address is on another machine than its peers."""
+    if not is_local_only(recorded):
+        return None
+    for owner_id, address in find_listings(situation, member.node_id):
+        if not is_local_only(address):
+            return f"{STATIC_VOTERS} of node {owner_id} has {address}"
+    for other in situation.members.values():
+        servers = _list_bootstrap_servers(other.config.next)
+        if servers and not any(map(is_local_only, servers)):
+            return f"{BOOTSTRAP_SERVERS} of node {other.node_id} has only other hosts"
+    return None
+
+
+def _list_bootstrap_servers(properties: Properties | Unknown) -> Sequence[Address]:
+    servers = read_bootstrap_servers(properties)
+    return () if isinstance(servers, Unknown) else servers
+
+
+@rule(source="KIP-631")
+def stored_ids_match(situation: Situation) -> Iterator[Finding]:
+    """A node does not start on a directory with another node id, and voters reject a peer with another cluster id."""
+    for identity in situation.facts.identities:
+        mismatch = _describe_mismatch(situation, identity)
+        if mismatch is None:
+            continue
+        if identity.is_certain:
+            advice = Advice.of("correct the config, or find the directory that belongs to this node")
+            yield Finding(Severity.BLOCKER, f"{mismatch}.", advice, node_ids=(identity.node_id,), needs_operator=True)
+        else:
+            unknown = Unknown(f"{mismatch}; the node fails with it, unless that is another machine's directory")
+            yield report_unknown("the directory", unknown, identity.node_id)
+
+
+def _describe_mismatch(situation: Situation, identity: StoredIdentity) -> str | None:
+    if identity.stored_node_id not in (None, identity.node_id):
+        return f"{identity.origin} has node id {identity.stored_node_id}, but is used for node {identity.node_id}"
+    if identity.stored_cluster_id is None:
+        return None
+    expected = situation.facts.cluster_id
+    if isinstance(expected, Unknown):
+        stored_ids = (other.stored_cluster_id for other in situation.facts.identities)
+        expected = next(cluster_id for cluster_id in stored_ids if cluster_id is not None)
+    if identity.stored_cluster_id != expected:
+        return (
+            f"{identity.origin} has cluster id {identity.stored_cluster_id} for node {identity.node_id}, not {expected}"
+        )
+    return None

@@ -1,0 +1,86 @@
+"""The rule that makes a report incomplete, whichever other rules happen to look at an unknown fact."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kafkaproto.client.node_configs import STATIC_VOTERS
+from kafkaproto.protocol.releases import METADATA_VERSION, known_metadata_versions
+from mockcontroller.decisions.features.validation import LACKS_IT
+from mockcontroller.upgrade.findings import STATIC_CONFIGS, Finding, report_unknown, report_unknown_setting, rule
+from mockcontroller.upgrade.members import Member
+from mockcontroller.upgrade.node_settings import read_voter_list
+from mockcontroller.upgrade.situation import Situation
+from mockcontroller.upgrade.unknown import Unknown
+
+
+@rule(source="The inspect stage")
+def facts_were_readable(situation: Situation) -> Iterator[Finding]:
+    """A fact that the source should have shown may hide any hazard."""
+    for gap in situation.facts.gaps:
+        yield report_unknown(gap.subject, gap.unknown, hazard_depends=False)
+    for subject, fact, node_ids in _list_facts(situation):
+        if isinstance(fact, Unknown) and not fact.inherent:
+            yield report_unknown(subject, fact, *node_ids)
+
+
+def _list_facts(situation: Situation) -> Iterator[tuple[str, object, tuple[int, ...]]]:
+    facts = situation.facts
+    yield "the cluster id", facts.cluster_id, ()
+    yield "the finalized levels", facts.levels, ()
+    yield "the metadata log", facts.log, ()
+    yield "the partitions", facts.partitions, ()
+    yield "the dynamic configs", facts.dynamic_configs, ()
+    yield "which controllers are voters", facts.quorum.voters, ()
+    yield "whether the quorum is dynamic", facts.quorum.is_dynamic, ()
+    yield "whether the quorum has a leader", facts.quorum.has_leader, ()
+    for node_id, controller in facts.controllers.items():
+        yield "the registration", controller.registered, (node_id,)
+        yield "the state", controller.running, (node_id,)
+    for node_id, broker in facts.brokers.items():
+        yield "the release", broker.ranges, (node_id,)
+        yield "the state", broker.running, (node_id,)
+    for member in situation.members.values():
+        for subject, fact in _list_member_facts(member):
+            yield subject, fact, (member.node_id,)
+
+
+def _list_member_facts(member: Member) -> Iterator[tuple[str, object]]:
+    if member.controller is not None:
+        yield "the release", member.controller.ranges
+        yield "the state", member.controller.caught_up
+    for properties in (member.config.current, member.config.next):
+        if isinstance(properties, Unknown):
+            yield STATIC_CONFIGS, properties
+            continue
+        for name, value in properties.items():
+            if isinstance(value, Unknown):
+                yield f"the {name}", value
+
+
+@rule(source="The inspect stage")
+def cluster_was_observed(situation: Situation) -> Iterator[Finding]:
+    """A node may be stopped only on what was seen during the call, so nothing about that may be assumed."""
+    has_leader = situation.facts.quorum.has_leader
+    if isinstance(has_leader, Unknown):
+        yield report_unknown("whether the quorum has a leader", has_leader)
+    for gap in situation.facts.gaps:
+        if gap.concerns_stops:
+            yield report_unknown(gap.subject, gap.unknown)
+    if not situation.is_dynamic:
+        # Only the controllers show whether they count the majority by different lists.
+        for member in situation.voting_members:
+            listed = read_voter_list(member.config.current)
+            if isinstance(listed, Unknown) and not member.is_down:
+                yield report_unknown_setting(STATIC_VOTERS, listed, member)
+
+
+@rule(source="The releases in schemas/releases")
+def releases_are_known(situation: Situation) -> Iterator[Finding]:
+    """A later release may reject or require what no rule here knows."""
+    newest = max(known_metadata_versions())
+    unknown = Unknown("it is newer than every release that this planner knows")
+    for member in situation.members.values():
+        for role in member.roles:
+            if not isinstance(role.ranges, Unknown) and role.ranges.get(METADATA_VERSION, LACKS_IT)[1] > newest:
+                yield report_unknown("the release", unknown, member.node_id)
