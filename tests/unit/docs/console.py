@@ -25,6 +25,7 @@ from unittest import mock
 
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
+from mockcontroller.command import kafka_upgrade
 from mockcontroller.command import main as mock_controller
 
 PATH = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
@@ -45,6 +46,7 @@ _MAINS: dict[str, Callable[[Sequence[str]], int]] = {
     "kafka-features": kafka_features.main,
     "kafka-metadata-quorum": kafka_metadata_quorum.main,
     "kafka-storage": kafka_storage.main,
+    "kafka-upgrade": kafka_upgrade.main,
     "kafkaproto": kafkaproto_command.main,
     "mock-controller": mock_controller.main,
 }

@@ -3,7 +3,7 @@
 import shlex
 
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum
-from mockcontroller.command import explain_upgrade
+from mockcontroller.command import explain_upgrade, kafka_upgrade
 from tests.unit.tools.in_process import run
 
 MAINS = {
@@ -11,6 +11,7 @@ MAINS = {
     "kafka-configs": kafka_configs.main,
     "kafka-features": kafka_features.main,
     "kafka-metadata-quorum": kafka_metadata_quorum.main,
+    "kafka-upgrade": kafka_upgrade.main,
     "explain-upgrade": explain_upgrade.main,
 }
 

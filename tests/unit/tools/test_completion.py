@@ -42,6 +42,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
         ("kafka-features upgrade --dr", "--dry-run"),
         ("kafka-metadata-quorum remove-controller --controller-i", "--controller-id"),
         ("kafka-storage form", "format"),
+        ("kafka-upgrade ok-to-stop --accept", "--accept-unavoidable"),
         ("kafkaproto explain --fi", "--file"),
         ("kafkaproto dump-log --deep", "--deep-iteration"),
         ("kafkaproto kafka-features upgrade --dr", "--dry-run"),

@@ -14,8 +14,8 @@ from kafkaproto.native import backend
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
 from mockcontroller import running
+from mockcontroller.command import kafka_upgrade, mock_broker, real_kafka
 from mockcontroller.command import main as mock_controller
-from mockcontroller.command import mock_broker, real_kafka
 
 Capture = pytest.CaptureFixture[str]
 Main = Callable[[Sequence[str]], int]
@@ -29,6 +29,7 @@ KAFKAS: dict[str, Main] = {
 }
 OWN: dict[str, Main] = {
     "kafkaproto": kafkaproto_command.main,
+    "kafka-upgrade": kafka_upgrade.main,
     "mock-broker": mock_broker.main,
     "mock-controller": mock_controller.main,
     "real-kafka": real_kafka.main,

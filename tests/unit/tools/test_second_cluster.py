@@ -20,6 +20,7 @@ STALE_ADDRESS = "127.0.0.1:1"
 DIRECTORY_ID = "MvDxzVmcRsaTz33bUuRU6A"
 COMMANDS = [
     "explain-upgrade {at} --release-version 4.4 --plan",
+    "kafka-upgrade ok-to-stop {at} --node-id 3",
     "kafka-cluster cluster-id {at}",
     "kafka-cluster list-endpoints {at}",
     "kafka-cluster api-versions {at}",

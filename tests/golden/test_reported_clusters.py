@@ -1,0 +1,117 @@
+"""``kafka-upgrade`` and ``explain-upgrade`` on the directories of real controllers that operators have reported."""
+
+import json
+import shutil
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from mockcontroller import running
+from tests.unit.tools.command_lines import run_line
+
+NODE = """\
+process.roles=broker,controller
+node.id=1
+listeners=CONTROLLER://127.0.0.1:22120,PLAINTEXT://127.0.0.1:22121
+controller.listener.names=CONTROLLER
+controller.quorum.voters=1@127.0.0.1:22120
+"""
+
+
+@pytest.fixture(scope="module")
+def clusters(tmp_path_factory):
+    root = tmp_path_factory.mktemp("reports")
+    with tarfile.open(Path(__file__).with_name("clusters") / "reports.tar.xz") as archive:
+        archive.extractall(root, filter="data")
+    return root
+
+
+def ask(line):
+    code, out, err = run_line(f"{line} --format json")
+    assert out, err
+    return code, json.loads(out)
+
+
+def plan_with_file(clusters, path, text, prefix=""):
+    path.write_text(text)
+    source = f"--from {clusters / 'cluster-3.9'} --server-properties {prefix}{path}"
+    return ask(f"explain-upgrade {source} --release-version 4.4 --plan")[1]
+
+
+def test_a_lower_target_gets_a_command_only_with_downgrade(clusters):
+    source = f"--from {clusters / 'cluster-3.9'} --release-version 3.8"
+    code, report = ask(f"explain-upgrade {source} --plan")
+    assert (code, {step["command"] for step in report["plan"] + report["steps"]}) == (1, {None})
+    assert "a downgrade, which Kafka allows" in report["blockers"][0]
+    _, report = ask(f"kafka-upgrade plan {source} --downgrade")
+    assert report["plan"][-1]["command"].endswith(" downgrade --feature metadata.version=20")
+
+
+def test_older_binaries_need_a_snapshot_from_after_the_downgrade(clusters, tmp_path):
+    code, report = ask(f"explain-upgrade --from {clusters / 'downgraded'} --release-version 3.7")
+    assert (code, "Kafka 3.7 cannot start until each node has its own snapshot" in report["warnings"][0]) == (0, True)
+    with running(from_=clusters / "downgraded", data_dir=tmp_path, release="3.9") as mock:
+        mock.snapshot()
+    assert ask(f"explain-upgrade --from {tmp_path} --release-version 3.7")[1]["warnings"] == []
+
+
+@pytest.mark.parametrize("command", ["explain-upgrade --plan", "kafka-upgrade plan"])
+def test_a_record_that_kafka_cannot_replay_blocks_and_ends_the_plan(clusters, command):
+    code, report = ask(f"{command} --from {clusters / 'wrong-epoch'} --release-version 4.4")
+    assert (code, [step["done"] for step in report["plan"]]) == (1, [False])
+    assert "offset 282: it changes broker 1 with epoch 44" in report["obstacles"][0]["reason"]
+
+
+def test_an_empty_cluster_id_is_read_and_not_pinned(clusters):
+    _, report = ask(f"kafka-upgrade plan --from {clusters / 'empty-id'} --release-version 4.4")
+    assert (report["clusterId"], "--expect-cluster-id" in json.dumps(report["plan"])) == ("", False)
+
+
+def test_a_complete_file_makes_the_report_complete(clusters, tmp_path):
+    assert plan_with_file(clusters, tmp_path / "server.properties", NODE)["complete"]
+
+
+def test_an_environment_file_is_checked_like_properties(clusters, tmp_path):
+    text = "KAFKA_NODE_ID=1\nKAFKA_MIN_INSYNC_REPLICAS=2\nKAFKA_NUM_REPLICA_FETCHERS=0\n"
+    report = plan_with_file(clusters, tmp_path / "node.env", text)
+    assert report["obstacles"][0]["config"]["name"] == "num.replica.fetchers"
+    assert report["plan"][0]["restarts"][0]["properties"] == {"num.replica.fetchers": "1"}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "",
+        '{"num.replica.fetchers": 0}',
+        'num.replica.fetchers: "0"',
+        NODE + "num.replica.fetchers=${env:F}",
+        NODE + "num.replica.fetchers={{ fetchers }}",
+        NODE + "num.replica.fetchers=0 # none",
+        NODE + "controller.quorum.voters=${env:V}",
+        NODE + "min.insync.replicas=${env:M}\nlisteners=${env:L}",
+    ],
+)
+def test_input_that_was_not_understood_is_not_checked(clusters, tmp_path, text):
+    assert not plan_with_file(clusters, tmp_path / "node.txt", text, "1=")["complete"]
+
+
+def test_a_file_of_another_node_is_named(clusters, tmp_path):
+    other = NODE.replace("node.id=1", "node.id=7")
+    report = plan_with_file(clusters, tmp_path / "node.txt", other, "1=")
+    assert "has node id 7, but is used for node 1" in report["blockers"][0]
+    report = plan_with_file(clusters, tmp_path / "node.txt", other)
+    assert "the cluster shows no node 7" in report["notChecked"][0]
+
+
+def test_a_directory_of_another_cluster_is_named(clusters, tmp_path):
+    directory = shutil.copytree(clusters / "cluster-3.9", tmp_path / "data")
+    (directory / "meta.properties").write_text("version=1\nnode.id=1\ncluster.id=MvDxzVmcRsaTz33bUuRU6A\n")
+    report = plan_with_file(clusters, tmp_path / "server.properties", f"{NODE}log.dirs={directory}")
+    assert "has cluster id MvDxzVmcRsaTz33bUuRU6A for node 1, not q1Sh" in report["blockers"][0]
+
+
+def test_an_unregistered_id_in_a_files_voter_list_blocks(clusters, tmp_path):
+    text = NODE + "controller.quorum.voters=1@127.0.0.1:22120,9@127.0.0.1:22129"
+    report = plan_with_file(clusters, tmp_path / "server.properties", text)
+    assert ("not-registered", 9) in [(obstacle["cause"], obstacle["nodeId"]) for obstacle in report["obstacles"]]

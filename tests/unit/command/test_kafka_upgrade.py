@@ -1,0 +1,259 @@
+"""``kafka-upgrade`` at running mocks: each kind of access, a missing leader, and ``ok-to-stop``."""
+
+import json
+import shlex
+
+import pytest
+
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.constants import AclOperation, AclPermission, AclResourceType
+from kafkaproto.messages import CreateAclsRequest, CreateAclsResponse, CreateTopicsRequest, CreateTopicsResponse
+from kafkaproto.messages.create_acls_request import AclCreation
+from kafkaproto.messages.create_topics_request import CreatableTopic, CreatableTopicConfig
+from mockcontroller import running, running_cluster
+from mockcontroller.command import kafka_upgrade
+from tests.compatibility.commands import reserve_address
+from tests.unit.tools.command_lines import run_line
+
+NODES = "1=4.2,2=4.2,3=4.2"
+OPEN = {"authorizer": "standard", "allow_everyone_if_no_acl_found": True}
+LITERAL = 3
+
+
+@pytest.fixture(autouse=True)
+def short_waits(monkeypatch):
+    monkeypatch.setattr("mockcontroller.planner.liveness.WATCH_S", 0.05)
+    monkeypatch.setattr("mockcontroller.planner.live._CONTROLLER_WAIT_S", 0)
+    monkeypatch.setattr(kafka_upgrade, "LEADER_WAIT_S", 2)
+
+
+@pytest.fixture
+def cluster():
+    with running_cluster(nodes=NODES, broker_listen="127.0.0.1:0", metadata_version="4.1", **OPEN) as cluster:
+        create_topic(cluster, "orders", min_isr=2)
+        yield cluster
+
+
+def create_topic(cluster, name, *, replicas=3, min_isr=None):
+    configs = [] if min_isr is None else [CreatableTopicConfig(name="min.insync.replicas", value=str(min_isr))]
+    topic = CreatableTopic(name=name, num_partitions=3, replication_factor=replicas, configs=configs)
+    with AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
+        (result,) = admin.request(CreateTopicsRequest(topics=[topic]), CreateTopicsResponse).topics
+    assert result.error_code == 0
+
+
+def restrict(cluster, resource_type, name, *operations):
+    """Leave the anonymous user only these operations on a resource."""
+    principals = [("User:ANONYMOUS", operation) for operation in operations] or [("User:other", AclOperation.ALL)]
+    creations = [
+        AclCreation(
+            resource_type=resource_type,
+            resource_name=name,
+            resource_pattern_type=LITERAL,
+            principal=principal,
+            host="*",
+            operation=operation,
+            permission_type=AclPermission.ALLOW,
+        )
+        for principal, operation in principals
+    ]
+    with AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
+        results = admin.request(CreateAclsRequest(creations=creations), CreateAclsResponse).results
+    assert not any(result.error_code for result in results)
+
+
+def deny_log(cluster, *operations):
+    restrict(
+        cluster,
+        AclResourceType.CLUSTER,
+        "kafka-cluster",
+        *(operations or (AclOperation.ALTER, AclOperation.DESCRIBE_CONFIGS)),
+    )
+
+
+def ask(line):
+    code, out, err = run_line(f"kafka-upgrade {line} --format json")
+    assert out, err
+    return code, json.loads(out)
+
+
+def list_updates(mock):
+    return [request for request in mock.received if request.body.NAME == "UpdateFeaturesRequest"]
+
+
+@pytest.mark.parametrize("bootstrap", ["-C {0.bootstrap}", "-b {0.bootstrap_server}"])
+def test_a_healthy_cluster_passes_without_any_write_or_dry_run(cluster, bootstrap):
+    record_count = len(cluster.records)
+    code, report = ask(f"plan {bootstrap.format(cluster)} --release-version 4.2")
+    assert (code, report["outcome"], report["notChecked"], report["warnings"]) == (0, "passed", [], [])
+    assert {rule["status"] for rule in report["rules"]} == {"passed"}
+    assert (len(cluster.records), list_updates(cluster)) == (record_count, [])
+    (step,) = report["plan"]
+    assert f"--expect-cluster-id {cluster.cluster_id}" in step["command"]
+    assert run_line(step["command"])[0] == 0
+
+
+def test_a_combined_node_has_one_row(cluster):
+    code, out, _ = run_line(f"kafka-upgrade check -C {cluster.bootstrap}")
+    assert (code, out.count("voter, broker"), out.count("broker")) == (0, 3, 3)
+
+
+def test_the_gate_of_a_planned_restart_runs_as_printed(cluster):
+    create_topic(cluster, "single", replicas=1)
+    _, report = ask(f"plan -C {cluster.bootstrap} --release-version 4.4")
+    gate = report["plan"][0]["restarts"][0]["okToStop"]
+    code, out, _ = run_line(gate)
+    assert (code, "stop one node at a time" in out, "topic single" in out) == (0, True, True)
+    # Waiting cannot help, so this returns at once.
+    assert run_line(gate.removesuffix(" --accept-unavoidable"))[0] == 1
+
+
+@pytest.mark.parametrize("has_log", [False, True])
+def test_a_killed_node_does_not_count_while_it_is_still_in_the_isr(cluster, has_log):
+    if not has_log:
+        deny_log(cluster)
+    stop = f"ok-to-stop -b {cluster.node(1).bootstrap_server} --node-id 2"
+    assert ask(stop)[0] == 0
+    cluster.kill(3)
+    code, report = ask(f"{stop} --accept-unavoidable")
+    assert (code, {outage["kind"] for outage in report["outages"]}) == (1, {"quorum", "under-min-isr"})
+
+
+def test_an_isr_is_confirmed_at_its_leader(cluster):
+    deny_log(cluster)
+
+    def shrink(response):
+        for partition in (partition for topic in response.topics for partition in topic.partitions):
+            partition.isr_nodes = [1, 2]
+
+    cluster.node(2).fault("Metadata", times=None, edit=shrink)
+    assert ask(f"ok-to-stop -b {cluster.node(1).bootstrap_server} --node-id 1")[0] == 1
+
+
+@pytest.mark.parametrize(
+    ("operations", "named"),
+    [((), "hidden without DESCRIBE"), ((AclOperation.DESCRIBE,), "min.insync.replicas of topic orders")],
+)
+def test_a_hidden_topic_or_minimum_makes_a_stop_incomplete(cluster, operations, named):
+    restrict(cluster, AclResourceType.TOPIC, "orders", *operations)
+    stop = f"ok-to-stop -b {cluster.bootstrap_server} --node-id 2"
+    assert ask(stop)[0] == 0, "the log shows everything"
+    deny_log(cluster)
+    code, report = ask(stop)
+    assert (code, named in report["notChecked"][0]) == (3, True)
+
+
+def test_a_topic_shows_the_brokers_minimum_without_permission_on_the_cluster(cluster):
+    create_topic(cluster, "inheriting")
+    alter = "--alter --broker-defaults --add-config min.insync.replicas=3"
+    assert run_line(f"kafka-configs --bootstrap-controller {cluster.bootstrap} {alter}")[0] == 0
+    deny_log(cluster, AclOperation.DESCRIBE)
+    code, report = ask(f"ok-to-stop -b {cluster.bootstrap_server} --node-id 2")
+    assert (code, [outage["topics"] for outage in report["outages"]]) == (1, [["inheriting"]])
+
+
+def test_wait_asks_again_until_the_stop_is_safe(cluster, monkeypatch):
+    cluster.kill(3)
+    pauses = []
+
+    def start_instead_of_pausing(seconds):
+        pauses.append(seconds)
+        if len(pauses) == 2:
+            cluster.start(3)
+
+    monkeypatch.setattr(kafka_upgrade, "sleep", start_instead_of_pausing)
+    code, _, err = run_line(f"kafka-upgrade ok-to-stop -C {cluster.node(1).bootstrap} --node-id 2 --wait 60")
+    assert (code, len(pauses) >= 2, err.count("waiting: The quorum loses its majority")) == (0, True, 1)
+
+
+@pytest.mark.parametrize(("stale", "codes"), [([], (3, 2)), (["9990=4.1"], (1, 1))])
+@pytest.mark.parametrize("obstacle", ["unpublished", "denied at the broker", "denied at the controller"])
+def test_without_the_log_kafka_is_asked_in_a_dry_run(stale, codes, obstacle):
+    options = {"release": "4.2", "metadata_version": "4.1", "behaviour": "vanilla", "broker_listen": "127.0.0.1:0"}
+    with running(**options, **OPEN, register=stale) as mock, reserve_address() as closed:
+        source = f"-b {mock.bootstrap_server} --connect-to {mock.bootstrap}={closed}"
+        if obstacle != "unpublished":
+            deny_log(mock)
+            source = f"-b {mock.bootstrap_server}" if obstacle.endswith("broker") else f"-C {mock.bootstrap}"
+        record_count = len(mock.records)
+        code, report = ask(f"plan {source} --release-version 4.2")
+        explained, *_ = run_line(f"explain-upgrade {source} --release-version 4.2")
+        assert ((code, explained), report["complete"], len(mock.records)) == (codes, False, record_count)
+        assert [obstacle["nodeId"] for obstacle in report["obstacles"]] == [9990 for _ in stale]
+        assert True not in [step["safe"] for step in report["plan"]]
+        for request in list_updates(mock):
+            assert request.body.validate_only
+            assert [update.feature for update in request.body.feature_updates] == ["metadata.version"]
+        assert list_updates(mock)
+
+
+def test_a_server_with_only_version_0_gets_no_dry_run():
+    options = {"metadata_version": "4.1", "broker_listen": "127.0.0.1:0", "api_versions": "UpdateFeatures=0"}
+    with running(**options, **OPEN) as mock:
+        deny_log(mock)
+        code, _ = ask(f"check -b {mock.bootstrap_server} --release-version 4.2")
+        assert (code, list_updates(mock)) == (3, [])
+
+
+@pytest.mark.parametrize("start", ["broker", "controller"])
+def test_brokers_and_controllers_can_have_separate_credentials(tmp_path, start):
+    jaas = "org.apache.kafka.common.security.plain.PlainLoginModule required"
+    lines = [
+        "listeners=CONTROLLER://127.0.0.1:0,CLIENT://127.0.0.1:0",
+        "controller.listener.names=CONTROLLER",
+        "listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,CLIENT:SASL_PLAINTEXT",
+        "sasl.enabled.mechanisms=PLAIN",
+    ]
+    for role, listener in (("broker", "client"), ("controller", "controller")):
+        lines.append(f'listener.name.{listener}.plain.sasl.jaas.config={jaas} user_{role}="{role}-secret";')
+        client = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
+        client += f'sasl.jaas.config={jaas} username="{role}" password="{role}-secret";'
+        (tmp_path / role).write_text(client)
+    (tmp_path / "server.properties").write_text("\n".join(lines))
+    other = "controller" if start == "broker" else "broker"
+    with running(config=tmp_path / "server.properties", release="4.2") as mock:
+        bootstrap = f"-b {mock.bootstrap_server}" if start == "broker" else f"-C {mock.bootstrap}"
+        source = f"{bootstrap} --command-config {tmp_path / start}"
+        code, report = ask(f"check {source}")
+        assert code == 3
+        assert any(
+            f"a {other} rejected" in line and f"--{other}-command-config" in line for line in report["notChecked"]
+        )
+        source += f" --{other}-command-config {tmp_path / other}"
+        assert ask(f"check {source}")[0] == 0
+        _, report = ask(f"plan {source} --release-version 4.4")
+        assert run_line(report["plan"][0]["restarts"][0]["okToStop"])[0] == 0
+
+
+@pytest.mark.parametrize("quorum", ["static", "dynamic"])
+@pytest.mark.parametrize("survivor", [1, 3])
+def test_a_lost_majority_is_reported_with_the_voters_that_respond(quorum, survivor, monkeypatch):
+    monkeypatch.setattr(kafka_upgrade, "LEADER_WAIT_S", 0)
+    with running_cluster(nodes=NODES, quorum=quorum) as cluster:
+        for node_id in {1, 2, 3} - {survivor}:
+            cluster.kill(node_id)
+        source = f"-C {cluster.node(survivor).bootstrap}"
+        code, report = ask(f"plan {source} --release-version 4.4")
+        assert (code, [step["done"] for step in report["plan"]]) == (1, [False])
+        assert f"{survivor}. Not responding" in report["blockers"][0]
+        assert "majority (2 of 3) is lost" in report["blockers"][0]
+        assert ask(f"ok-to-stop {source} --node-id {survivor}")[0] == 1
+
+
+@pytest.mark.parametrize(
+    ("arguments", "named"),
+    [
+        ("ok-to-stop --node-id 77", "--node-id 77"),
+        ("ok-to-stop --node-id 3000 --wait -1", "--wait"),
+        ("ok-to-stop --node-id 3000 --wait nan", "--wait"),
+        ("ok-to-stop --node-id 3000 --from .", "--from"),
+        ("check --downgrade", "--downgrade"),
+        ("check --gone 3000", "--gone 3000"),
+        ("plan --release-version 9.9", "--release-version"),
+        ("plan --broker-command-config /nowhere", "/nowhere"),
+    ],
+)
+def test_invalid_input_is_one_line_that_names_the_option(arguments, named):
+    with running() as mock:
+        code, out, err = run_line(f"kafka-upgrade {arguments} -C {shlex.quote(mock.bootstrap)}")
+    assert (code, out, err.count("\n"), err.startswith("kafka-upgrade: "), named in err) == (2, "", 1, True, True)

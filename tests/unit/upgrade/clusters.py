@@ -1,0 +1,135 @@
+"""Builds the facts of a healthy cluster, which a test then damages."""
+
+import uuid
+from dataclasses import replace
+
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.protocol.releases import KRAFT_VERSION
+from kafkaproto.tools.kafka.feature_levels import upgrade_levels
+from mockcontroller.metadata.configs import Resource
+from mockcontroller.metadata.quorum import Voter
+from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.planner import Goal, plan_upgrade
+from mockcontroller.upgrade.facts import (
+    Broker,
+    ClusterFacts,
+    Controller,
+    DynamicConfigs,
+    LogFacts,
+    Quorum,
+    StaticConfig,
+)
+from mockcontroller.upgrade.members import find_release_ranges
+from mockcontroller.upgrade.partitions import Layout, Partitions
+from mockcontroller.upgrade.remedies import Connection
+
+CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"
+VOTERS = "controller.quorum.voters"
+AT = ("--bootstrap-controller", "c1:9093")
+
+
+def format_voter_list(voter_ids):
+    return ",".join(f"{voter_id}@c{voter_id}:9093" for voter_id in voter_ids)
+
+
+def build_cluster(release="4.1", *, voters=(1, 2, 3), brokers=(), dynamic=True, level=None, listener="CONTROLLER"):
+    """Node N is on the host cN, and node 1 leads. An id in both ``voters`` and ``brokers`` is a combined node."""
+    ranges = find_release_ranges(release)
+    levels = upgrade_levels(level or release)
+    levels.pop(KRAFT_VERSION, None)
+    configs = {}
+    for node_id in {*voters, *brokers}:
+        properties = {"controller.listener.names": listener, "listeners": f"{listener}://c{node_id}:9093"}
+        if dynamic:
+            properties["controller.quorum.bootstrap.servers"] = "c1:9093"
+        else:
+            properties[VOTERS] = format_voter_list(voters)
+        configs[node_id] = StaticConfig(properties, properties)
+    recorded = [Voter(node_id, uuid.UUID(int=node_id), ((listener, f"c{node_id}", 9093),)) for node_id in voters]
+    return ClusterFacts(
+        cluster_id=CLUSTER_ID,
+        levels=levels,
+        quorum=Quorum(
+            voters=tuple(recorded if dynamic else map(Voter, voters)), is_dynamic=dynamic, has_leader=True, leader_id=1
+        ),
+        controllers={node_id: build_controller(node_id, release, listener) for node_id in voters},
+        brokers={node_id: Broker(node_id=node_id, ranges=ranges, fenced=False, running=True) for node_id in brokers},
+        partitions=Partitions({}),
+        dynamic_configs=DynamicConfigs({}),
+        log=LogFacts(highest_level=levels["metadata.version"]),
+        static_configs=configs,
+        connection=Connection(AT, AT, AT),
+    )
+
+
+def build_controller(node_id, release, listener="CONTROLLER"):
+    ranges = find_release_ranges(release)
+    endpoints = (Endpoint(listener, f"c{node_id}", 9093),)
+    return Controller(
+        node_id=node_id, registered=ranges, ranges=ranges, running=True, caught_up=True, endpoints=endpoints
+    )
+
+
+def change_controller(facts, node_id, **changes):
+    return facts.with_controllers(replace(facts.controllers[node_id], **changes))
+
+
+def stop(facts, *node_ids):
+    """The nodes have been down for a while. Their partitions are left as they are."""
+    for node_id in node_ids:
+        if node_id in facts.controllers:
+            facts = change_controller(facts, node_id, running=False, caught_up=False)
+        if node_id in facts.brokers:
+            facts = facts.with_brokers(replace(facts.brokers[node_id], running=False, fenced=True))
+    return facts
+
+
+def configure(facts, node_id, values, *, only_in_file=False):
+    config = facts.static_configs[node_id]
+    edited = {**config.next, **values}
+    return facts.with_static_configs({node_id: StaticConfig(config.current if only_in_file else edited, edited)})
+
+
+def with_topics(facts, **topics):
+    """Each topic is its replicas, its min.insync.replicas and optionally its ISR, by default all that run."""
+    running = {node_id for node_id, broker in facts.brokers.items() if not broker.fenced}
+    layouts = {}
+    for name, (replicas, min_isr, *given) in topics.items():
+        isr = frozenset(given[0] if given else running.intersection(replicas) or replicas[-1:])
+        layout = Layout(frozenset(replicas), isr, min_isr, has_leader=not isr.isdisjoint(running))
+        layouts.setdefault(layout, []).append(name)
+    return replace(facts, partitions=Partitions(layouts))
+
+
+def with_topic_configs(facts, **topics):
+    configs = {Resource(ConfigResourceType.TOPIC, name): values for name, values in topics.items()}
+    return replace(facts, dynamic_configs=DynamicConfigs(configs))
+
+
+def plan(facts, version="4.2", **goal):
+    return plan_upgrade(facts, Goal(release_version=version, **goal))
+
+
+def summarize(assessment):
+    """Each step as its subcommand, the ids that it restarts, or its kind."""
+    summary = []
+    for step in assessment.steps:
+        if step.command:
+            summary.append(
+                next(word for word in step.command.split()[1:] if word[0].islower() and word.replace("-", "").isalpha())
+            )
+        else:
+            summary.append([restart.node_id for restart in step.restarts] or step.kind)
+    return summary
+
+
+def list_outages(assessment):
+    return {
+        (outage.node_id, str(outage.kind), outage.unavoidable, *outage.topics)
+        for step in assessment.steps
+        for outage in step.outages
+    }
+
+
+def list_failed_rules(assessment):
+    return {finding.rule for finding in assessment.blockers}

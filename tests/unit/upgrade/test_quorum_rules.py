@@ -1,0 +1,213 @@
+"""The voters during a plan: the majority, their addresses, their lists, and the conversion of a static quorum."""
+
+import uuid
+from dataclasses import replace
+
+import pytest
+
+from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.planner import GoalError, Unknown, check_cluster, check_stop, render_text
+from mockcontroller.upgrade.facts import StoredIdentity
+from tests.unit.upgrade.clusters import (
+    CLUSTER_ID,
+    VOTERS,
+    build_cluster,
+    build_controller,
+    change_controller,
+    configure,
+    format_voter_list,
+    list_failed_rules,
+    list_outages,
+    plan,
+    stop,
+    summarize,
+)
+
+OPEN_RANGES = {"metadata.version": (1, 32767), "share.version": (0, 32767), "streams.version": (0, 32767)}
+
+
+def list_features(assessment):
+    return {update.feature for step in assessment.steps for update in step.updates}
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+@pytest.mark.parametrize(("count", "has_outage"), [(1, True), (2, True), (3, False), (4, False), (5, False)])
+def test_only_a_quorum_below_three_loses_its_leader_in_a_restart(dynamic, count, has_outage):
+    assessment = plan(build_cluster(voters=range(1, count + 1), dynamic=dynamic))
+    restart, _ = assessment.steps
+    assert list_outages(assessment) == {(node_id, "quorum", True) for node_id in range(1, count + 1) if has_outage}
+    assert restart.is_safe
+    assert {"--accept-unavoidable" in each.ok_to_stop for each in restart.restarts} == {has_outage}
+    assert restart.restarts[-1].node_id == 1
+
+
+@pytest.mark.parametrize(("voters", "gone"), [((1, 2, 3, 4), {4}), ((1, 2, 3, 4, 5), {4, 5})])
+def test_gone_dynamic_voters_are_removed_before_the_restarts(voters, gone):
+    assessment = plan(stop(build_cluster(voters=voters), *gone), gone=gone)
+    assert summarize(assessment)[: len(gone) + 1] == [*["remove-controller" for _ in gone], [2, 3, 1]]
+    assert list_outages(assessment) == set()
+
+
+def test_a_voter_that_is_down_is_started_before_another_is_stopped():
+    assessment = plan(stop(build_cluster(), 3))
+    assert summarize(assessment) == [[3, 2, 1], "upgrade"]
+    assert [restart.ok_to_stop is None for restart in assessment.steps[0].restarts] == [True, False, False]
+    assert list_outages(assessment) == set()
+
+
+def test_a_gone_static_voter_makes_the_first_restart_an_avoidable_outage():
+    assessment = plan(stop(build_cluster(dynamic=False), 3), gone={3})
+    assert list_outages(assessment) == {(2, "quorum", False), (1, "quorum", True)}
+    assert assessment.steps[0].is_safe is False
+    assert "start a newly formatted controller with its id" in render_text(assessment)
+
+
+def test_kafka_3_7_cannot_drop_a_static_voter():
+    facts = stop(build_cluster("3.7", voters=(1, 2, 3, 4, 5), dynamic=False), 5)
+    assert list_failed_rules(plan(facts, "3.7", gone={5})) == {"voter_list_may_change"}
+    assert all(step.is_safe for step in plan(facts, "3.8", gone={5}).steps)
+
+
+def test_a_replaced_disk_is_repaired_before_any_restart():
+    facts = change_controller(build_cluster(), 3, new_directory_id=uuid.UUID(int=99))
+    assessment = plan(facts)
+    assert summarize(assessment) == ["repair-voter", [2, 3, 1], "upgrade"]
+    assert assessment.steps[0].repair == (3, uuid.UUID(int=3), uuid.UUID(int=99))
+    assert list_outages(assessment) == set()
+    assert [check_stop(facts, node_id).exit_code for node_id in (1, 2, 3)] == [1, 1, 0]
+    with pytest.raises(GoalError, match="new directory"):
+        plan(facts, gone={3})
+
+
+def test_a_lagging_voter_does_not_count_until_it_has_caught_up():
+    facts = change_controller(build_cluster(), 3, caught_up=False)
+    assert [check_stop(facts, node_id).exit_code for node_id in (1, 2, 3)] == [1, 1, 0]
+    assert list_outages(plan(facts)) == set()
+
+
+def test_a_voter_of_unknown_state_makes_a_stop_incomplete_only_if_it_is_needed():
+    hidden = {"running": Unknown("hidden"), "caught_up": Unknown("hidden")}
+    assert check_stop(change_controller(build_cluster(), 3, **hidden), 1).exit_code == 3
+    assert check_stop(change_controller(build_cluster(voters=(1, 2, 3, 4, 5)), 3, **hidden), 1).exit_code == 0
+
+
+def test_a_node_that_fetched_a_moment_ago_is_not_gone():
+    facts = stop(build_cluster(), 3)
+    with pytest.raises(GoalError, match="retry after 10 s"):
+        plan(change_controller(facts, 3, last_fetch_age_ms=9_999), gone={3})
+    assert plan(change_controller(facts, 3, last_fetch_age_ms=10_000), gone={3}).steps
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+def test_an_id_in_a_followers_list_blocks_under_that_leader(dynamic):
+    facts = build_cluster("4.2", level="4.1", dynamic=dynamic)
+    facts = facts.with_controllers(replace(build_controller(9, "4.2"), registered=None, running=False, caught_up=False))
+    for follower in (2, 3):
+        facts = configure(facts, follower, {VOTERS: format_voter_list((1, 2, 3, 9))})
+    assessment = plan(facts, gone={9})
+    assert "every_voter_accepts_target" in list_failed_rules(assessment)
+    assert [(each.node_id, each.drop_voters) for each in assessment.steps[0].restarts] == [(2, (9,)), (3, (9,))]
+    assert all(step.is_safe and not step.obstacles for step in assessment.steps)
+    assert plan(facts, gone={9}, predicts_kafka=True).exit_code == 0
+
+
+def test_a_list_that_would_become_empty_is_replaced_by_bootstrap_servers():
+    facts = build_cluster("4.2", level="4.1").with_controllers(build_controller(9, "4.2"))
+    facts = configure(stop(facts, 9), 2, {VOTERS: "9@c9:9093", "controller.quorum.bootstrap.servers": ""})
+    (restart,) = plan(facts).steps[0].restarts
+    assert restart.properties == {"controller.quorum.bootstrap.servers": "c1:9093,c2:9093,c3:9093"}
+
+
+@pytest.mark.parametrize("voters", [(1, 2, 3), (1, 2)])
+@pytest.mark.parametrize("patched", [False, True])
+def test_a_marked_controller_that_still_runs_must_support_the_level(voters, patched):
+    facts = build_cluster("4.2", level="4.1", voters=voters).with_controllers(build_controller(3, "4.1"))
+    facts = change_controller(facts, 3, decommissioned=True, registered=OPEN_RANGES)
+    facts = facts.with_controllers(*(replace(each, patched=patched) for each in facts.controllers.values()))
+    assessment = plan(facts, predicts_kafka=True)
+    assert "Although marked as decommissioned" in assessment.blockers[0].text
+    assert summarize(assessment) == [[3], "upgrade"]
+
+
+def test_a_static_quorum_is_converted_only_on_request():
+    facts = build_cluster(dynamic=False)
+    unrequested = plan(facts)
+    assert "kraft.version" not in list_features(unrequested)
+    assert "--release-version" not in unrequested.steps[-1].command
+    assert "would make this static quorum dynamic" in unrequested.warnings[0].text
+    assert "kraft.version" in list_features(plan(facts, dynamic_quorum=True))
+    assert list_features(plan(facts, None, dynamic_quorum=True)) == {"kraft.version"}
+
+
+@pytest.mark.parametrize(
+    ("values", "exit_code", "named"),
+    [
+        ({"advertised.listeners": "CONTROLLER://localhost:9093"}, 1, "advertises localhost:9093"),
+        ({"listeners": "CONTROLLER://0.0.0.0:9093"}, 1, "listens on 0.0.0.0:9093"),
+        ({"listeners": "CONTROLLER://:9093"}, 1, "CONTROLLER://c2:9093 in advertised.listeners"),
+        ({"advertised.listeners": Unknown("a placeholder", inherent=True)}, 1, "a placeholder"),
+        ({VOTERS: Unknown("a placeholder", inherent=True)}, 1, "a placeholder"),
+    ],
+)
+def test_an_unverified_endpoint_prevents_the_conversion(values, exit_code, named):
+    assessment = plan(configure(build_cluster(dynamic=False), 2, values), dynamic_quorum=True)
+    assert "kraft.version" not in list_features(assessment)
+    assert (assessment.exit_code, named in render_text(assessment)) == (exit_code, True)
+
+
+def test_a_corrected_file_does_not_help_until_the_voter_has_restarted():
+    facts = build_cluster("4.2", level="4.1", dynamic=False)
+    facts = change_controller(facts, 2, endpoints=(Endpoint("CONTROLLER", "localhost", 9093),))
+    assert list_failed_rules(plan(facts, dynamic_quorum=True)) == {"conversion_is_safe"}
+
+
+def test_kafka_4_0_cannot_convert():
+    assessment = plan(build_cluster("4.0", level="3.9", dynamic=False), "4.0", dynamic_quorum=True)
+    assert list_failed_rules(assessment) == {"conversion_is_safe"}
+    assert "kraft.version" not in list_features(assessment)
+
+
+def test_strimzi_stays_static_and_gets_its_own_fields():
+    facts = build_cluster("4.0", dynamic=False, listener="CONTROLPLANE-9090")
+    facts = stop(facts.with_controllers(build_controller(9, "3.9")), 9)
+    assessment = plan(facts, "4.1", dynamic_quorum=True)
+    restart, decommission, finalization = assessment.steps
+    assert "kraft.version" not in list_features(assessment)
+    assert "spec.kafka.version to 4.1.0" in restart.about
+    assert "Strimzi may finalize" in decommission.about
+    assert "spec.kafka.metadataVersion to 4.1-IV1" in finalization.about
+
+
+def test_a_local_address_in_the_voter_set_blocks_but_allows_the_stop_that_corrects_it():
+    facts = configure(build_cluster(), 2, {"advertised.listeners": "CONTROLLER://localhost:9093"})
+    first, second, third = facts.quorum.voters
+    second = second._replace(endpoints=(("CONTROLLER", "localhost", 9093),))
+    facts = replace(facts, quorum=replace(facts.quorum, voters=(first, second, third)))
+    assert list_failed_rules(check_cluster(facts)) == {"voter_set_is_reachable"}
+    assert summarize(plan(facts)) == ["operator"]
+    stopping = check_stop(facts, 2)
+    assert (stopping.exit_code, len(stopping.warnings)) == (0, 1)
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+@pytest.mark.parametrize(("moved", "predicted_code"), [((2,), 0), ((1, 2), 1)])
+def test_changed_ports_name_both_addresses(dynamic, moved, predicted_code):
+    facts = build_cluster(dynamic=dynamic)
+    for node_id in moved:
+        facts = configure(facts, node_id, {"listeners": f"CONTROLLER://c{node_id}:9999"}, only_in_file=True)
+    (blocker,) = check_cluster(facts).blockers
+    assert "c2:9093 for voter 2, but its config has c2:9999" in blocker.text
+    assert plan(facts, "4.1", predicts_kafka=True).exit_code == predicted_code
+
+
+@pytest.mark.parametrize(
+    ("identity", "exit_code"),
+    [
+        (StoredIdentity(2, "meta.properties", 2, CLUSTER_ID), 0),
+        (StoredIdentity(2, "meta.properties", 2, "another"), 1),
+        (StoredIdentity(2, "meta.properties", 3, CLUSTER_ID), 1),
+        (StoredIdentity(2, "meta.properties", 3, CLUSTER_ID, is_certain=False), 3),
+    ],
+)
+def test_a_stored_id_must_be_the_nodes(identity, exit_code):
+    assert check_cluster(replace(build_cluster(), identities=(identity,))).exit_code == exit_code

@@ -1,0 +1,157 @@
+"""Whether each node can start after a step, downgrades, and how unknown facts are reported."""
+
+from dataclasses import replace
+
+import pytest
+
+from mockcontroller.planner import Goal, GoalError, Unknown, check_cluster, render_json, render_text
+from mockcontroller.upgrade.check import list_present_rules
+from mockcontroller.upgrade.facts import StaticConfig
+from mockcontroller.upgrade.members import find_release_ranges
+from mockcontroller.upgrade.situation import Situation
+from tests.unit.upgrade.clusters import (
+    CLUSTER_ID,
+    build_cluster,
+    change_controller,
+    configure,
+    list_failed_rules,
+    plan,
+    stop,
+    summarize,
+    with_topic_configs,
+    with_topics,
+)
+
+HEALTHY = with_topics(build_cluster(brokers=(4, 5, 6)), orders=((4, 5, 6), 2))
+PLACEHOLDER = Unknown("a placeholder", inherent=True)
+
+
+def change_log(facts, **changes):
+    return replace(facts, log=replace(facts.log, **changes))
+
+
+@pytest.mark.parametrize("version", [None, "4.1", "4.2"])
+def test_a_healthy_cluster_gets_a_complete_report_on_one_screen(version):
+    assessment = check_cluster(HEALTHY, Goal(release_version=version))
+    assert (assessment.is_complete, assessment.warnings) == (True, [])
+    assert assessment.exit_code == int(version == "4.2")
+    assert len(render_text(assessment).splitlines()) <= 24
+
+
+def test_every_command_pins_the_cluster_id():
+    steps = plan(stop(HEALTHY, 3, 6), gone={3, 6}).steps
+    commands = [step.command for step in steps if step.command]
+    commands += [restart.ok_to_stop for step in steps for restart in step.restarts]
+    assert len(commands) == 8
+    assert all(f"--expect-cluster-id {CLUSTER_ID}" in command for command in commands)
+
+
+@pytest.mark.parametrize("goal", [Goal(release_version="4.4"), Goal(release_version="4.0")])
+def test_every_rule_has_a_reason_and_a_source(goal):
+    assert all(rule.reason.endswith(".") and rule.source for rule in list_present_rules(Situation(HEALTHY, goal)))
+
+
+def test_an_unknown_fact_has_no_truth_value():
+    with pytest.raises(TypeError, match="hidden"):
+        bool(Unknown("hidden"))
+
+
+@pytest.mark.parametrize(("value", "is_fatal"), [("0", True), ("1", False)])
+def test_a_config_at_its_minimum_is_accepted(value, is_fatal):
+    assessment = plan(configure(HEALTHY, 4, {"num.replica.fetchers": value}))
+    assert ("static_configs_are_accepted" in list_failed_rules(assessment)) == is_fatal
+    assert all(step.is_safe for step in assessment.steps)
+
+
+def test_an_invalid_file_of_a_running_node_blocks_its_next_start():
+    facts = configure(HEALTHY, 4, {"log.segment.bytes": "1"}, only_in_file=True)
+    assessment = plan(facts, None)
+    assert list_failed_rules(assessment) == {"static_configs_are_accepted"}
+    assert assessment.steps[0].restarts[0].properties == {"log.segment.bytes": "1048576"}
+
+
+@pytest.mark.parametrize(
+    ("node_id", "name", "is_relevant"),
+    [
+        (4, "num.replica.fetchers", True),
+        (4, "listener.name.a.oauthbearer.sasl.server.callback.handler.class", True),
+        (2, "controller.quorum.voters", True),
+        (2, "listeners", True),
+        (4, "ssl.key.password", False),
+    ],
+)
+def test_a_placeholder_is_not_checked_where_a_rule_needs_its_value(node_id, name, is_relevant):
+    report = render_json(plan(configure(HEALTHY, node_id, {name: PLACEHOLDER})))
+    assert report["complete"] != is_relevant
+
+
+def test_configs_that_the_source_cannot_show_are_assumed_until_the_node_restarts():
+    unseen = Unknown("not in a copy", inherent=True)
+    facts = HEALTHY.with_static_configs({2: StaticConfig(unseen, unseen)})
+    assert "the static configs of node 2" in render_json(check_cluster(facts))["assumptions"][0]
+    report = render_json(plan(facts))
+    assert (report["notChecked"], report["assumptions"]) == (["The static configs of node 2: not in a copy."], [])
+    assert report["plan"][0]["safe"] is None
+
+
+@pytest.mark.parametrize(
+    ("dynamic", "has_snapshot", "is_complete"), [(False, True, False), (False, False, True), (True, True, True)]
+)
+def test_other_nodes_snapshots_are_not_checked_when_crossing_4_0(dynamic, has_snapshot, is_complete):
+    facts = change_log(build_cluster("3.9", dynamic=dynamic), begins_with_snapshot=has_snapshot)
+    assert plan(facts, "4.0").is_complete == is_complete
+    assert plan(facts, "3.9").is_complete
+
+
+def test_a_node_that_is_down_keeps_its_binaries_until_it_has_a_snapshot():
+    facts = change_log(stop(build_cluster("3.9", dynamic=False), 3), has_legacy_level=True)
+    start, snapshots, rolling, _ = plan(facts, "4.0").steps
+    assert [[restart.release for restart in step.restarts] for step in (start, snapshots, rolling)] == [
+        [None],
+        [None, None, None],
+        ["4.0", "4.0", "4.0"],
+    ]
+    assert all(step.is_safe and not step.outages for step in (start, snapshots, rolling))
+
+
+def test_a_node_below_the_finalized_level_cannot_start():
+    facts = change_controller(stop(HEALTHY, 3), 3, ranges=find_release_ranges("4.0"))
+    assert list_failed_rules(check_cluster(facts)) == {"nodes_support_finalized_levels"}
+    assert plan(facts, None).steps[0].is_safe is False
+    assert plan(facts, "4.1").steps[0].is_safe
+
+
+@pytest.mark.parametrize(("target", "lowest"), [("3.9", "3.9.1"), ("4.1", "4.1.0"), ("4.2", "4.2.1")])
+def test_a_plan_names_the_lowest_suitable_patch_release(target, lowest):
+    step = plan(build_cluster("3.8", dynamic=False), target).steps[0]
+    assert {(restart.release, restart.minimum_version) for restart in step.restarts} == {(target, lowest)}
+    assert f"Kafka {lowest} or a later" in step.about
+
+
+@pytest.mark.parametrize(("target", "is_deleted"), [("4.2", True), ("4.3", False)])
+def test_a_removed_topic_config_is_deleted_for_every_release_that_may_reject_it(target, is_deleted):
+    facts = with_topic_configs(build_cluster("3.9"), legacy={"message.format.version": "2.8"})
+    assert ("--delete-config message.format.version" in plan(facts, target).steps[0].command) == is_deleted
+
+
+def test_a_downgrade_gets_its_command_only_on_request():
+    facts = build_cluster("3.9", dynamic=False)
+    unrequested = plan(facts, "3.8")
+    assert (unrequested.exit_code, summarize(unrequested)) == (1, ["operator"])
+    assert "is a downgrade, which Kafka allows" in unrequested.blockers[0].text
+    requested = plan(facts, "3.8", downgrade=True)
+    assert (requested.exit_code, summarize(requested)) == (0, ["downgrade"])
+    assert requested.steps[0].command.endswith("downgrade --feature metadata.version=20")
+    assert "Kafka 3.8 cannot start until each node has its own snapshot" in requested.warnings[0].text
+
+
+def test_a_downgrade_that_loses_metadata_gets_no_command():
+    assessment = plan(HEALTHY, "3.9", downgrade=True)
+    assert (assessment.exit_code, summarize(assessment)) == (1, ["operator"])
+    assert "which Kafka does not allow" in assessment.blockers[0].text
+
+
+@pytest.mark.parametrize("version", [None, "4.2"])
+def test_downgrade_needs_a_target_that_is_not_higher(version):
+    with pytest.raises(GoalError, match="--downgrade"):
+        plan(HEALTHY, version, downgrade=True)
