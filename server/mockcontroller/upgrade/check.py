@@ -47,6 +47,7 @@ START_INVARIANTS = (
 
 INVARIANTS = (
     *STOP_INVARIANTS,
+    quorum.voter_lists_are_known,
     addresses.voter_addresses_match_configs,
     addresses.voter_set_is_reachable,
     addresses.stored_ids_match,
@@ -59,7 +60,6 @@ _HEALTH = (
     quorum.voters_have_their_directories,
     quorum.nodes_are_running,
     quorum.static_voter_lists_agree,
-    quorum.voter_lists_are_known,
     startup.registrations_are_current,
     partitions.replicas_are_on_remaining_brokers,
     partitions.min_isr_can_be_met,
@@ -89,6 +89,12 @@ def list_present_rules(situation: Situation) -> list[Rule]:
     return [*rules, *_HEALTH]
 
 
+def list_all_rules() -> list[Rule]:
+    """Every rule, for the manual."""
+    rules = [completeness.facts_were_readable, startup.migration_is_finalized, *INVARIANTS, STOP_EVIDENCE]
+    return list(dict.fromkeys([*rules, *_UPGRADE, *_DOWNGRADE, *_HEALTH]))
+
+
 def apply_rules(rules: Iterable[Rule], situation: Situation) -> list[RuleResult]:
     return [rule.apply(situation) for rule in rules]
 
@@ -108,11 +114,12 @@ def reject_unavoidable(finding: Finding) -> Finding:
 def validate_goal(situation: Situation) -> None:
     """Raise ``GoalError`` if the goal contradicts the facts."""
     facts, goal = situation.facts, situation.goal
-    for node_id in sorted(goal.gone):
-        _validate_gone(situation, node_id)
+    # Without a leader no broker is fenced, and the plan removes nothing.
+    if facts.quorum.has_leader is True or situation.is_copy:
+        for node_id in sorted(goal.gone):
+            _validate_gone(situation, node_id)
     voter_ids = situation.voter_ids
-    is_copy = isinstance(facts.quorum.has_leader, Unknown) and facts.quorum.has_leader.inherent
-    if is_copy and goal.gone & voter_ids and len(voter_ids - goal.gone) < quorum.count_majority(voter_ids):
+    if situation.is_copy and goal.gone & voter_ids and len(voter_ids - goal.gone) < quorum.count_majority(voter_ids):
         raise GoalError("--gone: the remaining voters are not a majority, so the quorum cannot elect a leader")
     if goal.downgrade and goal.level is None:
         raise GoalError("--downgrade needs --release-version")

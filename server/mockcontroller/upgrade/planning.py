@@ -29,7 +29,7 @@ from mockcontroller.upgrade.rules.startup import needs_floor, needs_migration
 from mockcontroller.upgrade.simulation import Simulation
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Phase, Reassignment, Step, VoterRepair
-from mockcontroller.upgrade.unknown import Unknown, UnknownFactError
+from mockcontroller.upgrade.unknown import Unknown, UnknownFactError, require
 from mockcontroller.upgrade.wording import capitalize, format_names
 
 _MAX_SEPARATE_TOPICS = 3
@@ -88,6 +88,8 @@ class _Planner:
         # An only copy concerns just its topics, so the rest can be planned. The other decisions change everything.
         if any(finding.rule != no_only_copy_is_given_up.name for finding in decisions):
             return
+        if not self._now.is_copy:
+            require("a leader", self._now.facts.quorum.has_leader)
         if self._now.is_downgrade:
             if self._is_manual:
                 yield from self._restart(restart_steps.plan_starts(self._now))

@@ -11,7 +11,12 @@ from mockcontroller.decisions.release_changes import FULL_BROKER_REGISTRATION, L
 from mockcontroller.metadata.features import PRE_MIGRATION
 from mockcontroller.upgrade.config_hazards import find_static_hazards
 from mockcontroller.upgrade.members import Member
-from mockcontroller.upgrade.node_settings import BOOTSTRAP_SERVERS, read_bootstrap_servers, read_setting
+from mockcontroller.upgrade.node_settings import (
+    BOOTSTRAP_SERVERS,
+    read_bootstrap_servers,
+    read_setting,
+    read_voter_list,
+)
 from mockcontroller.upgrade.rules.conversion import converts_quorum
 from mockcontroller.upgrade.rules.startup import SNAPSHOT_FILES
 from mockcontroller.upgrade.situation import Situation
@@ -105,6 +110,9 @@ def _plan_restart(situation: Situation, member: Member, edits: Mapping[str, str 
     next_ids = list_next_voters(situation, member)
     # An id that only the running node still has needs the restart too.
     listed = next_ids | situation.list_configured_voters(member.node_id)
+    if isinstance(read_voter_list(member.config.next), Unknown):
+        # It may list what any other voter does, and removing an id that it lacks is harmless.
+        listed |= situation.listed_ids
     dropped = sorted(node_id for node_id in listed if _is_leaving(situation, node_id))
     if dropped and next_ids.issubset(dropped):
         properties.update(_replace_empty_list(situation, member))

@@ -50,6 +50,12 @@ class Situation:
         return {voter.voter_id: voter for voter in require("which controllers are voters", self.facts.quorum.voters)}
 
     @property
+    def is_copy(self) -> bool:
+        """Whether the facts come from files, which cannot show what runs."""
+        has_leader = self.facts.quorum.has_leader
+        return isinstance(has_leader, Unknown) and has_leader.inherent
+
+    @property
     def levels(self) -> Mapping[str, int]:
         return require("the finalized levels", self.facts.levels)
 

@@ -7,7 +7,7 @@ import pytest
 
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import GoalError, Unknown, check_cluster, check_stop, render_text
-from mockcontroller.upgrade.facts import StoredIdentity
+from mockcontroller.upgrade.facts import StaticConfig, StoredIdentity
 from tests.unit.upgrade.clusters import (
     CLUSTER_ID,
     VOTERS,
@@ -211,3 +211,18 @@ def test_changed_ports_name_both_addresses(dynamic, moved, predicted_code):
 )
 def test_a_stored_id_must_be_the_nodes(identity, exit_code):
     assert check_cluster(replace(build_cluster(), identities=(identity,))).exit_code == exit_code
+
+
+def test_nothing_is_planned_while_no_leader_is_reached():
+    facts = build_cluster(brokers=(4,))
+    facts = replace(facts, quorum=replace(facts.quorum, has_leader=Unknown("no response")))
+    assessment = plan(facts, gone={4})
+    assert (summarize(assessment), assessment.steps[0].needs_decision) == (["operator"], True)
+
+
+def test_a_voter_whose_list_is_unknown_drops_what_the_others_do():
+    unread = Unknown("it is down", inherent=True)
+    facts = stop(build_cluster("4.2", level="4.1").with_controllers(build_controller(9, "4.2")), 3, 9)
+    facts = configure(facts, 2, {VOTERS: format_voter_list((1, 2, 3, 9))})
+    facts = facts.with_static_configs({3: StaticConfig(unread, unread)})
+    assert [(each.node_id, each.drop_voters) for each in plan(facts).steps[0].restarts] == [(3, (9,)), (2, (9,))]

@@ -5,10 +5,9 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.planner import Goal, GoalError, Unknown, check_cluster, render_json, render_text
-from mockcontroller.upgrade.check import list_present_rules
+from mockcontroller.upgrade.check import list_all_rules
 from mockcontroller.upgrade.facts import StaticConfig
 from mockcontroller.upgrade.members import find_release_ranges
-from mockcontroller.upgrade.situation import Situation
 from tests.unit.upgrade.clusters import (
     CLUSTER_ID,
     build_cluster,
@@ -46,9 +45,8 @@ def test_every_command_pins_the_cluster_id():
     assert all(f"--expect-cluster-id {CLUSTER_ID}" in command for command in commands)
 
 
-@pytest.mark.parametrize("goal", [Goal(release_version="4.4"), Goal(release_version="4.0")])
-def test_every_rule_has_a_reason_and_a_source(goal):
-    assert all(rule.reason.endswith(".") and rule.source for rule in list_present_rules(Situation(HEALTHY, goal)))
+def test_every_rule_has_a_reason_and_a_source():
+    assert [rule.name for rule in list_all_rules() if not rule.reason.endswith(".") or not rule.source] == []
 
 
 def test_an_unknown_fact_has_no_truth_value():
