@@ -24,6 +24,7 @@ from mockcontroller.options.listener_config import ListenerKind
 from mockcontroller.options.table import NUMBER, OF_ONE_NODE, OPTIONS, Option, Scope
 from scripts.cli_page import CLI_PAGE, render_cli_page
 from scripts.drift import write_or_check
+from scripts.rules_page import RULES_PAGE, render_rules_page
 
 ROOT = Path(__file__).resolve().parent.parent
 TYPED = ROOT / "server/mockcontroller/options/typed.py"
@@ -255,6 +256,7 @@ def main() -> int:
             RUNNING: running(),
             OPTIONS_PAGE: options_page(),
             CLI_PAGE: render_cli_page(),
+            RULES_PAGE: render_rules_page(),
             REQUESTS_PAGE: requests_page(),
             FAULTS_PAGE: faults_page(),
         },

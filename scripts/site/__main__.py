@@ -22,6 +22,7 @@ PAGES, SITE = ROOT / "build/pages", ROOT / "build/site"
 
 REFERENCE = {
     "mockcontroller": "Mocks inside a program",
+    "mockcontroller.planner": "The upgrade planner",
     "kafkaproto": "Messages, bytes and JSON",
     "kafkaproto.client": "The admin client",
     "kafkaproto.records": "Record batches, logs and snapshots",

@@ -17,7 +17,7 @@ from .console import ROOT, Session
 from .pages import Reader
 
 PAGES = {
-    "README.md": ("make serve", "kafka-cluster", "mock-controller explain-upgrade", "mock-controller every-fault"),
+    "README.md": ("make serve", "kafka-cluster", "kafka-upgrade plan", "mock-controller every-fault"),
     # L1
     "docs/brokers.md": ("mock-controller --broker-listen", "kafka-cluster", "kafka-configs"),
     # L3
@@ -30,9 +30,14 @@ PAGES = {
     "docs/decommissioning.md": (
         "kafka-cluster decommission-controller",
         "kafka-cluster unregister-controller",
+        "kafka-upgrade plan",
+    ),
+    "docs/upgrading.md": (
+        "kafka-upgrade check",
+        "kafka-upgrade plan",
+        "kafka-upgrade ok-to-stop",
         "mock-controller explain-upgrade",
     ),
-    "docs/upgrading.md": ("mock-controller explain-upgrade",),
     # P3
     "docs/every-fault.md": ("mock-controller every-fault",),
     # P1

@@ -1,0 +1,16 @@
+"""The table of the planner's rules at the end of ``docs/upgrade-rules.md``."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from mockcontroller.upgrade.check import list_all_rules
+
+RULES_PAGE = Path(__file__).resolve().parent.parent / "docs/upgrade-rules.md"
+_HEADER = "| Rule | Reason | Source |\n| --- | --- | --- |\n"
+
+
+def render_rules_page() -> str:
+    """The page with its table rebuilt from the rules."""
+    rows = [f"| `{rule.name}` | {rule.reason} | {rule.source} |\n" for rule in list_all_rules()]
+    return RULES_PAGE.read_text("utf-8").partition(_HEADER)[0] + _HEADER + "".join(rows)
