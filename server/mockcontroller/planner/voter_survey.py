@@ -18,7 +18,7 @@ from kafkaproto.client.raft_fetch import read_leader
 from kafkaproto.client.views import Node
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import ConfigSource
-from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.addresses import Address, AddressMap
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.planner.inputs import Inputs
@@ -65,10 +65,11 @@ async def survey_voters(
     others = {node_id: candidates for node_id, candidates in addresses.items() if node_id not in probes}
     asked = await Prober(replace(inputs, on_notice=lambda _: None)).ask(discovery, CONTROLLER, others)
     responses = Responses({**probes, **asked.probes}, asked.failures)
+    is_leaderless = _is_leaderless(responders, addresses, responses, AddressMap.parse(inputs.config.connect_to))
     quorum = Quorum(
         voters=tuple(map(Voter, sorted(addresses))) if is_voter_set else _ONLY_AT_LEADER,
         is_dynamic=False if is_voter_set else _ONLY_AT_LEADER,
-        has_leader=False if _is_leaderless(responders, addresses, responses) else no_leader,
+        has_leader=False if is_leaderless else no_leader,
     )
     known_addresses = {probe.address for probe in responses.probes.values()}
     gaps = tuple(
@@ -144,7 +145,10 @@ def _list_candidates(responders: Sequence[_Responder], discovery: Discovery) -> 
 
 
 def _is_leaderless(
-    responders: Sequence[_Responder], addresses: Mapping[int, Sequence[Address]], responses: Responses
+    responders: Sequence[_Responder],
+    addresses: Mapping[int, Sequence[Address]],
+    responses: Responses,
+    mappings: AddressMap,
 ) -> bool:
     """Whether there is no leader, rather than none that can be reached from here."""
     opinions = {responder.knows_leader for responder in responders} - {None}
@@ -153,9 +157,17 @@ def _is_leaderless(
     # A voter goes on naming a dead leader until another is elected.
     if len(responses.probes.keys() & addresses.keys()) >= count_majority(addresses) or not all(addresses.values()):
         return False
-    # Silence proves something only where advertised addresses work, which is not so behind a port-forward.
-    return any(
-        responder.probe.address in addresses.get(responder.node_id, ())
-        for responder in responders
-        if responder.node_id is not None
-    )
+    return _works_as_advertised(responders, addresses, mappings)
+
+
+def _works_as_advertised(
+    responders: Sequence[_Responder], addresses: Mapping[int, Sequence[Address]], mappings: AddressMap
+) -> bool:
+    """Silence proves something only where the voters' addresses work, which is not so behind one port-forward."""
+    are_all_mapped = all(address in mappings for candidates in addresses.values() for address in candidates)
+    for responder in responders:
+        address = responder.probe.address
+        is_its_own = responder.node_id is not None and address in addresses.get(responder.node_id, ())
+        if is_its_own and (are_all_mapped or address not in mappings):
+            return True
+    return False

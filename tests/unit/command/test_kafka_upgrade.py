@@ -13,6 +13,7 @@ from kafkaproto.messages.create_topics_request import CreatableTopic, CreatableT
 from mockcontroller import running, running_cluster
 from mockcontroller.command import kafka_upgrade
 from tests.compatibility.commands import reserve_address
+from tests.forwarding import forwarding
 from tests.unit.tools.command_lines import run_line
 
 NODES = "1=4.2,2=4.2,3=4.2"
@@ -238,6 +239,21 @@ def test_a_lost_majority_is_reported_with_the_voters_that_respond(quorum, surviv
         assert f"{survivor}. Not responding" in report["blockers"][0]
         assert "majority (2 of 3) is lost" in report["blockers"][0]
         assert ask(f"ok-to-stop {source} --node-id {survivor}")[0] == 1
+
+
+@pytest.mark.parametrize("is_mapped", [False, True])
+def test_a_forward_to_one_follower_does_not_prove_a_lost_majority(is_mapped, monkeypatch):
+    monkeypatch.setattr(kafka_upgrade, "LEADER_WAIT_S", 0)
+    with running_cluster(nodes=NODES, quorum="static") as cluster:
+        follower = cluster.node(2).bootstrap
+        with forwarding(follower) as forward:
+            source = f"-C {forward.address}"
+            for node_id in (1, 3):
+                cluster.fault("ApiVersions", node=node_id, drop="before", times=None)
+            if is_mapped:
+                source += f" --connect-to {follower}={forward.address}"
+            code, report = ask(f"check {source}")
+    assert (code, "unless they are only unreachable from here" in report["warnings"][0]) == (3, True)
 
 
 @pytest.mark.parametrize(
