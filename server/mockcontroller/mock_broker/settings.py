@@ -261,7 +261,8 @@ def _directories(properties: Mapping[str, str], broker_id: int) -> Iterator[_Dir
             raise OptionError(str(error)) from None
         if found.node_id != broker_id:
             raise OptionError(f"{path}: node.id is {found.node_id}, and not {broker_id}")
-        cluster_id = cluster_id or found.cluster_id
+        if cluster_id is None:
+            cluster_id = found.cluster_id
         if found.cluster_id != cluster_id:
             raise OptionError(f"{path}: cluster.id is {found.cluster_id}, and {cluster_id} in another of log.dirs")
         yield _Directory(directory, found.cluster_id, found.directory_id or uuid.uuid4())
