@@ -35,7 +35,7 @@ find_python = for p in $(PYTHON) python3 python3.14 python3.13 python3.12 python
 .DEFAULT_GOAL := help
 .PHONY: help setup serve test lint docs pictures fmt generate fuzz bench schemas lock clean dist force kill-test power-test disk-test \
 	differential histories wheel workflows sanitize follow-test live-test nodes-test wireshark-test \
-	test-extended upgrade-test tools-test lowest-test capture-test handshake-test clients-test suites-test failure-points
+	test-extended upgrade-test plan-test tools-test lowest-test capture-test handshake-test clients-test suites-test failure-points
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
@@ -123,6 +123,9 @@ differential: setup ## the same random input to real Kafka and to us, far more t
 
 upgrade-test: setup ## upgrade real clusters by the plan of explain-upgrade (CASES="names, patterns or --resume")
 	set -f; $(BIN)/python -m tests.upgrade $(CASES)
+
+plan-test: setup ## execute upgrade plans on random mock clusters (CLUSTERS=2000, FIRST=0, KAFKAPROTO_SEED=n)
+	$(LONG) KAFKAPROTO_CLUSTERS=$(or $(CLUSTERS),2000) KAFKAPROTO_FIRST_CLUSTER=$(FIRST) $(BIN)/pytest -q -s tests/property/upgrades
 
 tools-test: setup ## our tools under every fault, and on real clusters of each release (RELEASES="4.4.0 4.2.1 4.0.2")
 	$(LONG) KAFKAPROTO_RELEASES="$(RELEASES)" $(BIN)/pytest -q tests/soak/test_tool_faults.py \

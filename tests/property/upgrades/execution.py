@@ -1,0 +1,209 @@
+"""Executes a plan on a simulated cluster as an operator would, and asserts after each action that nothing broke."""
+
+from __future__ import annotations
+
+import random
+import shlex
+from collections import Counter
+
+from kafkaproto import messages
+from kafkaproto.client import AdminClient
+from kafkaproto.client.quorum_info import RaftEndpoint
+from kafkaproto.constants import UpgradeType
+from kafkaproto.messages.alter_partition_reassignments_request import ReassignablePartition, ReassignableTopic
+from kafkaproto.messages.update_features_request import FeatureUpdateKey
+from kafkaproto.protocol.error_fields import errors_of
+from kafkaproto.uuids import uuid_from_text
+from mockcontroller.command import kafka_upgrade
+from mockcontroller.planner import check_stop
+from tests.property.upgrades.observer import (
+    QUORUM_OUTAGE,
+    Membership,
+    Observation,
+    find_only_copies,
+    iter_partitions,
+    list_unsupported_levels,
+    observe,
+    read_membership,
+)
+from tests.property.upgrades.reports import Json, inspect
+from tests.property.upgrades.simulation import SimulatedCluster, list_listeners
+from tests.property.upgrades.stops import Stop
+from tests.property.upgrades.tools import run_command
+from tests.property.upgrades.twins import prefer_broker
+from tests.unit.controller.harness import Peer
+
+_UPGRADE_PARSER = kafka_upgrade.build_parser()
+
+
+class PlanExecution:
+    """``counts`` gets the kinds of steps and outages that occur."""
+
+    def __init__(self, cluster: SimulatedCluster, source: random.Random, counts: Counter[str]) -> None:
+        self._cluster = cluster
+        self._source = source
+        self._counts = counts
+        self._new_replicas: dict[tuple[str, int], int] = {}
+        self.started_ids: list[int] = []
+        """The nodes that were down."""
+        self.stopped_ids: list[int] = []
+        self.majority_losses = 0
+
+    async def run(self, steps: list[Json]) -> Json | None:
+        """Returns the step at which the plan itself says that it cannot continue, if there is one."""
+        actions = {
+            "command": self._run_command,
+            "restart": self._restart_nodes,
+            "repair-voter": self._repair_voter,
+            "reassign": self._reassign,
+        }
+        for number, step in enumerate(steps, 1):
+            if not step["done"]:
+                return step
+            try:
+                before, members = await observe(self._cluster), read_membership(self._cluster)
+                await actions[step["kind"]](step)
+                await self._verify_health(before)
+                self._verify_removals(members)
+            except AssertionError as error:
+                error.add_note(f"in step {number}: {step['command'] or step['about']}")
+                raise
+        return None
+
+    async def _verify_health(self, before: Observation) -> None:
+        outages = (await observe(self._cluster)).find_new_outages(before)
+        assert not outages, f"lasting outages: {outages}"
+        assert not list_unsupported_levels(self._cluster), list_unsupported_levels(self._cluster)
+        spec = self._cluster.spec
+        is_converted = self._cluster.image.quorum.kraft_version > 0 and not spec.is_dynamic
+        assert spec.dynamic_quorum or not is_converted, "the static quorum was converted unasked"
+
+    def _verify_removals(self, before: Membership) -> None:
+        cluster = self._cluster
+        after = read_membership(cluster)
+        removed = (before.voters - after.voters) | (before.brokers - after.brokers) | (before.replicas - after.replicas)
+        # In a dynamic quorum, an id in a leftover controller.quorum.voters is not a voter.
+        if cluster.spec.is_dynamic:
+            removed &= {*cluster.spec.voters, *before.brokers}
+        assert removed <= cluster.spec.gone, f"removed without --gone: {sorted(removed - cluster.spec.gone)}"
+        running = (before.counted_controllers - after.counted_controllers) & cluster.processes.keys()
+        assert not running, f"running controllers were decommissioned: {running}"
+        unregistered = before.brokers - after.brokers
+        lost = find_only_copies(cluster.image, unregistered) if unregistered else None
+        assert not lost, f"the only copies of {lost} were given up"
+
+    async def _run_command(self, step: Json) -> None:
+        cluster, command = self._cluster, step["command"]
+        self._counts[f"step: {_name_command(command)}"] += 1
+        candidates = cluster.list_candidates()
+        assert candidates, "there is no leader"
+        if step["updates"]:
+            for node_id in candidates:
+                await cluster.elect(node_id)
+                await self._validate_updates(step["updates"])
+        await cluster.elect(self._source.choice(candidates))
+        code, output = await run_command(command)
+        assert code == 0, f"the command failed under leader {cluster.raft.leader_id}: {output}"
+
+    async def _validate_updates(self, updates: list[Json]) -> None:
+        keys = [
+            FeatureUpdateKey(
+                feature=update["feature"], max_version_level=update["level"], upgrade_type=UpgradeType.UPGRADE
+            )
+            for update in updates
+        ]
+        request = messages.UpdateFeaturesRequest(feature_updates=keys, validate_only=True)
+        leader = self._cluster.leader
+        response = await Peer(leader).ask(messages.UpdateFeaturesResponse, request, 1)
+        assert not errors_of(response), f"leader {leader.node_id} rejects the update: {response}"
+        self._counts["check: finalization under a leader"] += 1
+
+    async def _restart_nodes(self, step: Json) -> None:
+        cluster = self._cluster
+        self._counts["step: restart"] += 1
+        for restart in step["restarts"]:
+            node_id = restart["nodeId"]
+            assert node_id not in cluster.spec.gone, f"node {node_id} is gone, but is to be started"
+            if restart["okToStop"] is None:
+                assert node_id not in cluster.processes, f"node {node_id} runs, but is taken for down"
+                self._counts["node: started"] += 1
+                self.started_ids.append(node_id)
+            else:
+                assert node_id in cluster.processes, f"node {node_id} is down, but is taken for running"
+                await self._stop_node(step, restart)
+            assert not restart["properties"], "no generated node needs other properties"
+            await cluster.start(node_id, restart["release"], restart["dropVoters"])
+            assert not list_unsupported_levels(cluster), list_unsupported_levels(cluster)
+
+    async def _stop_node(self, step: Json, restart: Json) -> None:
+        cluster, node_id = self._cluster, restart["nodeId"]
+        program, *arguments = shlex.split(restart["okToStop"])
+        options = _UPGRADE_PARSER.parse_args(arguments)
+        assert (program, options.command, options.node_id) == (kafka_upgrade.PROGRAM, "ok-to-stop", node_id)
+        assert options.wait > 0
+        accept_unavoidable = options.accept_unavoidable
+        before = await observe(cluster)
+        facts = await inspect(cluster)
+        if cluster.has_lag and check_stop(facts, node_id, accept_unavoidable=accept_unavoidable).outcome != "passed":
+            # Lag lasts until the plan waits for it.
+            self._counts["node: waited for"] += 1
+            await cluster.end_lag()
+            before = await observe(cluster)
+            facts = await inspect(cluster)
+        report = check_stop(facts, node_id, accept_unavoidable=accept_unavoidable)
+        assert report.outcome == "passed" or not step["safe"], f"ok-to-stop of node {node_id} would wait forever"
+        stop = Stop(cluster, node_id)
+        await stop.perform(before)
+        await stop.verify_announcement(
+            step["outages"], "the plan", prefer_broker(stop.twin, node_id, self._new_replicas)
+        )
+        await stop.verify_check(facts)
+        self.stopped_ids.append(node_id)
+        self._counts["node: restarted"] += 1
+        self._counts.update(f"announced outage: {kind}" for kind in {outage.kind for outage in stop.caused})
+        if QUORUM_OUTAGE in stop.caused:
+            self.majority_losses += 1
+
+    async def _repair_voter(self, step: Json) -> None:
+        cluster, repair = self._cluster, step["repair"]
+        self._counts["step: repair a voter"] += 1
+        node_id = repair["nodeId"]
+        listener = list_listeners(cluster.nodes[node_id])[0]
+        assert cluster.leader is not None, "there is no leader"
+        async with AdminClient(bootstrap_controllers=cluster.list_addresses("controller")) as admin:
+            await admin.remove_raft_voter(node_id, uuid_from_text(repair["oldDirectoryId"]))
+            assert (await observe(cluster)).commits, "the majority was lost during the repair"
+            endpoints = [RaftEndpoint(listener.name, *listener.listen)]
+            await admin.add_raft_voter(node_id, uuid_from_text(repair["newDirectoryId"]), endpoints)
+        assert node_id in cluster.list_candidates(), f"node {node_id} still does not vote"
+
+    async def _reassign(self, step: Json) -> None:
+        cluster, reassignment = self._cluster, step["reassignment"]
+        self._counts["step: reassign"] += 1
+        leaving = frozenset(reassignment["from"])
+        assert cluster.leader is not None, "there is no leader"
+        topics = []
+        for topic, partition in iter_partitions(cluster.image):
+            if leaving.isdisjoint(partition.replicas):
+                continue
+            assert topic in reassignment["topics"], f"{topic} is not named"
+            kept = [replica for replica in partition.replicas if replica not in leaving]
+            free = [broker_id for broker_id in reassignment["to"] if broker_id not in kept]
+            added = self._source.sample(free, min(len(free), len(partition.replicas) - len(kept)))
+            if added:
+                self._new_replicas[topic, partition.partition_id] = added[0]
+            moved = ReassignablePartition(partition_index=partition.partition_id, replicas=kept + added)
+            topics.append(ReassignableTopic(name=topic, partitions=[moved]))
+        request = messages.AlterPartitionReassignmentsRequest(topics=topics)
+        response = await Peer(cluster.leader).ask(messages.AlterPartitionReassignmentsResponse, request)
+        assert not errors_of(response), f"the reassignment is rejected: {response}"
+        await cluster.settle()
+        if not leaving.isdisjoint(read_membership(cluster).replicas):
+            await cluster.end_lag()
+        assert leaving.isdisjoint(read_membership(cluster).replicas), "the reassignment never completes"
+
+
+def _name_command(command: str) -> str:
+    tool, *arguments = shlex.split(command)
+    verbs = {"upgrade", "unregister", "unregister-controller", "decommission-controller", "remove-controller"}
+    return " ".join([tool, *(argument for argument in arguments if argument in verbs)])

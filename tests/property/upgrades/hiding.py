@@ -1,0 +1,51 @@
+"""Copies of a cluster's facts in which one fact is unknown. The type annotations say which facts can be."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator, Mapping
+from functools import cache
+from types import UnionType
+from typing import Any, Union, get_args, get_origin, get_type_hints
+
+from mockcontroller.upgrade.partitions import Partitions
+from mockcontroller.upgrade.unknown import Unknown
+
+HIDDEN = Unknown("hidden by the test")
+
+
+def hide_each_fact(value: Any, annotation: Any = None, path: str = "facts") -> Iterator[tuple[str, Any]]:
+    """The path of each fact in the value, with a copy of the value that lacks it."""
+    if isinstance(value, Unknown):
+        return
+    alternatives = get_args(annotation) if get_origin(annotation) in (Union, UnionType) else (annotation,)
+    if Unknown in alternatives:
+        yield path, HIDDEN
+    if dataclasses.is_dataclass(value) or hasattr(value, "_fields"):
+        yield from _hide_fields(value, path)
+    elif isinstance(value, Partitions):
+        for layout in value.layouts:
+            for inner_path, changed in hide_each_fact(layout, path=f"{path}[{value.list_topics([layout])[0]}]"):
+                yield inner_path, value.change({layout: changed})
+    elif isinstance(value, Mapping):
+        for alternative in alternatives:
+            if get_origin(alternative) is Mapping:
+                yield from _hide_values(value, get_args(alternative)[1], path)
+
+
+def _hide_fields(record: Any, path: str) -> Iterator[tuple[str, Any]]:
+    for name, annotation in _read_annotations(type(record)).items():
+        for inner_path, changed in hide_each_fact(getattr(record, name), annotation, f"{path}.{name}"):
+            if dataclasses.is_dataclass(record):
+                yield inner_path, dataclasses.replace(record, **{name: changed})
+            else:
+                yield inner_path, record._replace(**{name: changed})
+
+
+def _hide_values(mapping: Mapping[Any, Any], annotation: Any, path: str) -> Iterator[tuple[str, Any]]:
+    for key, value in mapping.items():
+        for inner_path, changed in hide_each_fact(value, annotation, f"{path}[{key}]"):
+            yield inner_path, {**mapping, key: changed}
+
+
+_read_annotations = cache(get_type_hints)

@@ -1,0 +1,142 @@
+"""The properties that the planner must have on one generated cluster."""
+
+from __future__ import annotations
+
+import random
+from collections import Counter
+from dataclasses import replace
+from functools import partial
+
+from kafkaproto.protocol.releases import METADATA_VERSION, release_facts
+from mockcontroller.planner import Assessment, Goal, check_cluster, check_stop, plan_upgrade, render_text
+from tests.property.upgrades.execution import PlanExecution
+from tests.property.upgrades.hiding import HIDDEN, hide_each_fact
+from tests.property.upgrades.observer import Observation, find_only_copies, observe
+from tests.property.upgrades.orders import count_necessary_losses
+from tests.property.upgrades.reports import Json, build_goal, inspect, read_outages, to_json
+from tests.property.upgrades.simulation import SimulatedCluster, simulate
+from tests.property.upgrades.specs import ClusterSpec
+from tests.property.upgrades.stops import Stop, assert_announced
+
+
+async def verify_plan(spec: ClusterSpec, source: random.Random, counts: Counter[str]) -> None:
+    """The plan does what it says, and leaves nothing to do."""
+    async with simulate(spec) as cluster:
+        first = await _make_plan(cluster)
+        _verify_report(spec, to_json(first), await observe(cluster))
+        if not await _execute(cluster, first, source, counts):
+            return
+        last = await _make_plan(cluster)
+        # An incomplete plan leaves out what depends on the configs of a node that was down.
+        if to_json(last)["plan"] and not to_json(first)["complete"]:
+            counts["plan: incomplete, and continued by a second plan"] += 1
+            assert await _execute(cluster, last, source, counts)
+            last = await _make_plan(cluster)
+        assert not to_json(last)["plan"], f"another plan has steps:\n{render_text(last)}\nafter\n{render_text(first)}"
+        assert last.outcome == "passed", f"another plan does not pass:\n{render_text(last)}"
+        await _verify_result(cluster)
+
+
+async def _make_plan(cluster: SimulatedCluster) -> Assessment:
+    facts, goal = await inspect(cluster), build_goal(cluster)
+    plan = plan_upgrade(facts, goal)
+    assert check_cluster(facts, goal).outcome == plan.outcome, "check and plan disagree"
+    return plan
+
+
+def _verify_report(spec: ClusterSpec, report: Json, present: Observation) -> None:
+    if spec.is_healthy:
+        assert report["complete"], f"the report on a healthy cluster is incomplete: {report['notChecked']}"
+        assert not report["outages"], "a healthy cluster is said to have outages"
+    if present.outages:
+        assert report["outcome"] != "passed", f"the report passed despite {present.outages}"
+    statuses = {rule["name"]: rule["status"] for rule in report["rules"]}
+    if present.commits and statuses["partitions_are_available"] != "not checked":
+        what = f"the present cluster (not checked: {report['notChecked']})"
+        assert_announced(present.outages, read_outages(report["outages"], None), what)
+
+
+async def _execute(cluster: SimulatedCluster, plan: Assessment, source: random.Random, counts: Counter[str]) -> bool:
+    """Returns whether the plan could be followed to its end."""
+    execution = PlanExecution(cluster, source, counts)
+    spec = replace(cluster.spec, nodes=tuple(cluster.nodes.values()))
+    had_leader = cluster.leader is not None
+    try:
+        final_step = await execution.run(to_json(plan)["plan"])
+        necessary = count_necessary_losses(spec, execution.stopped_ids, execution.started_ids)
+        losses = execution.majority_losses
+        assert losses <= necessary, f"the majority was lost {losses} times; another order loses it {necessary} times"
+        if final_step is None:
+            counts["plan: completed"] += 1
+        elif not had_leader:
+            counts["plan: ends without a leader"] += 1
+        else:
+            assert find_only_copies(cluster.image, spec.gone), f"the plan gives up needlessly: {final_step['about']}"
+            counts["plan: ends at an only copy"] += 1
+    except AssertionError as error:
+        error.add_note(render_text(plan))
+        raise
+    await cluster.end_lag()
+    return final_step is None
+
+
+async def _verify_result(cluster: SimulatedCluster) -> None:
+    spec, image = cluster.spec, cluster.image
+    outages = (await observe(cluster)).outages
+    assert not outages, f"the plan leaves {outages}"
+    assert image.features[METADATA_VERSION] == release_facts(spec.target).latest_production_metadata_version.level
+    if spec.dynamic_quorum:
+        assert image.quorum.kraft_version == 1, "the quorum is still static"
+
+
+async def verify_stop_check(spec: ClusterSpec, source: random.Random, counts: Counter[str]) -> None:
+    """``check_stop`` agrees with the stop of a node, in a cluster that no plan has repaired."""
+    async with simulate(spec) as cluster:
+        if not cluster.processes:
+            return
+        node_id = source.choice(sorted(cluster.processes))
+        facts = await inspect(cluster)
+        before = await observe(cluster)
+        if not before.commits:
+            assert check_stop(facts, node_id).outcome != "passed", "check_stop passed without a leader"
+            return
+        stop = Stop(cluster, node_id)
+        await stop.perform(before)
+        outcome = await stop.verify_check(facts)
+        assert not spec.is_healthy or outcome != "incomplete", "check_stop is incomplete on a healthy cluster"
+        counts[f"check_stop: {outcome}"] += 1
+
+
+async def verify_hidden_facts(spec: ClusterSpec, source: random.Random, counts: Counter[str]) -> None:
+    """Without any one fact, no report raises. One that was blocked stays so, or names that fact as not checked."""
+    async with simulate(spec) as cluster:
+        facts, goal = await inspect(cluster), build_goal(cluster)
+        node_ids = sorted(cluster.processes)
+    questions = {
+        "check": partial(check_cluster, goal=goal),
+        "check without a target": partial(check_cluster, goal=Goal()),
+        "plan": partial(plan_upgrade, goal=goal),
+    }
+    if node_ids:
+        blocked_ids = [node_id for node_id in node_ids if check_stop(facts, node_id).outcome == "blocked"]
+        stop = partial(
+            check_stop, node_id=source.choice(blocked_ids or node_ids), accept_unavoidable=source.random() < 0.3
+        )
+        questions[f"check_stop with {stop.keywords}"] = stop
+    blocked = {name for name, ask in questions.items() if ask(facts).outcome == "blocked"}
+    for path, fewer_facts in hide_each_fact(facts):
+        counts["hidden facts"] += 1
+        for name, ask in questions.items():
+            try:
+                assessment = ask(fewer_facts)
+                report, text = to_json(assessment), render_text(assessment)
+            except Exception as error:
+                error.add_note(f"in {name} without {path}")
+                raise
+            if name not in blocked:
+                continue
+            counts[f"a blocked report without a fact: {report['outcome']}"] += 1
+            assert report["outcome"] != "passed", f"{name} is blocked, but passes without {path}:\n{text}"
+            # Otherwise it would pass in a cluster that has no other gap.
+            is_named = any(HIDDEN.reason in entry for entry in report["notChecked"])
+            assert report["blocked"] or is_named, f"{name} silently loses its blocker without {path}:\n{text}"

@@ -1,0 +1,47 @@
+"""Asks the planner about a simulated cluster, over the wire."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from mockcontroller.planner import Goal, inspect_cluster_async, render_json
+from mockcontroller.upgrade.facts import ClusterFacts
+from tests.property.upgrades.observer import Outage, list_visible_voters
+from tests.property.upgrades.simulation import SimulatedCluster
+
+Json = dict[str, Any]
+
+
+def build_goal(cluster: SimulatedCluster) -> Goal:
+    """``--gone`` rejects an id that the cluster does not know, and a broker that no leader has fenced."""
+    spec, image = cluster.spec, cluster.image
+    known = {*image.registrations, *image.brokers, *list_visible_voters(cluster)}
+    unfenced = {broker_id for broker_id, broker in image.brokers.items() if not broker.fenced}
+    return Goal(release_version=spec.target, gone=(spec.gone & known) - unfenced, dynamic_quorum=spec.dynamic_quorum)
+
+
+async def inspect(cluster: SimulatedCluster) -> ClusterFacts:
+    """Every host is a bootstrap address, also one that is down."""
+    has_broker = any(cluster.nodes[node_id].is_broker for node_id in cluster.processes)
+    if cluster.spec.through_broker and has_broker:
+        bootstrap = {"bootstrap_servers": cluster.list_addresses("broker")}
+    else:
+        bootstrap = {"bootstrap_controllers": cluster.list_addresses("controller")}
+    return await inspect_cluster_async(
+        **bootstrap, release_version=cluster.spec.target, connect=lambda address: cluster.connect(*address)
+    )
+
+
+def to_json(report: Any) -> Json:
+    """The report as a script would read it."""
+    return json.loads(json.dumps(render_json(report)))
+
+
+def read_outages(entries: list[Json], node_id: int | None, *, only_unavoidable: bool = False) -> set[Outage]:
+    """The outages that are announced for the stop of that node."""
+    outages = set()
+    for entry in entries:
+        if entry["nodeId"] == node_id and (entry["unavoidable"] or not only_unavoidable):
+            outages.update(Outage(entry["kind"], topic) for topic in entry["topics"] or [None])
+    return outages

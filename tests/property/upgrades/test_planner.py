@@ -1,0 +1,59 @@
+"""The planner on random clusters. ``make plan-test`` is the long form, and prints how often each case occurred."""
+
+import logging
+import os
+import random
+from collections import Counter
+
+import pytest
+
+from tests.property.upgrades.properties import verify_hidden_facts, verify_plan, verify_stop_check
+from tests.property.upgrades.simulation import run_virtually
+from tests.property.upgrades.specs import generate_cluster
+
+CLUSTERS = int(os.environ.get("KAFKAPROTO_CLUSTERS") or 16)
+FIRST_CLUSTER = int(os.environ.get("KAFKAPROTO_FIRST_CLUSTER") or 0)
+MAX_FAILURES = 25
+
+
+@pytest.fixture(autouse=True)
+def _no_mock_errors(caplog):
+    """An error in the mock would otherwise look like a node that does not respond."""
+    caplog.set_level(logging.ERROR, "mockcontroller")
+    yield
+    assert not caplog.get_records("call")
+
+
+def verify_clusters(verify, seed, count):
+    """Each cluster has its own random source, so that it can be repeated alone."""
+    counts, failures = Counter(), {}
+    for number in range(FIRST_CLUSTER, FIRST_CLUSTER + count):
+        source = random.Random(f"{seed}/{number}")
+        spec = generate_cluster(source)
+        counts.update(f"cluster: {kind}" for kind in spec.list_kinds())
+        try:
+            run_virtually(verify, spec, source, counts)
+        except Exception as error:
+            error.add_note(f"{spec}\nRepeat: make plan-test KAFKAPROTO_SEED={seed} FIRST={number} CLUSTERS=1")
+            failures[number] = error
+            print(f"cluster {number} failed", flush=True)
+        if len(failures) == MAX_FAILURES:
+            break
+    print(f"\n{verify.__name__}: {count:,} clusters, {len(failures)} failed")
+    for label, occurrences in sorted(counts.items()):
+        print(f"{occurrences:>9,}  {label}")
+    if failures:
+        raise failures[min(failures)]
+
+
+def test_a_plan_causes_no_unannounced_outage(seed):
+    verify_clusters(verify_plan, seed, CLUSTERS)
+
+
+def test_check_stop_predicts_the_stop(seed):
+    verify_clusters(verify_stop_check, seed, CLUSTERS)
+
+
+def test_hiding_a_fact_never_passes_a_blocked_report(seed):
+    # Each cluster takes hundreds of reports.
+    verify_clusters(verify_hidden_facts, seed, min(CLUSTERS, max(2, CLUSTERS // 50)))

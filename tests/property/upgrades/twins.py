@@ -1,0 +1,59 @@
+"""The healthy twin of a simulated cluster. An outage is unavoidable only if the twin has it too."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.protocol.releases import RELEASES
+from tests.property.upgrades.observer import read_min_isr
+from tests.property.upgrades.simulation import SimulatedCluster
+from tests.property.upgrades.specs import ClusterSpec, Condition, TopicSpec
+
+
+def describe_healthy_twin(cluster: SimulatedCluster, stopped_id: int) -> ClusterSpec:
+    """A cluster with the present voters, replicas and configs, in which every node runs and is in sync."""
+    image, spec = cluster.image, cluster.spec
+    recorded_voters = tuple(voter.voter_id for voter in image.quorum.recorded_voters)
+    voters = recorded_voters or spec.voters
+    staying = [cluster.nodes[node_id] for node_id in voters if node_id in cluster.processes and node_id != stopped_id]
+    longest_list = max((node.voter_list for node in staying), key=len, default=())
+    nodes = []
+    for node in sorted(cluster.nodes.values(), key=lambda node: node.node_id not in voters):
+        voter_list = node.voter_list
+        if recorded_voters:
+            voter_list = ()
+        elif longest_list and node.node_id not in cluster.processes:
+            # A node that is down is a voter only as long as another one lists it.
+            voter_list = longest_list
+        min_isr = read_min_isr(image, ConfigResourceType.BROKER, str(node.node_id))
+        healthy = replace(node, release=RELEASES[-1], condition=Condition.HEALTHY)
+        nodes.append(replace(healthy, voter_list=voter_list, min_isr=min_isr))
+    topics = []
+    for topic in image.topics.all():
+        assignments = tuple(tuple(partition.replicas) for partition in topic.partitions.values())
+        topics.append(TopicSpec(topic.name, assignments, read_min_isr(image, ConfigResourceType.TOPIC, topic.name)))
+    return replace(
+        spec,
+        nodes=tuple(nodes),
+        voters=voters,
+        is_dynamic=bool(recorded_voters),
+        topics=tuple(topics),
+        min_isr=read_min_isr(image, ConfigResourceType.BROKER, ""),
+    )
+
+
+def prefer_broker(twin: ClusterSpec, broker_id: int, new_replicas: Mapping[tuple[str, int], int]) -> ClusterSpec:
+    """The twin if the operator had put the reassigned replicas on this broker, which a plan must allow for."""
+    if not any(node.is_broker for node in twin.nodes if node.node_id == broker_id):
+        return twin
+    topics = []
+    for topic in twin.topics:
+        assignments = list(topic.assignments)
+        for index, replicas in enumerate(topic.assignments):
+            chosen_id = new_replicas.get((topic.name, index))
+            if broker_id not in replicas:
+                assignments[index] = tuple(broker_id if replica == chosen_id else replica for replica in replicas)
+        topics.append(replace(topic, assignments=tuple(assignments)))
+    return replace(twin, topics=tuple(topics))
