@@ -1,0 +1,92 @@
+"""An upgrade plan for a large cluster, beside loading its metadata. Times are this process's CPU time."""
+
+import gc
+import json
+import tempfile
+import time
+from functools import partial
+from pathlib import Path
+
+from mockcontroller.planner import Goal, inspect_directory, plan_upgrade, render_json, render_text
+from mockcontroller.storage.directory import MetadataDirectory
+from mockcontroller.storage.loader import load
+from tests.bench import outdated_cluster
+from tests.bench.rows import Row
+from tests.bench.targets import Target
+
+PART = "planner"
+PARTITIONS, BROKERS, GONE_BROKER = 200_000, 100, 100
+LOADING, LISTED_TOPICS = "loading", "100 topics"
+TARGETS = (
+    Target("a plan against loading the metadata", PART, LOADING, ("plan",), max, 2, None, most=True, part=PART),
+    Target(
+        "the longest list of topics against 100", PART, LISTED_TOPICS, ("list",), max, 1, None, most=True, part=PART
+    ),
+)
+_ROUNDS = 3
+
+
+def rows():
+    for gone in (frozenset(), frozenset({GONE_BROKER})):
+        with tempfile.TemporaryDirectory() as directory:
+            outdated_cluster.write(Path(directory), PARTITIONS, BROKERS, gone)
+            yield from measure(Path(directory), gone)
+
+
+def measure(directory, gone):
+    """The best of some alternating rounds."""
+    goal = Goal(release_version="4.4", gone=gone)
+    loading_ms, planning_ms = [], []
+    for _ in range(_ROUNDS):
+        loading_ms.append(_time(partial(load, MetadataDirectory.find(directory))))
+        planning_ms.append(_time(partial(make_plan, directory, goal)))
+    text, document = make_plan(directory, goal)
+    steps = json.loads(document)["plan"]
+    _check_steps(steps, gone)
+    what = f"plan, {PARTITIONS:,} partitions, {BROKERS} brokers, {len(gone)} gone"
+    yield Row(what, "ms", min(planning_ms), min(loading_ms), LOADING, "plan", PART)
+    in_text = max(line.count(outdated_cluster.TOPIC_PREFIX) for line in text.splitlines())
+    yield Row(
+        f"most topics in a line of its text ({len(text):,} bytes)", "topics", in_text, 100, LISTED_TOPICS, "list", PART
+    )
+    in_json = max(map(_count_topics, _list_leaves(json.loads(document))))
+    what = f"most topics in a value of its JSON ({len(document):,} bytes)"
+    yield Row(what, "topics", in_json, 100, LISTED_TOPICS, "list", PART)
+
+
+def make_plan(directory, goal):
+    """All four stages, with both output formats."""
+    report = plan_upgrade(inspect_directory(directory), goal)
+    return render_text(report), json.dumps(render_json(report))
+
+
+def _time(job):
+    """In ms. The result is freed afterwards."""
+    gc.collect()
+    start = time.process_time()
+    result = job()
+    elapsed = time.process_time() - start
+    del result
+    return elapsed * 1000
+
+
+def _check_steps(steps, gone):
+    """A plan that gave up early would be fast."""
+    remaining = set(range(1, BROKERS + 1)) - gone
+    assert all(step["done"] for step in steps)
+    assert remaining <= {restart["nodeId"] for step in steps for restart in step["restarts"]}
+    assert remaining <= {outage["nodeId"] for step in steps for outage in step["outages"]}
+    assert any(step["kind"] == "reassign" for step in steps) == bool(gone)
+
+
+def _list_leaves(value):
+    """The scalars of a JSON value, and its lists of scalars."""
+    if isinstance(value, dict):
+        value = [[item] if not isinstance(item, dict | list) else item for item in value.values()]
+    if not any(isinstance(item, dict | list) for item in value):
+        return [value]
+    return [leaf for item in value for leaf in _list_leaves(item)]
+
+
+def _count_topics(leaf):
+    return json.dumps(leaf).count(outdated_cluster.TOPIC_PREFIX)
