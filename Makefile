@@ -121,7 +121,7 @@ sanitize: setup ## the tests of the codec under AddressSanitizer and UndefinedBe
 differential: setup ## the same random input to real Kafka and to us, far more than in the tests (ROUNDS=20, KAFKAPROTO_SEED=n)
 	$(LONG) $(BIN)/pytest -q -s tests/differential
 
-upgrade-test: setup ## upgrade real clusters by the plan of explain-upgrade (CASES="names, patterns or --resume")
+upgrade-test: setup ## upgrade real clusters by the plan of kafka-upgrade (CASES="names, patterns, --resume or --jobs 2")
 	set -f; $(BIN)/python -m tests.upgrade $(CASES)
 
 plan-test: setup ## execute upgrade plans on random mock clusters (CLUSTERS=2000, FIRST=0, KAFKAPROTO_SEED=n)

@@ -1,55 +1,77 @@
-"""Runs the upgrade cases and the claims. Each keeps its result, its commands and its nodes' logs in a directory."""
+"""Upgrades real clusters, and checks the planner's reports and claims on real nodes."""
 
 from __future__ import annotations
 
 import argparse
+import random
 import shutil
-import signal
 import sys
-import time
-import traceback
 from fnmatch import fnmatch
 from pathlib import Path
 
-import pytest
-
-from .cases import CASES
-from .claims import CLAIMS
-from .cluster import Cluster
+from .runner import list_checks, read_attempts, run_checks
 
 
-def run(check, directory):
-    shutil.rmtree(directory, ignore_errors=True)
-    directory.mkdir(parents=True)
-    started = time.monotonic()
-    try:
-        with Cluster(directory) as cluster:
-            result, text = "passed", check(cluster) or ""
-    except (Exception, pytest.fail.Exception):
-        result, text = "failed", traceback.format_exc()
-    (directory / result).write_text(text)
-    print(f"{result} {directory} ({time.monotonic() - started:.0f} s)", flush=True)
+def parse_arguments():
+    parser = argparse.ArgumentParser(description=__doc__, epilog=f"names: {', '.join(list_checks(0, 1))}")
+    parser.add_argument("patterns", nargs="*", default=["*"], metavar="NAME", help="names or glob patterns")
+    parser.add_argument("--resume", action="store_true", help="keep the seed and the results; skip what has passed")
+    parser.add_argument("--jobs", type=int, default=1, help="how many clusters run at a time (default: 1)")
+    parser.add_argument("--random", type=int, default=15, metavar="COUNT", help="random clusters (default: 15)")
+    parser.add_argument("--seed", type=int, help="of the random clusters (default: a new one)")
+    parser.add_argument("--output", type=Path, default=Path("build/upgrade-test"))
+    options = parser.parse_args()
+    if options.resume and options.seed is not None:
+        parser.error("--resume keeps the seed of the earlier run, so it cannot be combined with --seed")
+    if options.jobs < 1:
+        parser.error("--jobs must be at least 1")
+    names = list_checks(0, options.random)
+    for pattern in options.patterns:
+        if not any(fnmatch(name, pattern) for name in names):
+            parser.error(f"no name matches {pattern}")
+    options.names = [name for name in names if any(fnmatch(name, pattern) for pattern in options.patterns)]
+    return options
+
+
+def choose_seed(options):
+    """The seed is kept beside the results of its random clusters, and replaced only together with them."""
+    path = options.output / "seed"
+    repeats_random = not options.resume and any(name.startswith("random-") for name in options.names)
+    if path.exists() and not repeats_random:
+        return int(path.read_text())
+    for directory in options.output.glob("random-*"):
+        shutil.rmtree(directory)
+    seed = random.getrandbits(32) if options.seed is None else options.seed
+    options.output.mkdir(parents=True, exist_ok=True)
+    path.write_text(f"{seed}\n")
+    return seed
+
+
+def summarize(histories, seed):
+    rows = [attempts[-1]["row"] for attempts in histories if attempts[-1]["row"]]
+    passed = sum(attempts[-1]["passed"] for attempts in histories)
+    at_once = sum(attempts[0]["passed"] for attempts in histories)
+    return "\n".join([*rows, f"{passed} of {len(histories)} passed, {at_once} at the first attempt (seed {seed})"])
+
+
+def has_passed(directory):
+    return any(attempt["passed"] for attempt in read_attempts(directory))
 
 
 def main():
-    checks = CASES | CLAIMS
-    parser = argparse.ArgumentParser(description=__doc__, epilog=f"names: {', '.join(checks)}")
-    parser.add_argument("patterns", nargs="*", default=["*"], metavar="NAME", help="names or glob patterns")
-    parser.add_argument("--resume", action="store_true", help="skip those that have passed")
-    parser.add_argument("--output", type=Path, default=Path("build/upgrade-test"))
-    options = parser.parse_args()
-    names = [name for name in checks if any(fnmatch(name, pattern) for pattern in options.patterns)]
-    if not names:
-        parser.error("no name matches")
-    # Unwinding stops the nodes.
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    results = {name: options.output.resolve() / name / "passed" for name in names}
-    for name, result in results.items():
-        if not (options.resume and result.exists()):
-            run(checks[name], result.parent)
-    rows = [result.read_text() for result in results.values() if result.exists()]
-    print(*filter(None, rows), f"{len(rows)} of {len(names)} passed", sep="\n")
-    return len(rows) != len(names)
+    options = parse_arguments()
+    seed = choose_seed(options)
+    print(f"seed {seed}", flush=True)
+    directories = [options.output.resolve() / name for name in options.names]
+    if not options.resume:
+        for directory in directories:
+            shutil.rmtree(directory, ignore_errors=True)
+    pending = [directory for directory in directories if not has_passed(directory)]
+    run_checks(pending, seed, options.random, options.jobs)
+    summary = summarize([read_attempts(directory) for directory in directories], seed)
+    (options.output / "summary.txt").write_text(f"{summary}\n")
+    print(summary)
+    return not all(map(has_passed, directories))
 
 
 if __name__ == "__main__":

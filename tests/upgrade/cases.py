@@ -1,4 +1,4 @@
-"""The clusters whose upgrades are planned and executed. Each docstring is the case's row in docs/upgrading.md."""
+"""Clusters with the hazards of each release. Each docstring is the case's row in the table of tested upgrades."""
 
 from __future__ import annotations
 
@@ -7,53 +7,31 @@ import subprocess
 
 import trustme
 
+from kafkaproto.client import ClientConfig
 from kafkaproto.config.static import read_properties
 from tests.certificates import Certificates
 from tests.interop.real_kafka import free_port
 from tests.interop.secured import jaas, password
 
-from .cluster import BROKER, COMBINED, CONTROLLER, MIN_ISR, VOTERS, eventually, shared_classes
-from .execution import explain, features, follow_plan
+from .case_table import OLD_NODES, THREE_VOTERS, CaseTable, declare_gone
+from .network import format_host_name
+from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, VOTERS, shared_classes
+from .planner import explain
+from .polling import eventually
+from .security import AUTHORIZER, allow_on_cluster
+from .upgrade import ELR, KRAFT
 
-CASES = {}
-THREE_VOTERS = (COMBINED, CONTROLLER, CONTROLLER)
-OLD_NODES = ("broker", "controller")
-KRAFT, ELR = "kraft.version", "eligible.leader.replicas.version"
-
-
-def case(target, causes=OLD_NODES, omitted=()):
-    """Register a function that builds a cluster."""
-
-    def register(build):
-        def run(cluster):
-            build(cluster)
-            if not cluster.topics:
-                cluster.create_topic("orders")
-            report = follow_plan(cluster, target, causes=causes, omitted=omitted)
-            verdict = "blocked" if report["blocked"] else "not blocked"
-            return f"| `{build.__name__}` | {build.__doc__} | {target} | {verdict} | {len(report['plan'])} |"
-
-        CASES[build.__name__] = run
-        return build
-
-    return register
+CASES = CaseTable()
+case = CASES.register
 
 
-def _declare_gone(cluster, node_id):
-    cluster.destroy(node_id)
-    cluster.wait_until_down(node_id)
-    plan = explain(cluster, "4.4")["plan"]
-    assert [step for step in plan if step["phase"] == "stale-nodes"] == [], "it is not removed unless it is named"
-    cluster.options += ["--gone", str(node_id)]
-
-
-@case("4.4")
+@case("4.4", convert=True)
 def reported(cluster):
     """3.9 at 3.7-IV4, three static voters, three stale 3.7 registrations"""
     cluster.boot("3.9", (CONTROLLER, CONTROLLER, CONTROLLER, BROKER), level="3.7-IV4")
     for node_id in (11, 12, 13):
         cluster.register(node_id, "3.7")
-    assert "only supports versions 1-19" in features(cluster, "upgrade --feature metadata.version=21").stdout
+    assert "only supports versions 1-19" in cluster.run_features("upgrade --feature metadata.version=21").stdout
 
 
 @case("3.9", ["controller"], [KRAFT])
@@ -68,18 +46,18 @@ def stale_on_3_8(cluster):
     """3.8 at 3.7-IV4, a stale 3.7 registration; read through a broker"""
     cluster.boot("3.8", level="3.7-IV4")
     cluster.register(11, "3.7")
-    cluster.options = ["--bootstrap-server", cluster.brokers]
+    cluster.options += ["--bootstrap-server", cluster.brokers]
 
 
-@case("4.4")
+@case("4.4", convert=True)
 def from_3_7(cluster):
     """3.7, three static voters; read through a follower"""
     cluster.boot("3.7", THREE_VOTERS)
     follower = cluster.nodes[cluster.leader_id() % 3 + 1]
-    cluster.options = ["--bootstrap-controller", follower.bootstrap]
+    cluster.options += ["--bootstrap-controller", follower.bootstrap]
 
 
-@case("4.4")
+@case("4.4", convert=True)
 def combined_3_8(cluster):
     """3.8, three combined nodes"""
     cluster.boot("3.8", [COMBINED] * 3)
@@ -89,7 +67,7 @@ def combined_3_8(cluster):
 def gone_voter_of_3_7(cluster):
     """3.7, three static voters, one gone for good"""
     cluster.boot("3.7", THREE_VOTERS)
-    _declare_gone(cluster, 3)
+    declare_gone(cluster, 3)
 
 
 @case("4.4")
@@ -108,7 +86,7 @@ def level_floor(cluster):
 def old_level_in_the_log(cluster):
     """3.9, just raised from 3.3-IV2, without a snapshot"""
     cluster.boot("3.9", (CONTROLLER, BROKER), level="3.3-IV2")
-    assert features(cluster, "upgrade --feature metadata.version=21").returncode == 0
+    assert cluster.run_features("upgrade --feature metadata.version=21").returncode == 0
 
 
 @case("4.4", ["controller"])
@@ -124,11 +102,11 @@ def static_stays_static(cluster):
     cluster.boot("4.0", level="3.9")
 
 
-@case("4.1")
+@case("4.1", convert=True)
 def ineffective_kraft_version(cluster):
     """3.9, static, although kraft.version=1 was accepted"""
     cluster.boot("3.9", level="3.8")
-    assert features(cluster, "upgrade --release-version 3.9").returncode == 0
+    assert cluster.run_features("upgrade --release-version 3.9").returncode == 0
 
 
 @case("4.0")
@@ -166,28 +144,28 @@ def gone_broker(cluster):
     """4.4 at 4.0-IV3, dynamic, a 4.0 broker gone for good"""
     cluster.boot("4.4", dynamic=True, level="4.0")
     cluster.start(cluster.add(2, "4.0", BROKER))
-    cluster.create_topic("orders")
-    _declare_gone(cluster, 2)
+    cluster.topics.create("orders")
+    declare_gone(cluster, 2)
 
 
 @case("4.4")
 def gone_dynamic_voter(cluster):
     """4.1, three dynamic voters, one gone for good"""
     cluster.boot("4.1", THREE_VOTERS, dynamic=True)
-    _declare_gone(cluster, 3)
+    declare_gone(cluster, 3)
 
 
-@case("4.4", ["silent-voter"])
+@case("4.4", ["silent-voter"], convert=True)
 def dead_static_voter(cluster):
     """4.4 at 4.3-IV0, three static voters, the former leader down"""
     cluster.boot("4.4", (CONTROLLER, CONTROLLER, CONTROLLER, BROKER), level="4.3")
-    cluster.create_topic("orders")
+    cluster.topics.create("orders")
     leader = cluster.leader_id()
     cluster.nodes[leader].kill()
     cluster.wait_until_down(leader)
 
 
-@case("4.4", [])
+@case("4.4", [], convert=True)
 def dead_static_follower(cluster):
     """the same with a follower down, which had reported to the leader"""
     cluster.boot("4.4", (CONTROLLER, CONTROLLER, CONTROLLER, BROKER), level="4.3")
@@ -197,23 +175,23 @@ def dead_static_follower(cluster):
     cluster.wait_until_down(follower)
 
 
-@case("4.2", ["not-registered"])
+@case("4.2", ["not-registered"], convert=True)
 def static_leftover(cluster):
     """4.2 at 4.0-IV3; `controller.quorum.voters` lists an id that never ran"""
     cluster.boot("4.2", THREE_VOTERS, level="4.0", absent=[3])
-    cluster.options = ["--gone", "3"]
+    cluster.options += ["--gone", "3"]
 
 
 @case("4.2")
 def during_a_rolling_restart(cluster):
     """three dynamic voters: one on 4.0, one on 4.2, one stopped; a stopped broker"""
     cluster.boot("4.0", (*THREE_VOTERS, BROKER), dynamic=True)
-    cluster.create_topic("orders")
+    cluster.topics.create("orders")
     cluster.restart(2, "4.2")
     for node_id in (4, 3):
         cluster.nodes[node_id].stop()
     cluster.wait_until_down(3)
-    cluster.options = ["--server-properties", str(cluster.nodes[4].folder / "server.properties")]
+    cluster.options += ["--server-properties", str(cluster.nodes[4].properties_file)]
 
 
 @case("4.4", [*OLD_NODES, "config"])
@@ -221,8 +199,8 @@ def small_segments(cluster):
     """3.9, five topics with `segment.bytes` below 1 MiB, and such a dynamic default"""
     cluster.boot("3.9")
     for name in ("a", "b", "c", "-d"):
-        cluster.create_topic(name, {"segment.bytes": "10000"})
-    cluster.create_topic("-e", {"segment.bytes": "10000", "message.timestamp.difference.max.ms": "86400000"})
+        cluster.topics.create(name, {"segment.bytes": "10000"})
+    cluster.topics.create("-e", {"segment.bytes": "10000", "message.timestamp.difference.max.ms": "86400000"})
     cluster.alter("--entity-type brokers --entity-default", "log.segment.bytes=20000")
 
 
@@ -230,7 +208,7 @@ def small_segments(cluster):
 def removed_topic_configs(cluster):
     """3.8, topic configs that 4.0 removed"""
     cluster.boot("3.8")
-    cluster.create_topic("legacy", {"message.format.version": "2.8", "message.downconversion.enable": "false"})
+    cluster.topics.create("legacy", {"message.format.version": "2.8", "message.downconversion.enable": "false"})
 
 
 @case("4.4", [*OLD_NODES, "config"])
@@ -242,19 +220,19 @@ def rejected_properties(cluster):
         "num.replica.fetchers": "0",
     }
     cluster.boot("3.9")
-    cluster.create_topic("orders")
+    cluster.topics.create("orders")
     node = cluster.nodes[1]
-    copy = shutil.copytree(node.data_folder / "__cluster_metadata-0", cluster.directory / "__cluster_metadata-0")
-    cluster.options = ["--from", str(copy), "--server-properties", str(node.folder / "server.properties")]
+    copy = shutil.copytree(node.metadata_directory, cluster.directory / "__cluster_metadata-0")
+    cluster.options += ["--from", str(copy), "--server-properties", str(node.properties_file)]
 
 
 @case("4.4", [])
 def min_isr_dynamic(cluster):
     """4.4 at 4.0-IV3; min.insync.replicas is 3 (dynamic) over 2 (static), and 1 on the controller"""
     cluster.boot("4.4", (CONTROLLER, BROKER), dynamic=True, level="4.0", settings={2: {MIN_ISR: "2"}})
-    cluster.create_topic("orders")
+    cluster.topics.create("orders")
     cluster.alter("--broker 2", f"{MIN_ISR}=3")
-    eventually(lambda: cluster.topic_config("orders", MIN_ISR) == "3", "the broker applies it")
+    eventually(lambda: cluster.topics.read_config("orders", MIN_ISR) == {2: "3"}, "the broker applies it")
 
 
 @case("4.1")
@@ -267,8 +245,8 @@ def min_isr_static(cluster):
 def min_isr_differs(cluster):
     """4.3 at 4.0-IV3; min.insync.replicas differs between the brokers"""
     cluster.boot("4.3", (COMBINED, BROKER), level="4.0", settings={2: {MIN_ISR: "2"}})
-    cluster.create_topic("strict", replicas=[2, 1])
-    cluster.create_topic("lax", replicas=[1, 2])
+    cluster.topics.create("strict", replicas=[2, 1])
+    cluster.topics.create("lax", replicas=[1, 2])
 
 
 @case("4.4")
@@ -276,17 +254,9 @@ def secured(cluster):
     """3.9, a stale 3.7 registration, TLS with SASL and an authorizer; no super user runs the plan"""
     cluster.boot("3.9", level="3.7")
     cluster.register(11, "3.7")
-    operations = ("Alter", "AlterConfigs", "ClusterAction", "DescribeConfigs")
-    grant = [
-        "--add",
-        "--cluster",
-        "--allow-principal",
-        "User:operator",
-        *(f"--operation={name}" for name in operations),
-    ]
-    authorizer = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
-    cluster.restart(1, changes=authorizer | {"super.users": "User:ANONYMOUS"})
-    assert cluster.nodes[1].tools.acls("--bootstrap-server", cluster.brokers, *grant).returncode == 0
+    node = cluster.nodes[1]
+    cluster.restart(1, changes=AUTHORIZER | {"super.users": "User:ANONYMOUS"})
+    allow_on_cluster(cluster, "operator", "Alter", "AlterConfigs", "ClusterAction", "DescribeConfigs")
     certificates = Certificates(cluster.directory, trustme.CA())
     trust = certificates.trust()
     users = jaas("plain.Plain", 'username="node" password="n" user_node="n" user_operator="o"')
@@ -297,9 +267,12 @@ def secured(cluster):
         **{f"sasl.{name}": "PLAIN" for name in mechanisms},
         **{f"listener.name.{name}.plain.sasl.jaas.config": users for name in ("client", "controller")},
     }
-    cluster.restart(1, changes=security | trust | certificates.key("127.0.0.1"))
-    cluster.use_command_config({"security.protocol": "SASL_SSL", **trust, **password("PLAIN", "operator", "o")})
-    cluster.client = {
+    cluster.restart(1, changes=security | trust | certificates.key(node.host, format_host_name(1)))
+    operator = {"security.protocol": "SASL_SSL", **trust, **password("PLAIN", "operator", "o")}
+    cluster.controller_config = ClientConfig.from_properties(operator)
+    cluster.credentials = ["--command-config", cluster.write_client_properties("operator", operator)]
+    cluster.broker_credentials = cluster.credentials
+    cluster.topics.security = {
         "security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.username": "node", "sasl.password": "n",
         "ssl.ca.location": trust["ssl.truststore.location"],
     }  # fmt: skip
@@ -311,7 +284,7 @@ def unfinished_migration(cluster):
     migration = {"zookeeper.connect": _start_zookeeper(cluster), "zookeeper.metadata.migration.enable": "true"}
     controller, broker = cluster.add(1, "3.9", CONTROLLER, migration), cluster.add(2, "3.9", BROKER)
     for node in (controller, broker):
-        node.settings[VOTERS] = f"1@{controller.bootstrap}"
+        node.settings[VOTERS] = controller.voter
     in_kraft_mode = dict(broker.settings)
     broker.settings |= migration | {"broker.id": "2", "inter.broker.protocol.version": "3.7"}
     del broker.settings["process.roles"], broker.settings["node.id"]
@@ -322,13 +295,13 @@ def unfinished_migration(cluster):
     controller.storage_options = ["--release-version", "3.7"]
     cluster.start(controller)
     eventually(lambda: "Completed migration" in controller.log(), "the metadata is migrated")
-    cluster.create_topic("orders")
+    cluster.topics.create("orders")
     (step,) = explain(cluster, "4.4")["plan"]
     assert "move broker 2 to KRaft mode" in step["about"]
     broker.stop()
     broker.settings = in_kraft_mode
     cluster.start(broker)
-    assert "migration" in features(cluster, "upgrade --feature metadata.version=21").stdout
+    assert "migration" in cluster.run_features("upgrade --feature metadata.version=21").stdout
     assert [obstacle["cause"] for obstacle in explain(cluster, "3.9")["obstacles"]] == ["migration"]
     cluster.register(11, "3.7")
 
@@ -359,7 +332,7 @@ def static_stand_in(cluster):
     """the same on 3.9 at 3.7-IV4, with three static voters"""
     cluster.boot("3.9", THREE_VOTERS, level="3.7")
     node = cluster.add(11, "3.9", CONTROLLER)
-    node.settings[VOTERS] += f",11@{node.bootstrap}"
+    node.settings[VOTERS] += f",{node.voter}"
     _replace_registration(cluster, node)
 
 

@@ -10,11 +10,12 @@ import pytest
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, RELEASES, is_since
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.decisions import release_changes as changes
-from tests.interop.real_kafka import NodeFailedError, leads_quorum
+from tests.interop.real_kafka import NodeFailedError
 from tests.interop.secured import jaas
 
-from .cluster import BOOTSTRAP_SERVERS, CONTROLLER, VOTERS, eventually
-from .execution import explain, features
+from .node import BOOTSTRAP_SERVERS, CONTROLLER, VOTERS
+from .planner import explain
+from .polling import eventually
 
 _VALIDATOR = "org.apache.kafka.common.security.oauthbearer.{}OAuthBearerValidatorCallbackHandler"
 
@@ -25,9 +26,7 @@ def _previous(release):
 
 def _check_fatal(cluster, release, logged):
     """The report predicts that the node does not start with this release, and it does not."""
-    assert {"config", "level-floor"} & {
-        obstacle["cause"] for obstacle in explain(cluster, release, cluster.options)["obstacles"]
-    }
+    assert {"config", "level-floor"} & {obstacle["cause"] for obstacle in explain(cluster, release)["obstacles"]}
     with pytest.raises(NodeFailedError):
         cluster.restart(1, release)
     assert logged in cluster.nodes[1].log()
@@ -39,22 +38,22 @@ def bound(name, cluster):
     value = str(-1 if rule.replacement else rule.lowest - 1)
     cluster.boot(_previous(rule.release), settings={1: {} if of_topic else {name: value}})
     if of_topic:
-        cluster.create_topic("orders", {name: value})
+        cluster.topics.create("orders", {name: value})
     _check_fatal(cluster, rule.release, f"Invalid value {value} for configuration {name}")
 
 
 def old_record(cluster):
     cluster.boot("3.9", level="3.3-IV2")
-    assert features(cluster, "upgrade --feature metadata.version=21").returncode == 0
+    assert cluster.run_features("upgrade --feature metadata.version=21").returncode == 0
     _check_fatal(cluster, "4.0", "featureLevel=6")
 
 
 def no_metadata_version(cluster):
     """A 4.2 controller on a directory that 4.4 formatted never writes the levels to its log."""
     node = cluster.add(1, "4.4", CONTROLLER)
-    node.settings[BOOTSTRAP_SERVERS] = node.bootstrap
+    node.settings[BOOTSTRAP_SERVERS] = node.endpoint
     node.storage_options = ["--standalone", "--release-version", "4.0"]
-    node.format()
+    node.prepare()
     cluster.restart(1, "4.2")
     cluster.register(11, "4.0")
     report = explain(cluster, "4.2")
@@ -70,7 +69,7 @@ def oauth(release, package, logged, cluster, *, allow_url=True):
     node = cluster.nodes[1]
     node.jvm_options = [f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={keys.as_uri()}"] * allow_url
     settings = {
-        "listeners": f"{node.settings['listeners']},OAUTH://127.0.0.1:0",
+        "listeners": f"{node.settings['listeners']},OAUTH://{node.host}:0",
         "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,CLIENT:PLAINTEXT,OAUTH:SASL_PLAINTEXT",
         "sasl.enabled.mechanisms": "OAUTHBEARER",
         f"{prefix}sasl.jaas.config": jaas("oauthbearer.OAuthBearer", ""),
@@ -96,7 +95,7 @@ def static_voter_edit(cluster):
 
 
 def _quorum_tool(cluster, arguments):
-    return cluster.shell(f"kafka-metadata-quorum --bootstrap-controller {cluster.controllers} {arguments}")
+    return cluster.run_at_controllers("kafka-metadata-quorum", arguments)
 
 
 def _voters(cluster):
@@ -116,7 +115,7 @@ def dynamic_quorum_pages(release, cluster):
 
     node.storage_options = ["--no-initial-controllers"]
     node.format_data()
-    add = f"--command-config {node.folder}/server.properties add-controller"
+    add = f"--command-config {node.properties_file} add-controller"
     assert "REQUEST_TIMED_OUT" in _quorum_tool(cluster, add).stderr
     cluster.start(node)
     eventually(lambda: _quorum_tool(cluster, add).returncode == 0, "it has caught up, and is added")
@@ -124,7 +123,7 @@ def dynamic_quorum_pages(release, cluster):
 
     for node_id in (2, 3):
         cluster.nodes[node_id].kill()
-    eventually(lambda: not leads_quorum("127.0.0.1", cluster.nodes[1].port), "there is no leader")
+    eventually(lambda: cluster.find_quorum() is None, "there is no leader")
     cluster.start(cluster.nodes[2])
     assert cluster.leader_id() in (1, 2)
 
@@ -133,12 +132,13 @@ def static_to_dynamic_page(release, cluster):
     cluster.boot(release, [CONTROLLER] * 3)
     remove = "remove-controller --controller-id 3 --controller-directory-id="
     cluster.wait_for_voters()
-    cluster.shell(f"kafka-features --bootstrap-controller {cluster.controllers} upgrade --feature kraft.version=1")
+    cluster.run_at_controllers("kafka-features", "upgrade --feature kraft.version=1")
     if not is_since(release, changes.KRAFT_VERSION_UPGRADE):
         assert "UNSUPPORTED_VERSION" in _quorum_tool(cluster, remove + "AAAAAAAAAAAAAAAAAAAAAQ").stderr
         return
+    endpoints = ",".join(node.endpoint for node in cluster.nodes.values())
     for node_id in cluster.nodes:
-        cluster.restart(node_id, changes={VOTERS: None, BOOTSTRAP_SERVERS: cluster.controllers})
+        cluster.restart(node_id, changes={VOTERS: None, BOOTSTRAP_SERVERS: endpoints})
     assert _quorum_tool(cluster, remove + _voters(cluster)[3]).returncode == 0
 
 

@@ -1,86 +1,151 @@
-"""Asks for the plan, executes it literally, and compares each prediction with what the real cluster does."""
+"""Executes the steps of a plan literally. It waits only where the plan says so."""
 
 from __future__ import annotations
 
-import json
 import re
 import shlex
+import time
 
-from .cluster import BROKER, CONTROLLER, MIN_ISR, RECORDS, VOTERS, eventually
+from kafkaproto.messages import AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse
+from kafkaproto.messages.alter_partition_reassignments_request import ReassignablePartition, ReassignableTopic
+from kafkaproto.uuids import uuid_to_text
+from mockcontroller.real_kafka.tools import parse_version
 
-
-def explain(cluster, target, options=()):
-    has_source = {"--from", "--bootstrap-server", "--bootstrap-controller"} & set(options)
-    source = [] if has_source else ["--bootstrap-controller", cluster.controllers]
-    arguments = [*source, *cluster.command_config, "--release-version", target, *options, "--plan", "--format", "json"]
-    result = cluster.shell(f"mock-controller explain-upgrade {shlex.join(arguments)}")
-    assert result.stdout, result.stderr
-    report = json.loads(result.stdout)
-    assert result.returncode == report["blocked"]
-    return report
+from .node import SNAPSHOT_BYTES, VERSIONS, VOTERS
+from .outages import list_topics
+from .planner import BLOCKED, PASSED, request_report
+from .polling import TIMEOUT_S, eventually
 
 
-def features(cluster, arguments):
-    connection = shlex.join(["--bootstrap-server", cluster.brokers, *cluster.command_config])
-    return cluster.shell(f"kafka-features {connection} {arguments}")
+class Executor:
+    """Each stop of a node is checked by the ``observer``."""
 
+    def __init__(self, cluster, observer):
+        self._cluster, self.observer = cluster, observer
 
-def follow_plan(cluster, target, *, causes, omitted=()):
-    """``causes`` are the expected kinds of blockers, and ``omitted`` the features that the plan must leave out."""
-    min_isr = {topic: cluster.topic_config(topic, MIN_ISR) for topic in cluster.topics}
-    cluster.wait_for_voters()
-    report = explain(cluster, target, cluster.options)
-    assert {obstacle["cause"] for obstacle in report["obstacles"]} == set(causes), report["obstacles"]
-    _check_verdict(cluster, target, report)
-    for step in report["plan"]:
-        assert step["done"], step
-        _execute(cluster, step)
+    def execute_plan(self, report):
+        actions = {
+            "command": self._run_command,
+            "restart": self._restart_nodes,
+            "repair-voter": self._repair_voter,
+            "reassign": self._reassign,
+        }
+        self.observer.check_present(report["outages"])
+        for step in report["plan"]:
+            assert step["done"], step
+            assert step["kind"] in actions, step
+            self._cluster.note(f"step: {step['about']}")
+            actions[step["kind"]](step)
+            # After a restart this would be a wait that the plan does not have. The next stop checks the same.
+            if step["kind"] != "restart":
+                self.observer.check_available(f"after {step['about']!r}", excused=list_topics(report["outages"]))
 
-    levels = {update["feature"]: update["level"] for update in report["updates"]}
-    expected = levels | dict.fromkeys(omitted, 0)
-    eventually(lambda: {name: cluster.level(name) for name in expected} == expected, f"the levels are {expected}")
-    after = explain(cluster, target)
-    assert (after["blocked"], after["plan"]) == (False, []), after
-    if target == "4.4":
-        assert {node["nodeId"] for node in after["nodes"]} == cluster.nodes.keys()
-        assert "decommissioned" not in {node["state"] for node in after["nodes"]}
-    assert [node for node in cluster.nodes.values() if not node.alive] == []
-    for topic in cluster.topics:
-        assert cluster.consume(topic) == RECORDS
-        assert cluster.topic_config(topic, MIN_ISR) == min_isr[topic]
-    return report
+    def restart_each_node(self, release=None, properties=()):
+        """A rolling restart outside a plan, guarded by ``ok-to-stop``."""
+        for node in self._cluster.nodes.values():
+            options = ["--node-id", str(node.node_id), "--wait", str(TIMEOUT_S), "--accept-unavoidable"]
+            report = request_report(self._cluster, "ok-to-stop", *options)
+            assert report["outcome"] == "passed", report
+            self._stop(node, report["outages"])
+            node.change(release, properties)
+            self._cluster.start(node)
 
+    def _run_command(self, step):
+        result = self._cluster.shell(step["command"])
+        assert result.returncode == 0, result.stdout + result.stderr
+        if step["feature"] == "metadata.version" and step["to"] > step["from"]:
+            self._check_way_back(step)
 
-def _check_verdict(cluster, target, report):
-    real = features(cluster, f"upgrade --release-version {target} --dry-run")
-    assert bool(real.returncode) == report["blocked"], real.stdout + real.stderr
-    named = {
-        int(node) for node in re.findall(r"(?i)(?:controller|broker) (\d+) (?:only|does not|has not)", real.stdout)
-    }
-    assert named <= {obstacle["nodeId"] for obstacle in report["obstacles"]}
-    for row in report["nodes"]:
-        node = cluster.nodes.get(row["nodeId"])
-        if node is not None and (BROKER if row["kind"] == BROKER else CONTROLLER) in node.roles:
-            assert row["release"] == node.release, row
-
-
-def _execute(cluster, step):
-    assert step["command"] or step["restarts"], step
-    for restart in step["restarts"]:
-        node, changes = cluster.nodes[restart["nodeId"]], restart["properties"]
-        if restart["dropVoters"]:
-            kept = [v for v in node.settings[VOTERS].split(",") if int(v.split("@")[0]) not in restart["dropVoters"]]
-            changes = changes | {VOTERS: ",".join(kept)}
-        cluster.restart(node.node_id, restart["release"], changes)
-        cluster.wait_until_in_sync()
-        if "snapshot (" in step["about"]:
-            eventually(lambda node=node: list(node.data_folder.glob("*-0/*.checkpoint")), "it has a snapshot")
-    if step["restarts"]:
-        cluster.wait_for_voters()
-        return
-    result = cluster.shell(step["command"])
-    assert result.returncode == 0, result.stdout + result.stderr
-    if step["feature"] == "metadata.version":
-        downgrade = features(cluster, f"downgrade --feature metadata.version={step['from']} --dry-run")
+    def _check_way_back(self, step):
+        downgrade = self._cluster.run_features(f"downgrade --feature metadata.version={step['from']} --dry-run")
         assert bool(downgrade.returncode) == ("cannot be downgraded" in step["effects"][0]), downgrade.stdout
         assert not (downgrade.returncode and step["wayBack"])
+
+    def _restart_nodes(self, step):
+        assert step["restarts"], step
+        down = [restart for restart in step["restarts"] if restart["okToStop"] is None]
+        self._start(down)
+        for restart in step["restarts"]:
+            if restart not in down:
+                node = self._cluster.nodes[restart["nodeId"]]
+                outages = [outage for outage in step["outages"] if outage["nodeId"] == node.node_id]
+                self._ask_to_stop(restart["okToStop"], outages, step)
+                self._stop(node, outages)
+                self._start([restart])
+        if pause := re.search(r"allow the voters (\d+) s", step["about"]):
+            time.sleep(int(pause[1]))
+
+    def _ask_to_stop(self, command, outages, step):
+        if all(outage["unavoidable"] for outage in outages):
+            result = self._cluster.shell(command)
+            assert result.returncode == PASSED, result.stdout + result.stderr
+            return
+        # The command can never pass, so it cannot tell when the previous node is back. An operator would look.
+        assert step["safe"] is False, step
+        self._cluster.wait_until_caught_up()
+        self._cluster.wait_until_in_sync()
+        assert self._cluster.shell(f"{command} --wait 0").returncode == BLOCKED
+
+    def _stop(self, node, outages):
+        self._cluster.note(f"stop node {node.node_id}")
+        node.stop()
+        self.observer.check_stopped(node.node_id, outages)
+
+    def _start(self, restarts):
+        nodes = [self._apply_changes(restart) for restart in restarts]
+        snapshots = [node.find_snapshot_offset() for node in nodes]
+        self._cluster.start(*nodes)
+        for restart, node, earlier in zip(restarts, nodes, snapshots, strict=True):
+            if restart["properties"].get(SNAPSHOT_BYTES) and restart["release"] is None:
+                node.wait_for_snapshot(earlier)
+
+    def _apply_changes(self, restart):
+        node = self._cluster.nodes[restart["nodeId"]]
+        assert not node.alive, f"node {node.node_id} runs, but the plan has no okToStop for it"
+        node.change(restart["release"], restart["properties"])
+        if restart["dropVoters"]:
+            entries = node.settings[VOTERS].split(",")
+            kept = [entry for entry in entries if int(entry.partition("@")[0]) not in restart["dropVoters"]]
+            node.settings[VOTERS] = ",".join(kept)
+        if restart["minimumVersion"]:
+            assert parse_version(VERSIONS[node.release]) >= parse_version(restart["minimumVersion"])
+        return node
+
+    def _repair_voter(self, step):
+        cluster, repair = self._cluster, step["repair"]
+        node = cluster.nodes[repair["nodeId"]]
+        remove = (
+            f"remove-controller --controller-id {node.node_id} --controller-directory-id={repair['oldDirectoryId']}"
+        )
+        add = f"--command-config {shlex.quote(str(node.properties_file))} add-controller"
+        for arguments in (remove, add):
+            result = cluster.run_at_controllers("kafka-metadata-quorum", arguments)
+            assert result.returncode == 0, result.stdout + result.stderr
+        voters = {voter.replica_id: uuid_to_text(voter.directory_id) for voter in cluster.read().quorum.voters}
+        assert voters[node.node_id] == repair["newDirectoryId"]
+
+    def _reassign(self, step):
+        cluster, reassignment = self._cluster, step["reassignment"]
+        present = self.observer.replicas
+        wanted = {topic: _replace_replicas(present[topic], reassignment) for topic in reassignment["topics"]}
+        topics = [
+            ReassignableTopic(name=topic, partitions=[ReassignablePartition(partition_index=0, replicas=replicas)])
+            for topic, replicas in wanted.items()
+        ]
+        request = AlterPartitionReassignmentsRequest(topics=topics)
+        response = cluster.send_to_leader(request, AlterPartitionReassignmentsResponse)
+        assert not response.error_code, response
+        assert not any(topic.partitions[0].error_code for topic in response.responses), response
+
+        def is_complete():
+            current = cluster.read_partitions()
+            return all(list(current[topic].replicas) == replicas for topic, replicas in wanted.items())
+
+        eventually(is_complete, f"the replicas are {wanted}")
+        self.observer.replicas |= wanted
+
+
+def _replace_replicas(replicas, reassignment):
+    kept = [broker_id for broker_id in replicas if broker_id not in reassignment["from"]]
+    spare = [broker_id for broker_id in reassignment["to"] if broker_id not in replicas]
+    return kept + spare[: len(replicas) - len(kept)]

@@ -1,0 +1,14 @@
+"""The planner's fallback on real Kafka. ``make upgrade-test`` runs it on every release."""
+
+import pytest
+
+from tests.upgrade.cluster import Cluster
+from tests.upgrade.fallback import check_fallback_writes_nothing
+from tests.upgrade.node import VERSIONS
+
+
+@pytest.mark.parametrize("release", ["3.9", "4.4"])
+def test_a_validate_only_update_writes_nothing(release, kafka_tools, tmp_path):
+    kafka_tools(VERSIONS[release])
+    with Cluster(tmp_path) as cluster:
+        check_fallback_writes_nothing(release, cluster)

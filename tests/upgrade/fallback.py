@@ -1,0 +1,64 @@
+"""Proves on a real node that the validate-only update, which the planner sends to a lone broker, writes nothing."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from kafkaproto.protocol.releases import is_since
+
+from .node import BROKER, CONTROLLER, VERSIONS
+from .planner import request_report
+from .polling import eventually
+
+_NEWEST = list(VERSIONS)[-1]
+_LOG_REQUESTS = "-Dorg.slf4j.simpleLogger.log.kafka.request.logger=debug"
+
+
+def check_fallback_writes_nothing(release, cluster):
+    # Without no-op records, an idle cluster's log does not grow.
+    cluster.settings["metadata.max.idle.interval.ms"] = "0"
+    level = "3.7" if is_since(release, "3.8") else "3.3-IV0"
+    controller, _ = cluster.define(release, (CONTROLLER, BROKER), level=level)
+    controller.jvm_options = [_LOG_REQUESTS]
+    cluster.start_all()
+    cluster.wait_until_caught_up()
+    _check_log_is_unchanged(cluster, controller, release, "incomplete")
+    if release == _NEWEST:
+        _check_accepted_update_is_seen(cluster, controller, "4.0")
+        cluster.register(11, "4.0")
+        _check_log_is_unchanged(cluster, controller, release, "blocked")
+    else:
+        _check_log_is_unchanged(cluster, controller, _NEWEST, "blocked")
+        _check_accepted_update_is_seen(cluster, controller, release)
+
+
+def _read_log(node):
+    return b"".join(path.read_bytes() for path in sorted(node.metadata_directory.glob("*.log")))
+
+
+def _list_updates(controller):
+    """The UpdateFeatures requests that the controller has completed. A broker forwards them in envelopes."""
+    return [line for line in controller.log().splitlines() if "UPDATE_FEATURES" in line and "Completed request" in line]
+
+
+def _check_log_is_unchanged(cluster, controller, target, outcome):
+    log, earlier = _read_log(controller), len(_list_updates(controller))
+    mappings = cluster.network.connect_to
+    published = mappings[controller.endpoint]
+    mappings[controller.endpoint] = f"127.0.0.1:{cluster.network.reserve_port()}"
+    report = request_report(cluster, "check", "--bootstrap-server", cluster.brokers, "--release-version", target)
+    mappings[controller.endpoint] = published
+    assert (report["outcome"], report["complete"]) == (outcome, False), report
+    (update,) = eventually(lambda: _list_updates(controller)[earlier:], "the controller logs the update")
+    assert '"validateOnly":true' in update
+    assert _read_log(controller) == log
+
+
+def _check_accepted_update_is_seen(cluster, controller, target):
+    """The comparison would have noticed a write."""
+    log = _read_log(controller)
+    assert cluster.run_features(f"upgrade --metadata {target}").returncode == 0
+    assert _read_log(controller) != log
+
+
+FALLBACK_CHECKS = {f"fallback-{release}": partial(check_fallback_writes_nothing, release) for release in VERSIONS}

@@ -1,0 +1,153 @@
+"""A real node that can be restarted with another release and other properties."""
+
+from __future__ import annotations
+
+import copy
+import tempfile
+import time
+from functools import cache
+from pathlib import Path
+
+from mockcontroller.real_kafka.tools import KafkaTools
+from tests.interop.real_kafka import CLUSTER_ID, NodeFailedError, RealNode
+
+from .network import Network, format_host_name, format_ip
+from .polling import TIMEOUT_S, eventually
+
+_PATCH_RELEASES = "3.3.2 3.4.1 3.5.2 3.6.2 3.7.2 3.8.1 3.9.1 4.0.2 4.1.2 4.2.1 4.3.1 4.4.0"
+VERSIONS = {version.rpartition(".")[0]: version for version in _PATCH_RELEASES.split()}
+BROKER, CONTROLLER, COMBINED = "broker", "controller", "broker,controller"
+VOTERS, BOOTSTRAP_SERVERS = "controller.quorum.voters", "controller.quorum.bootstrap.servers"
+MIN_ISR = "min.insync.replicas"
+SNAPSHOT_BYTES = "metadata.log.max.record.bytes.between.snapshots"
+FETCH_TIMEOUT_MS = 4000
+
+_SMALL = {
+    "log.cleaner.dedupe.buffer.size": "2097152",
+    "num.network.threads": "1",
+    "num.io.threads": "2",
+    "offsets.topic.num.partitions": "1",
+    "offsets.topic.replication.factor": "1",
+    "auto.create.topics.enable": "false",
+    "broker.heartbeat.interval.ms": "500",
+    "broker.session.timeout.ms": "6000",
+    "controller.quorum.fetch.timeout.ms": str(FETCH_TIMEOUT_MS),
+}
+
+
+@cache
+def shared_classes(release):
+    """The release's tools with a class-data archive, which makes each start cheaper."""
+    tools = KafkaTools(VERSIONS[release])
+    archive = tools.distribution.folder / "node.jsa"
+    if not archive.exists():
+        with tempfile.TemporaryDirectory(dir=archive.parent) as scratch, Network() as network:
+            node = Node(Path(scratch), network, 1, release, COMBINED)
+            network.callback(node.kill)
+            node.settings[VOTERS] = node.voter
+            node.prepare(tools)
+            node.tools.jvm_options.append(f"-XX:ArchiveClassesAtExit={scratch}/node.jsa")
+            RealNode.launch(node)
+            node.wait_until_ready()
+            node.stop(TIMEOUT_S)
+            Path(scratch, "node.jsa").rename(archive)
+    tools.jvm_options = [f"-XX:SharedArchiveFile={archive}", "-Xlog:disable"]
+    return tools
+
+
+class Node(RealNode):
+    """``settings`` is its server.properties.
+
+    Peers know its controller listener as ``endpoint``, a host name, and tests reach it at ``bootstrap``. The broker
+    listener has no name, since librdkafka cannot read a hosts file.
+    """
+
+    role = "node"
+
+    def __init__(self, parent, network, node_id, release, roles, listener="CONTROLLER"):
+        directory = parent / f"{node_id}-{roles.replace(',', '-')}"
+        port = network.add_endpoint(node_id)
+        super().__init__(VERSIONS[release], node_id, folder=directory, cluster_id=CLUSTER_ID, port=port)
+        self._network = network
+        self.release, self.roles = release, roles
+        self.host = format_ip(node_id)
+        self.broker_address = f"{self.host}:{network.reserve_port()}"
+        self.properties_file = directory / "server.properties"
+        self.metadata_directory = self.data_folder / "__cluster_metadata-0"
+        self.storage_options = []
+        self.jvm_options = []
+        listeners = {BROKER: f"CLIENT://{self.broker_address}", CONTROLLER: f"{listener}://{self.endpoint}"}
+        self.settings = {
+            **_SMALL,
+            "process.roles": roles,
+            "node.id": str(node_id),
+            "listeners": ",".join(listeners[role] for role in roles.split(",")),
+            "controller.listener.names": listener,
+            "inter.broker.listener.name": "CLIENT",
+            "listener.security.protocol.map": f"{listener}:PLAINTEXT,CLIENT:PLAINTEXT",
+            "log.dirs": str(self.data_folder),
+        }
+
+    @property
+    def endpoint(self):
+        return f"{format_host_name(self.node_id)}:{self.port}"
+
+    @property
+    def voter(self):
+        """Its entry in ``controller.quorum.voters``."""
+        return f"{self.node_id}@{self.endpoint}"
+
+    def properties(self):
+        return self.settings
+
+    def format_options(self):
+        return self.storage_options
+
+    def prepare(self, tools=None):
+        """Write the node's files, and format its directory if it has none."""
+        if self.log_file.exists():
+            self.log_file.rename(self.folder / f"node-{time.time_ns()}.log")
+        self.configure()
+        hosts = self.folder / "hosts"
+        hosts.write_text(self._network.format_hosts_file(self.node_id))
+        self.version = VERSIONS[self.release]
+        self.tools = copy.copy(tools or shared_classes(self.release))
+        self.tools.jvm_options = [*self.tools.jvm_options, f"-Djdk.net.hosts.file={hosts}", *self.jvm_options]
+        if not self.data_folder.exists() and "process.roles" in self.settings:
+            self.format_data()
+
+    def launch(self):
+        self.prepare()
+        super().launch()
+
+    def wait_until_ready(self):
+        self.wait_for_log("Kafka Server started")
+
+    def wait_for_log(self, text):
+        def is_logged():
+            if not self.alive:
+                raise NodeFailedError(f"{self} exited during startup:\n{self.log_tail(40)}")
+            return text.encode() in self.log_file.read_bytes()
+
+        eventually(is_logged, f"{self} logs {text!r}")
+
+    def change(self, release=None, properties=()):
+        """Set what the next start uses. A property whose new value is ``None`` is removed."""
+        self.release = release or self.release
+        merged = self.settings | dict(properties)
+        self.settings = {name: value for name, value in merged.items() if value is not None}
+
+    def find_snapshot_offset(self):
+        """The end offset of the latest metadata snapshot, or 0."""
+        return max(
+            (int(path.name.partition("-")[0]) for path in self.metadata_directory.glob("*.checkpoint")), default=0
+        )
+
+    def wait_for_snapshot(self, after_offset):
+        eventually(lambda: self.find_snapshot_offset() > after_offset, f"{self} has a new snapshot")
+
+    def move_controller_listener(self):
+        """Use another port from the next start on."""
+        old_endpoint = self.endpoint
+        self.port = self._fixed_port = self._network.add_endpoint(self.node_id)
+        self.settings["listeners"] = self.settings["listeners"].replace(old_endpoint, self.endpoint)

@@ -1,0 +1,87 @@
+"""Observes outages without the planner's rules, and compares them with the announced ones."""
+
+from __future__ import annotations
+
+from .node import MIN_ISR
+from .polling import poll
+
+_RECOVERY_S = 45
+"""For elections and the producer's reconnection. No node is started meanwhile, so a real outage outlasts it."""
+_CONFIRMATION_S = 1.5
+"""How long an announced outage is watched for a write that disproves it."""
+
+
+def list_topics(outages):
+    return {topic for outage in outages for topic in outage["topics"]}
+
+
+def has_quorum_outage(outages):
+    return any(outage["kind"] == "quorum" for outage in outages)
+
+
+class OutageObserver:
+    """A topic is available if it acknowledges a new record, and the quorum if it commits one."""
+
+    def __init__(self, cluster, traffic):
+        self._cluster, self._traffic = cluster, traffic
+        self._topics = set(cluster.topics)
+        self.min_isr = {topic: cluster.topics.read_config(topic, MIN_ISR) for topic in cluster.topics}
+        self.replicas = {topic: partition.replicas for topic, partition in cluster.read_partitions().items()}
+        self.stops = 0
+        self.stops_with_outage = 0
+
+    def check_available(self, when, excused=()):
+        """Check the quorum, and all topics but the ``excused`` ones."""
+        assert self._commits_within(_RECOVERY_S), f"unannounced outage {when}: the quorum commits nothing"
+        self._check_topics(when, announced=set(), excused=set(excused))
+
+    def check_present(self, outages):
+        assert self._commits_within(_RECOVERY_S), "the quorum commits nothing before the first step"
+        self._check_topics("before the first step", list_topics(outages), excused=set())
+
+    def check_stopped(self, node_id, outages):
+        """Call while the node is down."""
+        when = f"while node {node_id} is down"
+        announced = list_topics(outages)
+        self.stops += 1
+        self.stops_with_outage += bool(outages)
+        self._check_unavoidable(outages)
+        if not has_quorum_outage(outages):
+            assert self._commits_within(_RECOVERY_S), f"unannounced outage {when}: the quorum commits nothing"
+            self._check_topics(when, announced, excused=set())
+            return
+        assert not self._commits_within(_CONFIRMATION_S), f"false alarm {when}: the quorum still commits"
+        # Without a quorum no ISR can shrink, so the announcement extends to the node's own partitions.
+        hosted = {topic for topic, replicas in self.replicas.items() if node_id in replicas}
+        self._check_topics(when, announced - hosted, excused=hosted)
+
+    def _check_unavoidable(self, outages):
+        for topic in list_topics(outage for outage in outages if outage["unavoidable"]):
+            others = len(self.replicas[topic]) - 1
+            required = max(map(int, self.min_isr[topic].values()))
+            assert others < required, f"the outage of {topic} is called unavoidable, but its other replicas suffice"
+
+    def _check_topics(self, when, announced, excused):
+        traffic = self._traffic
+        start = traffic.round
+        expected = self._topics - announced - excused
+        poll(lambda: expected <= traffic.list_written_after(start), _RECOVERY_S)
+        unavailable = expected - traffic.list_written_after(start)
+        assert not unavailable, f"unannounced outage {when}: {sorted(unavailable)} accept no write"
+        if announced:
+            written = poll(lambda: announced & traffic.list_written_after(start), _CONFIRMATION_S)
+            assert not written, f"false alarm {when}: {sorted(written)} accept writes"
+        self._cluster.note(f"{when}: available {sorted(expected)}, unavailable {sorted(announced)}")
+
+    def _commits_within(self, timeout_s):
+        """A leader that has lost its majority still claims to lead for a while, but its no-op records stay pending."""
+        watermarks = []
+
+        def has_advanced():
+            quorum = self._cluster.find_quorum()
+            if quorum is None or quorum.high_watermark < 0:
+                return False
+            watermarks.append(quorum.high_watermark)
+            return watermarks[-1] > watermarks[0]
+
+        return poll(has_advanced, timeout_s)

@@ -1,0 +1,64 @@
+"""Runs checks in worker processes. Each attempt keeps its result, its commands and its nodes' logs in a directory."""
+
+from __future__ import annotations
+
+import json
+import multiprocessing
+import shutil
+import signal
+import sys
+import time
+import traceback
+
+import pytest
+
+from .cases import CASES
+from .claims import CLAIMS
+from .cluster import Cluster
+from .fallback import FALLBACK_CHECKS
+from .random_clusters import make_random_cases
+from .reports import REPORT_CHECKS
+from .safety_cases import SAFETY_CASES
+
+
+def list_checks(seed, random_count):
+    """Each check takes an empty cluster, and may return its row of a table."""
+    return SAFETY_CASES | REPORT_CHECKS | make_random_cases(seed, random_count) | CASES | CLAIMS | FALLBACK_CHECKS
+
+
+def read_attempts(directory):
+    """The results of a check, oldest first. An interrupted attempt has none."""
+    return [json.loads(path.read_text()) for path in sorted(directory.glob("attempt-*/result.json"))]
+
+
+def run_checks(directories, seed, random_count, jobs):
+    """Make one more attempt at the check that each directory is named after."""
+    tasks = [(directory, seed, random_count) for directory in directories]
+    _unwind_on_sigterm()
+    context = multiprocessing.get_context("spawn")
+    with context.Pool(jobs, initializer=_unwind_on_sigterm, maxtasksperchild=1) as pool:
+        for line in pool.imap_unordered(_attempt, tasks):
+            print(line, flush=True)
+
+
+def _unwind_on_sigterm():
+    """Unwinding stops the nodes."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+
+
+def _attempt(task):
+    parent, seed, random_count = task
+    check = list_checks(seed, random_count)[parent.name]
+    directory = parent / f"attempt-{len(read_attempts(parent)) + 1:02}"
+    shutil.rmtree(directory, ignore_errors=True)
+    directory.mkdir(parents=True)
+    started = time.monotonic()
+    try:
+        with Cluster(directory) as cluster:
+            result = {"passed": True, "row": check(cluster)}
+    except (Exception, pytest.fail.Exception):
+        (directory / "traceback.txt").write_text(traceback.format_exc())
+        result = {"passed": False, "row": None}
+    result["seconds"] = round(time.monotonic() - started)
+    (directory / "result.json").write_text(json.dumps(result))
+    return f"{'passed' if result['passed'] else 'failed'} {directory} ({result['seconds']} s)"

@@ -1,0 +1,84 @@
+"""A cluster's topics, through librdkafka. Each has one partition."""
+
+from __future__ import annotations
+
+import time
+
+import confluent_kafka
+from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
+
+from .node import BROKER
+from .polling import TIMEOUT_S, eventually
+
+_FIRST_RECORDS = 20
+_QUICK_RECOVERY = {
+    "reconnect.backoff.max.ms": 500,
+    "retry.backoff.max.ms": 300,
+    "topic.metadata.refresh.interval.ms": 1000,
+}
+
+
+class Topics:
+    """``acknowledged`` has the values that each topic must keep, and ``security`` the clients' credentials."""
+
+    def __init__(self, cluster):
+        self._cluster = cluster
+        self.acknowledged = {}
+        self.security = {}
+
+    def __iter__(self):
+        return iter(self.acknowledged)
+
+    def __len__(self):
+        return len(self.acknowledged)
+
+    def make_client_config(self):
+        brokers = [node.broker_address for node in self._cluster.nodes.values() if BROKER in node.roles]
+        return {"bootstrap.servers": ",".join(brokers), "log_level": 0, **_QUICK_RECOVERY, **self.security}
+
+    def make_admin(self):
+        return AdminClient(self.make_client_config() | {"bootstrap.servers": self._cluster.brokers})
+
+    def create(self, name, config=(), replicas=None):
+        """Create a topic on these brokers, or on all, and produce some records."""
+        replicas = replicas or [node.node_id for node in self._cluster.running(BROKER)]
+        admin = self.make_admin()
+        eventually(lambda: admin.list_topics(timeout=TIMEOUT_S).brokers.keys() >= set(replicas), "they are unfenced")
+        admin.create_topics([NewTopic(name, 1, replica_assignment=[replicas], config=dict(config))])[name].result()
+        producer = confluent_kafka.Producer(self.make_client_config())
+        values = [f"record {number}".encode() for number in range(_FIRST_RECORDS)]
+        errors = []
+        for value in values:
+            producer.produce(name, value, on_delivery=lambda error, _: errors.append(error))
+        producer.flush(TIMEOUT_S)
+        assert errors == [None] * len(values)
+        self.acknowledged[name] = set(values)
+
+    def delete(self, name):
+        admin = self.make_admin()
+        admin.delete_topics([name])[name].result()
+        del self.acknowledged[name]
+
+    def read_config(self, topic, name):
+        """The value that each running broker applies, by id."""
+        admin = self.make_admin()
+        values = {}
+        for node in self._cluster.running(BROKER):
+            (future,) = admin.describe_configs([ConfigResource("topic", topic)], broker=node.node_id).values()
+            values[node.node_id] = future.result()[name].value
+        return values
+
+    def find_lost_records(self):
+        """The acknowledged values that cannot be read, by topic."""
+        missing = {topic: set(values) for topic, values in self.acknowledged.items()}
+        consumer = confluent_kafka.Consumer({**self.make_client_config(), "group.id": "g", "enable.auto.commit": False})
+        deadline = time.monotonic() + TIMEOUT_S
+        try:
+            consumer.assign([confluent_kafka.TopicPartition(topic, 0, 0) for topic in missing])
+            while any(missing.values()) and time.monotonic() < deadline:
+                for message in consumer.consume(10_000, 0.2):
+                    if message.error() is None:
+                        missing[message.topic()].discard(message.value())
+        finally:
+            consumer.close()
+        return {topic: sorted(values) for topic, values in missing.items() if values}

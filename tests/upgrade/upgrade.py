@@ -1,0 +1,80 @@
+"""Upgrades a cluster by its plan under load, and compares each prediction with what the cluster does."""
+
+from __future__ import annotations
+
+import re
+from contextlib import contextmanager
+
+from kafkaproto.protocol.releases import is_since
+
+from .execution import Executor
+from .node import BOOTSTRAP_SERVERS, BROKER, CONTROLLER, MIN_ISR
+from .outages import OutageObserver
+from .planner import explain, request_plan
+from .polling import eventually
+from .traffic import Traffic
+
+KRAFT, ELR = "kraft.version", "eligible.leader.replicas.version"
+DYNAMIC_QUORUM = "--dynamic-quorum"
+
+
+def upgrade(cluster, target, *, causes=None, omitted=(), avoidable_outage=False):
+    """Return the report of ``kafka-upgrade plan``, and the observer with its counts.
+
+    ``causes`` are the kinds of blockers that ``explain-upgrade`` must find, and ``omitted`` the features that the plan
+    must leave out. Unless ``avoidable_outage`` is set, no step may be unsafe.
+    """
+    _check_prediction(cluster, target, causes)
+    report = request_plan(cluster, target, *cluster.options)
+    assert avoidable_outage or False not in [step["safe"] for step in report["plan"]], report["plan"]
+    levels = {update["feature"]: update["level"] for update in report["updates"]} | dict.fromkeys(omitted, 0)
+    if DYNAMIC_QUORUM not in cluster.options:
+        levels[KRAFT] = int(BOOTSTRAP_SERVERS in cluster.settings)
+    with under_load(cluster) as executor:
+        executor.execute_plan(report)
+        eventually(lambda: {name: cluster.level(name) for name in levels} == levels, f"the levels are {levels}")
+    _check_nothing_remains(cluster, target)
+    return report, executor.observer
+
+
+@contextmanager
+def under_load(cluster):
+    """Yield an executor while a producer runs. Afterwards each node restarts once more, and no record may be lost."""
+    with Traffic(cluster.topics) as traffic:
+        observer = OutageObserver(cluster, traffic)
+        executor = Executor(cluster, observer)
+        yield executor
+        assert [str(node) for node in cluster.nodes.values() if not node.alive] == []
+        # Some harm shows only at the next start or failover.
+        executor.restart_each_node()
+        observer.check_available("after the last restart")
+        cluster.wait_until_caught_up()
+        cluster.wait_until_in_sync()
+    assert cluster.topics.find_lost_records() == {}
+    for topic, before in observer.min_isr.items():
+        assert cluster.topics.read_config(topic, MIN_ISR).items() >= before.items()
+
+
+def _check_prediction(cluster, target, causes):
+    """Compare ``explain-upgrade`` with Kafka's dry run."""
+    if any(is_since(node.release, "4.1") for node in cluster.running(CONTROLLER)):
+        cluster.wait_for_voters()
+    report = explain(cluster, target, *cluster.options)
+    if causes is not None:
+        assert {obstacle["cause"] for obstacle in report["obstacles"]} == set(causes), report["obstacles"]
+    real = cluster.run_features(f"upgrade --release-version {target} --dry-run")
+    assert bool(real.returncode) == report["blocked"], real.stdout + real.stderr
+    named = re.findall(r"(?i)(?:controller|broker) (\d+) (?:only|does not|has not)", real.stdout)
+    assert set(map(int, named)) <= {obstacle["nodeId"] for obstacle in report["obstacles"]}
+    for row in report["nodes"]:
+        node = cluster.nodes.get(row["nodeId"])
+        if node is not None and (BROKER if row["kind"] == BROKER else CONTROLLER) in node.roles:
+            assert row["release"] == node.release, row
+
+
+def _check_nothing_remains(cluster, target):
+    after = request_plan(cluster, target)
+    assert (after["blocked"], after["plan"], after["outages"]) == (False, [], []), after
+    if target == "4.4":
+        assert {node["nodeId"] for node in after["nodes"]} == cluster.nodes.keys()
+        assert "decommissioned" not in {node["state"] for node in after["nodes"]}
