@@ -13,6 +13,7 @@ from kafkaproto.tools.connection_options import CONNECT_TO, EXPECT_CLUSTER_ID, f
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner.inputs import Inputs
+from mockcontroller.planner.node_files import NodeFile
 from mockcontroller.upgrade.facts import ClusterFacts
 from mockcontroller.upgrade.remedies import Connection
 from mockcontroller.upgrade.unknown import Unknown
@@ -42,9 +43,16 @@ def choose_registered_addresses(nodes: Iterable[Sequence[Endpoint]], config: Cli
 
 
 def add_connection(
-    facts: ClusterFacts, inputs: Inputs, controllers: Sequence[Address], brokers: Sequence[Address]
+    facts: ClusterFacts,
+    inputs: Inputs,
+    controllers: Sequence[Address],
+    brokers: Sequence[Address],
+    needed_files: Sequence[NodeFile] = (),
 ) -> ClusterFacts:
-    """The discovered ``controllers`` and ``brokers`` are used where the operator gave no address of that kind."""
+    """The discovered ``controllers`` and ``brokers`` are used where the operator gave no address of that kind.
+
+    ``needed_files`` are those that ``ok-to-stop`` cannot do without.
+    """
     controller_list = inputs.bootstrap_controllers or _join(controllers)
     at_controllers = (
         *format_option("--bootstrap-controller", controller_list),
@@ -72,6 +80,7 @@ def add_connection(
         *_format_file("--command-config", inputs.config_file),
         *_format_file(BROKER_COMMAND_CONFIG, inputs.broker_config_file),
         *_format_file(CONTROLLER_COMMAND_CONFIG, inputs.controller_config_file),
+        *_format_inputs(inputs, needed_files),
         *_format_shared(facts, inputs, is_discovered=True),
     )
     return replace(facts, connection=Connection(options, at_controllers, planner_options), assumptions=assumptions)
@@ -87,6 +96,15 @@ def _join(addresses: Sequence[Address]) -> str:
 
 def _format_file(option: str, path: str | None) -> tuple[str, ...]:
     return () if path is None else format_option(option, path)
+
+
+def _format_inputs(inputs: Inputs, files: Sequence[NodeFile]) -> list[str]:
+    arguments: list[str] = []
+    for path in inputs.schemas:
+        arguments += format_option("--schemas", str(path))
+    if files:
+        arguments += ["--server-properties", *(f"{file.node_id}={file.path}" for file in files)]
+    return arguments
 
 
 def _format_shared(facts: ClusterFacts, inputs: Inputs, *, is_discovered: bool) -> list[str]:

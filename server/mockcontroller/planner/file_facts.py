@@ -15,6 +15,8 @@ from mockcontroller.upgrade.image_facts import build_controller
 from mockcontroller.upgrade.node_settings import read_setting, read_voter_list
 from mockcontroller.upgrade.unknown import Unknown
 
+_UNEDITED = "Each node's file still has the configs that it runs with. If not, pass --server-properties."
+
 
 def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFacts:
     """A file is what its node starts with next. Without the node's own description, it is what it runs with too."""
@@ -42,6 +44,15 @@ def _merge(running: Properties | Unknown, written: Properties | Unknown) -> Stat
         if isinstance(value, Unknown) and value.inherent:
             resolved[name] = running.get(name, value)
     return StaticConfig(running, resolved)
+
+
+def add_files_of_live_nodes(facts: ClusterFacts, files: Sequence[NodeFile]) -> tuple[ClusterFacts, list[NodeFile]]:
+    """Like `add_node_files`. Also returns the files that stand in for a node's own description."""
+    described = {node_id for node_id, config in facts.static_configs.items() if not isinstance(config.current, Unknown)}
+    configs = [file for file in files if not file.is_meta_properties]
+    if described.difference(file.node_id for file in configs):
+        facts = replace(facts, assumptions=(*facts.assumptions, _UNEDITED))
+    return add_node_files(facts, files), [file for file in configs if file.node_id not in described]
 
 
 def report_unused_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFacts:

@@ -56,6 +56,16 @@ class Inputs:
     on_notice: Callable[[str], object] = lambda _: None
     """Gets the reason for each retry, and for each group of nodes that could not be asked."""
 
+    def __post_init__(self) -> None:
+        """Accept lists of addresses, as the admin client does, and a single path for a list of them."""
+        for name in ("bootstrap_controllers", "bootstrap_servers"):
+            addresses = getattr(self, name)
+            if addresses is not None and not isinstance(addresses, str):
+                object.__setattr__(self, name, ",".join(map(str, addresses)))
+        for name in ("server_properties", "schemas"):
+            if isinstance(getattr(self, name), str | Path):
+                object.__setattr__(self, name, [getattr(self, name)])
+
     @property
     def for_brokers(self) -> ClientConfig:
         return self.broker_config or self.config

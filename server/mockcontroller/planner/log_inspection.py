@@ -27,6 +27,7 @@ from mockcontroller.planner.observations import (
     Responses,
     add_node_states,
     add_static_configs,
+    compare_declared_voters,
     convert_static,
 )
 from mockcontroller.planner.patch_detection import add_patch_state
@@ -74,18 +75,26 @@ class LogInspection:
         facts = describe_log(loaded, unknown_records, voter_ids, observer.leader_id, inputs)
         facts = replace(facts, quorum=replace(facts.quorum, has_leader=True))
         facts = self._add_identity(facts)
+        if quorum is not None:
+            facts = compare_declared_voters(facts, voter_ids)
         if loaded.image.features.metadata_version is None:
             facts = supply_levels(facts, self._get_leaders_levels(controllers), "the active controller")
         if quorum is None:
             facts = add_static_configs(facts, controllers, otherwise=NEEDS_DESCRIBE)
         else:
             facts = add_static_configs(facts, controllers, brokers)
-        facts = file_facts.add_node_files(facts, self._files)
+        facts, needed_files = file_facts.add_files_of_live_nodes(facts, self._files)
         facts = file_facts.add_listed_controllers(facts, running=False)
         facts = add_node_states(facts, activity, controllers, brokers)
         facts = file_facts.report_unused_files(facts, self._files)
         facts = add_patch_state(facts, inputs.patched, controllers.probes)
-        return self._add_connection(facts, loaded.image, controllers, brokers)
+        if isinstance(facts.cluster_id, Unknown):
+            # A command could not pin the cluster, so the operator must choose its address.
+            return add_connection(facts, inputs, (), (), needed_files)
+        controller_addresses = [probe.address for probe in controllers.probes.values()]
+        return add_connection(
+            facts, inputs, controller_addresses, self._list_broker_addresses(loaded.image, brokers), needed_files
+        )
 
     async def _ask_nodes(self, image: Image, quorum: QuorumInfo | None) -> tuple[Responses, Responses]:
         """Ask the leader, and the nodes that fetch from it. Another process may have a silent node's address by now."""
@@ -113,7 +122,7 @@ class LogInspection:
             listed = {node.id: [node.address] for node in self._broker_discovery.book.nodes}
         addresses = {}
         for node_id, broker in image.brokers.items():
-            if not broker.fenced and quorum.is_fetching(node_id):
+            if not broker.fenced and quorum.find_fetch_age_ms(node_id) is not None:
                 # The bootstrap broker lists the listener that is known to accept these credentials.
                 addresses[node_id] = listed.get(node_id) or list_matching_addresses(
                     broker.endpoints, self._inputs.for_brokers
@@ -181,18 +190,11 @@ class LogInspection:
             raise DirectoryError(self._source, reason)
         return leader.versions.finalized_features
 
-    def _add_connection(
-        self, facts: ClusterFacts, image: Image, controllers: Responses, brokers: Responses
-    ) -> ClusterFacts:
-        if isinstance(facts.cluster_id, Unknown):
-            # A command could not pin the cluster, so the operator must choose its address.
-            return add_connection(facts, self._inputs, (), ())
-        broker_addresses = [probe.address for probe in brokers.probes.values()]
-        if not broker_addresses:
-            registered = (broker.endpoints for broker in image.brokers.values())
-            broker_addresses = choose_registered_addresses(registered, self._inputs.for_brokers)
-        controller_addresses = [probe.address for probe in controllers.probes.values()]
-        return add_connection(facts, self._inputs, controller_addresses, broker_addresses)
+    def _list_broker_addresses(self, image: Image, brokers: Responses) -> list[Address]:
+        if brokers.probes:
+            return [probe.address for probe in brokers.probes.values()]
+        registered = (broker.endpoints for broker in image.brokers.values())
+        return choose_registered_addresses(registered, self._inputs.for_brokers)
 
 
 def _may_be_controller(node_id: int, image: Image, brokers: Responses) -> bool:

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
 from kafkaproto.client.node_probe import Probe
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.planner.liveness import FetchActivity
-from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, Properties, StaticConfig
+from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, Gap, Properties, StaticConfig
 from mockcontroller.upgrade.image_facts import build_controller
 from mockcontroller.upgrade.node_settings import has_controller_role
 from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.wording import format_names
 
 NEEDS_DESCRIBE = Unknown("that needs DESCRIBE permission on the cluster")
-_NEEDS_DESCRIBE_CONFIGS = Unknown("that needs DESCRIBE_CONFIGS permission on the cluster, or --server-properties")
+_NEEDS_DESCRIBE_CONFIGS = Unknown(
+    "the node did not describe them, which needs DESCRIBE_CONFIGS permission; or pass --server-properties"
+)
+_NOT_DESCRIBED = Unknown("controllers before 3.7 do not describe them; pass --server-properties", inherent=True)
 _SENSITIVE = Unknown("the node does not reveal this value; pass --server-properties", inherent=True)
 _NOT_FETCHING = Unknown("a node that does not fetch is not asked; pass --server-properties", inherent=True)
 _NEVER_FETCHED = Unknown("the leader knows no fetch of it, although it is not fenced")
@@ -30,6 +35,8 @@ class Responses:
 
 
 def convert_static(probe: Probe) -> Properties | Unknown:
+    if ApiKey.DESCRIBE_CONFIGS not in probe.versions.apis:
+        return _NOT_DESCRIBED
     if probe.static is None:
         return _NEEDS_DESCRIBE_CONFIGS
     return {name: _SENSITIVE if value is None else value for name, value in probe.static.items()}
@@ -45,6 +52,15 @@ def add_static_configs(facts: ClusterFacts, *roles: Responses, otherwise: Unknow
         properties = next(known, candidates[0] if candidates else otherwise)
         configs[node_id] = StaticConfig(properties, properties)
     return facts.with_static_configs(configs)
+
+
+def compare_declared_voters(facts: ClusterFacts, reported_ids: Iterable[int]) -> ClusterFacts:
+    """``--static-voters`` must not silently replace the voters that the leader of a static quorum has reported."""
+    declared, reported = facts.quorum.declared_voter_ids, frozenset(reported_ids)
+    if declared is None or declared == reported or facts.quorum.is_dynamic is True:
+        return facts
+    unknown = Unknown(f"the leader reports {format_names('voter', sorted(reported))}, unlike --static-voters")
+    return replace(facts, gaps=(*facts.gaps, Gap("which controllers are voters", unknown, concerns_stops=True)))
 
 
 def add_node_states(

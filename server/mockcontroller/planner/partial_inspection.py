@@ -31,6 +31,7 @@ from mockcontroller.planner.observations import (
     Responses,
     add_node_states,
     add_static_configs,
+    compare_declared_voters,
     convert_static,
 )
 from mockcontroller.planner.patch_detection import add_patch_state
@@ -240,7 +241,9 @@ class PartialInspection:
                 facts, quorum=replace(facts.quorum, declared_voter_ids=frozenset(self._inputs.static_voters))
             )
         facts = add_static_configs(facts, controllers, brokers, otherwise=_NOT_AT_BROKERS)
-        facts = file_facts.add_node_files(facts, self._files)
+        facts, needed_files = file_facts.add_files_of_live_nodes(facts, self._files)
+        if isinstance(activity, FetchActivity):
+            facts = compare_declared_voters(facts, (voter.replica_id for voter in activity.after.voters))
         known_ids = facts.controllers.keys()
         facts = file_facts.add_listed_controllers(facts, running=False)
         facts = facts.with_controllers(*map(self._build_controller, facts.controllers.keys() - known_ids))
@@ -250,7 +253,9 @@ class PartialInspection:
             facts = facts.with_controllers(*(replace(controller, running=False) for controller in silent))
         facts = file_facts.report_unused_files(facts, self._files)
         facts = add_patch_state(facts, self._inputs.patched, controllers.probes)
-        return add_connection(facts, self._inputs, [probe.address for probe in controllers.probes.values()], ())
+        return add_connection(
+            facts, self._inputs, [probe.address for probe in controllers.probes.values()], (), needed_files
+        )
 
 
 def is_transient(error: ClientError) -> bool:

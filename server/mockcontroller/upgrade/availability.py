@@ -49,7 +49,9 @@ class Availability:
         for member in situation.broker_members:
             assert member.broker is not None
             running = member.broker.running
-            if running is False:
+            # Not having seen the broker to stop is no reason to take its partitions for abandoned.
+            may_serve = member.node_id == self._stopped_id and not member.broker.fenced
+            if running is False and not may_serve:
                 continue
             if isinstance(running, Unknown) and member.node_id != self._stopped_id:
                 self.doubtful[member.node_id] = running
@@ -137,8 +139,11 @@ class Availability:
         for layout in self.affected:
             if layout.min_isr is None and layout.has_leader:
                 leaders.update(self._defaults if layout.unplaced else layout.isr)
-        leaders.discard(-1 if self._stopped_id is None else self._stopped_id)
-        return {broker_id: unknown for broker_id, unknown in self._unknown_defaults.items() if broker_id in leaders}
+        return {
+            broker_id: unknown
+            for broker_id, unknown in self._unknown_defaults.items()
+            if broker_id in leaders - {self._stopped_id}
+        }
 
 
 def _classify(in_sync: int, required: int) -> OutageKind | None:

@@ -17,6 +17,7 @@ from mockcontroller.upgrade.rules import (
     conversion,
     features,
     min_isr,
+    node_files,
     partitions,
     quorum,
     startup,
@@ -51,6 +52,8 @@ INVARIANTS = (
     addresses.voter_addresses_match_configs,
     addresses.voter_set_is_reachable,
     addresses.stored_ids_match,
+    node_files.files_keep_roles,
+    node_files.files_keep_static_voters,
     partitions.no_only_copy_is_given_up,
     *START_INVARIANTS,
 )
@@ -62,6 +65,7 @@ _HEALTH = (
     quorum.static_voter_lists_agree,
     startup.registrations_are_current,
     partitions.replicas_are_on_remaining_brokers,
+    partitions.replicas_are_in_sync,
     partitions.min_isr_can_be_met,
     completeness.releases_are_known,
 )

@@ -112,7 +112,8 @@ def validate_under_each_voter(situation: Situation, updates: Sequence[Update]) -
         listed = situation.list_configured_voters(member.node_id)
         # A leader needs no registration of its own, so one without is a kind of its own.
         lacks_registration = controller.registered is None or controller.decommissioned
-        kind = listed, controller.patched, _find_known_release(controller.ranges), lacks_registration and member.node_id
+        exempt_id = member.node_id if lacks_registration else None
+        kind = listed, controller.patched, _find_known_release(controller.ranges), exempt_id
         if kind not in reports_by_kind:
             reports_by_kind[kind] = validate(situation, updates, member.node_id)
         reports[member.node_id] = reports_by_kind[kind]

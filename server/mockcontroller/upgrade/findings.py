@@ -99,12 +99,14 @@ def report_unknown(subject: str, unknown: Unknown, *node_ids: int, hazard_depend
 def report_unknown_setting(name: str, unknown: Unknown, member: Member, *, hazard_depends: bool = False) -> Finding:
     """A finding for a setting that a rule needs.
 
-    A configuration that is unknown as a whole may be assumed to be in order. One that has the setting but hides its
-    value, as a placeholder does, may not.
+    A configuration that is unknown as a whole, or lacks the setting, may be assumed to be in order. One that has the
+    setting but hides its value, as a placeholder does, may not.
     """
-    if unknown in (member.config.current, member.config.next):
+    configs = member.config.current, member.config.next
+    if unknown in configs:
         return report_unknown(STATIC_CONFIGS, unknown, member.node_id, hazard_depends=hazard_depends)
-    return report_unknown(f"the {name}", unknown, member.node_id)
+    is_hidden = any(not isinstance(config, Unknown) and unknown in config.values() for config in configs)
+    return report_unknown(f"the {name}", unknown, member.node_id, hazard_depends=hazard_depends or is_hidden)
 
 
 class Rule(NamedTuple):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
     from kafkaproto.messages import PartitionRecord
 
 NOT_IN_THE_LOG = Unknown("a metadata directory does not show which nodes are running", inherent=True)
-_NOT_REGISTERED = Unknown("there is no registration (none exist below 3.7-IV0) and no response", inherent=True)
+_NOT_REGISTERED = Unknown("there is no response, and no registration, as below 3.7-IV0", inherent=True)
 _RANGES_REPLACED = Unknown("decommissioning has replaced the registered ranges", inherent=True)
 
 
@@ -92,21 +93,24 @@ def is_open(ranges: Ranges) -> bool:
 
 def _group_partitions(image: Image, configs: DynamicConfigs) -> Partitions:
     own_minimums = _read_topic_minimums(configs)
-    # Nearly all partitions are in sync. A plain tuple is a much cheaper key for them than a layout.
-    in_sync: dict[tuple[frozenset[int], int | None], list[str]] = {}
+    # Nearly all partitions are in sync. A tuple of replicas is a much cheaper key for them than a layout.
+    in_sync: dict[int | None, defaultdict[tuple[int, ...], list[str]]] = {}
     topics_by_layout: dict[Layout, list[str]] = {}
     for topic in image.topics.all():
         name = topic.name
         min_isr = own_minimums.get(name)
+        topics_by_replicas = in_sync.setdefault(min_isr, defaultdict(list))
         for partition in topic.partitions.values():
-            is_settled = partition.leader >= 0 and not partition.removing_replicas
-            if is_settled and len(partition.isr) == len(partition.replicas):
-                in_sync.setdefault((frozenset(partition.replicas), min_isr), []).append(name)
-            elif partition.replicas:
+            replicas = partition.replicas
+            if len(partition.isr) == len(replicas) and partition.leader >= 0 and not partition.removing_replicas:
+                topics_by_replicas[tuple(replicas)].append(name)
+            elif replicas:
                 # A mock without brokers has partitions without replicas, which no step can affect.
                 topics_by_layout.setdefault(_build_layout(partition, min_isr), []).append(name)
-    for (replicas, min_isr), names in in_sync.items():
-        topics_by_layout[Layout(replicas, replicas, min_isr)] = names
+    for min_isr, topics_by_replicas in in_sync.items():
+        for ordered, names in topics_by_replicas.items():
+            brokers = frozenset(ordered)
+            topics_by_layout.setdefault(Layout(brokers, brokers, min_isr), []).extend(names)
     return Partitions(topics_by_layout)
 
 

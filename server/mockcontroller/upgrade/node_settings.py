@@ -26,6 +26,7 @@ def read_setting(properties: Properties | Unknown, name: str, default: str = "")
     return properties.get(name, default)
 
 
+@lru_cache(maxsize=64)
 def parse_min_isr(text: str) -> int | None:
     """``None`` for an invalid value, which a broker ignores."""
     number = whole_number(text.strip(), 32)

@@ -7,6 +7,7 @@ and replicas are reassigned. Whatever cannot be undone comes last.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
@@ -18,7 +19,7 @@ from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.upgrade import feature_steps, remedies, restart_steps, transitions
 from mockcontroller.upgrade.config_hazards import find_all_hazards
 from mockcontroller.upgrade.facts import Controller
-from mockcontroller.upgrade.finalization import select_updates
+from mockcontroller.upgrade.finalization import select_downgrades, select_updates
 from mockcontroller.upgrade.findings import Finding, Severity, report_unknown
 from mockcontroller.upgrade.members import supports
 from mockcontroller.upgrade.partitions import Layout
@@ -33,6 +34,7 @@ from mockcontroller.upgrade.unknown import Unknown, UnknownFactError, require
 from mockcontroller.upgrade.wording import capitalize, format_names
 
 _MAX_SEPARATE_TOPICS = 3
+_SMALLEST_REDUNDANT_QUORUM = 3
 _CHOSEN_BY_OPERATOR = "VALUE"
 
 
@@ -50,7 +52,9 @@ def plan_steps(situation: Situation, present: Sequence[Finding], *, commands_onl
             f"The plan ends here, since it needs {error.subject}. Resolve what was not checked, and make a new plan."
         )
         steps.append(Step("", about, findings=(report_unknown(error.subject, error.unknown),), needs_decision=True))
-    return steps
+    # What should have been readable may hide a hazard for any step.
+    doubts = tuple(finding for finding in present if finding.unknown is not None and not finding.unknown.inherent)
+    return [replace(step, findings=(*step.findings, *doubts)) for step in steps]
 
 
 def _plan_decision(finding: Finding) -> Step:
@@ -93,7 +97,8 @@ class _Planner:
         if self._now.is_downgrade:
             if self._is_manual:
                 yield from self._restart(restart_steps.plan_starts(self._now))
-            yield self._change_levels(feature_steps.plan_downgrade(self._now))
+            if select_downgrades(self._now):
+                yield self._change_levels(feature_steps.plan_downgrade(self._now))
             return
         if self._is_manual and needs_migration(self._now):
             unfinished = restart_steps.plan_unfinished_migration(self._now)
@@ -121,7 +126,12 @@ class _Planner:
         for voter_id, voter in self._now.voters.items():
             if self._now.is_gone(self._now.facts.controllers[voter_id]):
                 command = remedies.remove_controller(voter, self._at)
-                step = Step(command, f"Remove voter {voter_id} from the quorum.", phase=Phase.STALE_NODES)
+                about = f"Remove voter {voter_id} from the quorum."
+                if len(self._now.voting_members) < _SMALLEST_REDUNDANT_QUORUM:
+                    about += (
+                        " Too few voters remain to survive a restart: to avoid that, add a controller before going on."
+                    )
+                step = Step(command, about, phase=Phase.STALE_NODES)
                 yield self._simulation.take(step, transitions.remove_voters(self._now, [voter_id]))
 
     def _repair_voters(self) -> Iterator[Step]:
@@ -204,7 +214,9 @@ class _Planner:
             "reports completion."
         )
         if any(len(layout.replicas - layout.removing) > len(targets) for layout in layouts):
-            about += " Where too few brokers remain, add one first or lower the replication factor."
+            about += " Where too few brokers remain, add one first. A lower replication factor may cause outages."
+        elif self._now.outdated:
+            about += " The outages listed below assume that any of those brokers may receive a replica."
         step = Step("", about, reassignment=Reassignment(tuple(sorted(departed)), targets, topics))
         self._simulation.assume(transitions.catch_up(self._now))
         yield self._simulation.take(step, transitions.reassign(self._now, self._list_movable(), departed))

@@ -177,6 +177,10 @@ def _build_step_item(step: Step) -> Item:
     gates = [restart.ok_to_stop for restart in step.restarts if restart.ok_to_stop is not None]
     if gates:
         text += " Stop each node only after its command below has succeeded."
+    if gates and step.is_safe is False:
+        text += (
+            " Where that is NOT SAFE, it never will: run it without --wait, and go on only if you accept each blocker."
+        )
     if step.needs_decision:
         return Item(f"FIRST: {text}", step.instructions)
     if step.obstacles:

@@ -18,6 +18,7 @@ from mockcontroller.upgrade.node_settings import (
     read_voter_list,
 )
 from mockcontroller.upgrade.rules.conversion import converts_quorum
+from mockcontroller.upgrade.rules.partitions import find_lagging_brokers
 from mockcontroller.upgrade.rules.startup import SNAPSHOT_FILES
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Phase, Restart, Step
@@ -128,7 +129,7 @@ def _is_leaving(situation: Situation, controller_id: int) -> bool:
 
 def _replace_empty_list(situation: Situation, member: Member) -> Mapping[str, str | None]:
     """A node does not start with neither a voter list nor bootstrap servers."""
-    if read_bootstrap_servers(member.config.next) != ():
+    if not situation.is_dynamic or read_bootstrap_servers(member.config.next) != ():
         return {}
     addresses = [Address(host, port) for voter in situation.voters.values() for _, host, port in voter.endpoints[:1]]
     return {BOOTSTRAP_SERVERS: ",".join(map(str, addresses))}
@@ -140,12 +141,28 @@ def _name_lowest_patch(release: str) -> str:
 
 def _order(situation: Situation, members: Iterable[Member]) -> list[Member]:
     """Nodes that are down, then standby controllers, the active controller, and brokers. So the leader changes once."""
+    lagging_ids = find_lagging_brokers(situation).keys()
 
-    def rank(member: Member) -> tuple[bool, bool, bool, bool]:
-        is_leader = member.node_id == situation.facts.quorum.leader_id
-        return not member.is_down, not member.has_down_role, member.controller is None, is_leader
+    def rank(member: Member) -> tuple[bool, ...]:
+        # A static voter that counts a departed one cannot win an election, so the others must outlast it.
+        counts_departed = (
+            member.is_voter and situation.facts.quorum.is_dynamic is False and _lists_leaving(situation, member)
+        )
+        return (
+            not member.is_down,
+            not member.has_down_role,
+            member.controller is None,
+            not counts_departed,
+            member.node_id == situation.facts.quorum.leader_id,
+            # Stopping a broker that is out of sync costs nothing, and may be what it needs.
+            member.node_id not in lagging_ids,
+        )
 
     return sorted(members, key=rank)
+
+
+def _lists_leaving(situation: Situation, member: Member) -> bool:
+    return any(_is_leaving(situation, node_id) for node_id in situation.list_configured_voters(member.node_id))
 
 
 def _build_step(situation: Situation, restarts: Sequence[Restart], phase: Phase, reason: str = "") -> Step | None:

@@ -56,6 +56,7 @@ class Simulation:
         down = [restart for restart in step.restarts if self.situation.members[restart.node_id].is_down]
         running = [restart for restart in step.restarts if restart not in down]
         findings: list[Finding] = []
+        down = [self._gate_if_unfenced(restart) for restart in down]
         for restart in down:
             findings += self._start(restart)
         self._advance(transitions.catch_up(self.situation, [restart.node_id for restart in down]))
@@ -68,6 +69,13 @@ class Simulation:
             if not was_serving:
                 self._advance(transitions.catch_up(self.situation, [restart.node_id]))
         return replace(step, restarts=(*down, *gated), findings=tuple(findings))
+
+    def _gate_if_unfenced(self, restart: Restart) -> Restart:
+        """A broker that seems down but still has its session may be running after all."""
+        broker = self.situation.members[restart.node_id].broker
+        if broker is None or broker.fenced:
+            return restart
+        return replace(restart, ok_to_stop=self._format_gate(restart.node_id, ()))
 
     def _start(self, restart: Restart) -> list[Finding]:
         before = self.situation.members[restart.node_id]

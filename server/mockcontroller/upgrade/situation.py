@@ -10,8 +10,8 @@ from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, RELEAS
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.upgrade.facts import Broker, ClusterFacts, Controller, LogFacts
 from mockcontroller.upgrade.goal import Goal
-from mockcontroller.upgrade.members import Member
-from mockcontroller.upgrade.node_settings import read_voter_list
+from mockcontroller.upgrade.members import Member, find_release
+from mockcontroller.upgrade.node_settings import has_controller_role, read_voter_list
 from mockcontroller.upgrade.partitions import Partitions
 from mockcontroller.upgrade.remedies import Connection
 from mockcontroller.upgrade.unknown import Unknown, require
@@ -127,7 +127,20 @@ class Situation:
 
     def is_stale(self, controller: Controller) -> bool:
         """Whether it is neither a voter nor known to be running."""
-        return controller.node_id not in self.voter_ids and controller.running is not True
+        if controller.node_id in self.voter_ids or controller.running is True:
+            return False
+        return not self._starts_with_its_broker(controller)
+
+    def _starts_with_its_broker(self, controller: Controller) -> bool:
+        """Whether it is part of a combined node that is down, rather than a predecessor of the broker with its id."""
+        broker = self.facts.brokers.get(controller.node_id)
+        if broker is None or broker.running is not False or self.is_gone(broker):
+            return False
+        has_role = has_controller_role(self.facts.get_static_config(controller.node_id).next)
+        if isinstance(has_role, Unknown):
+            # A wrong guess only leaves the registration for the next plan.
+            return find_release(controller.ranges) == find_release(broker.ranges)
+        return has_role
 
     @cached_property
     def members(self) -> Mapping[int, Member]:
@@ -174,7 +187,8 @@ class Situation:
 
     @property
     def is_downgrade(self) -> bool:
-        return self.goal.level is not None and self.goal.level < self.level
+        """With ``--downgrade`` nothing is raised, even once metadata.version has reached the target."""
+        return self.goal.downgrade or (self.goal.level is not None and self.goal.level < self.level)
 
     def is_outdated(self, member: Member) -> bool:
         """Whether it must restart before the target can be finalized, or may have to."""

@@ -120,7 +120,7 @@ class Step:
     @property
     def is_safe(self) -> bool | None:
         """Whether the invariants hold, apart from unavoidable outages. ``None`` if some were not checked."""
-        if any(finding.is_violation for finding in self.findings):
+        if self.obstacles or any(finding.is_violation for finding in self.findings):
             return False
         if any(finding.severity is Severity.NOT_CHECKED for finding in self.findings):
             return None

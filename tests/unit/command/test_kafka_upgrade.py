@@ -12,6 +12,7 @@ from kafkaproto.messages.create_acls_request import AclCreation
 from kafkaproto.messages.create_topics_request import CreatableTopic, CreatableTopicConfig
 from mockcontroller import running, running_cluster
 from mockcontroller.command import kafka_upgrade
+from mockcontroller.planner import inspect_cluster
 from tests.compatibility.commands import reserve_address
 from tests.forwarding import forwarding
 from tests.unit.tools.command_lines import run_line
@@ -239,6 +240,49 @@ def test_a_lost_majority_is_reported_with_the_voters_that_respond(quorum, surviv
         assert f"{survivor}. Not responding" in report["blockers"][0]
         assert "majority (2 of 3) is lost" in report["blockers"][0]
         assert ask(f"ok-to-stop {source} --node-id {survivor}")[0] == 1
+
+
+def test_a_broker_whose_fetch_has_stalled_still_has_its_partitions(cluster):
+    create_topic(cluster, "single", replicas=1)
+
+    def stall(response):
+        for voter in response.topics[0].partitions[0].current_voters:
+            if voter.replica_id == 3:
+                voter.last_fetch_timestamp -= 15_000
+
+    cluster.fault("DescribeQuorum", times=None, edit=stall)
+    code, report = ask(f"ok-to-stop -C {cluster.bootstrap} --node-id 3")
+    assert (code, [outage["topics"] for outage in report["outages"]]) == (1, [["single"]])
+
+
+def test_controllers_that_cannot_describe_their_configs_can_be_stopped():
+    with running_cluster(nodes=NODES, quorum="static", api_versions="DescribeConfigs=none") as cluster:
+        code, report = ask(f"ok-to-stop -C {cluster.bootstrap} --node-id 3")
+    assert (code, "controllers before 3.7" in report["assumptions"][0]) == (0, True)
+
+
+def test_a_gate_gets_the_files_that_replace_a_permission(tmp_path):
+    with running(release="4.2", quorum="static", **OPEN) as mock:
+        deny_log(mock, AclOperation.CLUSTER_ACTION, AclOperation.DESCRIBE)
+        path = tmp_path / "server.properties"
+        path.write_text(f"node.id=3000\nprocess.roles=controller\ncontroller.quorum.voters=3000@{mock.bootstrap}")
+        _, report = ask(f"plan -C {mock.bootstrap} --release-version 4.4 --server-properties {path}")
+        assert run_line(report["plan"][0]["restarts"][0]["okToStop"].replace("--wait 600", ""))[0] == 0
+
+
+def test_static_voters_cannot_override_the_leader_for_a_stop():
+    with running_cluster(nodes=NODES, quorum="static") as cluster:
+        cluster.kill(3)
+        code, report = ask(f"ok-to-stop -C {cluster.node(1).bootstrap} --node-id 2 --static-voters 1")
+    assert (code, "unlike --static-voters" in report["notChecked"][0]) == (3, True)
+
+
+def test_the_library_takes_a_list_of_addresses_and_a_single_file(tmp_path):
+    path = tmp_path / "server.properties"
+    path.write_text("node.id=3000\nnum.replica.fetchers=0")
+    with running() as mock:
+        facts = inspect_cluster(bootstrap_controllers=[mock.bootstrap], server_properties=path)
+    assert facts.static_configs[3000].next["num.replica.fetchers"] == "0"
 
 
 @pytest.mark.parametrize("is_mapped", [False, True])

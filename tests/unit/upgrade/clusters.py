@@ -39,7 +39,12 @@ def build_cluster(release="4.1", *, voters=(1, 2, 3), brokers=(), dynamic=True, 
     levels.pop(KRAFT_VERSION, None)
     configs = {}
     for node_id in {*voters, *brokers}:
-        properties = {"controller.listener.names": listener, "listeners": f"{listener}://c{node_id}:9093"}
+        roles = [role for role, node_ids in (("broker", brokers), ("controller", voters)) if node_id in node_ids]
+        properties = {
+            "process.roles": ",".join(roles),
+            "controller.listener.names": listener,
+            "listeners": f"{listener}://c{node_id}:9093",
+        }
         if dynamic:
             properties["controller.quorum.bootstrap.servers"] = "c1:9093"
         else:

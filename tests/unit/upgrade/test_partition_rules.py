@@ -146,3 +146,16 @@ def test_many_topics_and_brokers_are_listed_in_bounded_form():
     assert (text.count("topic-") < 200, "100-199" in text) == (True, True)
     outage = render_json(assessment)["plan"][0]["outages"][0]
     assert (len(outage["topics"]), outage["topicCount"]) == (100, 200)
+
+
+def test_a_broker_that_was_not_seen_is_judged_while_it_is_unfenced():
+    facts = with_topics(SEPARATE, single=((4,), 1))
+    facts = facts.with_brokers(replace(facts.brokers[4], running=False, is_silent=True))
+    assert check_stop(facts, 4).exit_code == 1
+    assert plan(facts).steps[0].restarts[0].ok_to_stop is not None
+
+
+def test_a_broker_that_is_out_of_sync_is_named_and_restarts_before_the_other_brokers():
+    assessment = plan(with_topics(SEPARATE, thin=((4, 5, 6), 2, (4, 5))))
+    assert assessment.warnings[0].text == "Out of sync: replicas of topic thin on broker 6."
+    assert summarize(assessment)[0] == [2, 3, 1, 6, 4, 5]

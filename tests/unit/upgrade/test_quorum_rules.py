@@ -226,3 +226,62 @@ def test_a_voter_whose_list_is_unknown_drops_what_the_others_do():
     facts = configure(facts, 2, {VOTERS: format_voter_list((1, 2, 3, 9))})
     facts = facts.with_static_configs({3: StaticConfig(unread, unread)})
     assert [(each.node_id, each.drop_voters) for each in plan(facts).steps[0].restarts] == [(3, (9,)), (2, (9,))]
+
+
+def edit_file(facts, node_id, values):
+    """A value of ``None`` removes the line."""
+    running = facts.static_configs[node_id].current
+    written = {name: value for name, value in {**running, **values}.items() if value is not None}
+    return facts.with_static_configs({node_id: StaticConfig(running, written)})
+
+
+@pytest.mark.parametrize(
+    ("node_id", "values", "exit_code"),
+    [
+        (2, {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}, 1),
+        (4, {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}, 1),
+        (2, {VOTERS: format_voter_list([2])}, 1),
+        (2, {VOTERS: format_voter_list([1, 3])}, 1),
+        (2, {"process.roles": "broker"}, 1),
+        (4, {"process.roles": "controller"}, 1),
+        (2, {VOTERS: "1@typo:9093,2@c2:9093,3@c3:9093"}, 3),
+        (2, {VOTERS: None}, 3),
+        (2, {"process.roles": None}, 3),
+        (2, {VOTERS: format_voter_list([3, 2, 1])}, 0),
+    ],
+)
+def test_an_edited_file_must_keep_the_node_in_its_static_quorum(node_id, values, exit_code):
+    facts = edit_file(build_cluster(dynamic=False, brokers=(4,)), node_id, values)
+    assert check_cluster(facts).exit_code == exit_code
+    assert plan(facts).steps[0].is_safe is {0: True, 1: False, 3: None}[exit_code]
+
+
+def test_a_static_quorum_behind_a_port_mapping_only_gets_a_warning():
+    facts = build_cluster(dynamic=False)
+    for node_id in (1, 2, 3):
+        facts = configure(facts, node_id, {VOTERS: "1@host:19091,2@host:19092,3@host:19093"})
+    assessment = check_cluster(facts)
+    assert (assessment.exit_code, len(assessment.warnings)) == (0, 3)
+    assert check_cluster(edit_file(facts, 2, {"listeners": "CONTROLLER://c2:9999"})).exit_code == 1
+
+
+def test_a_single_node_may_have_a_local_address():
+    facts = configure(build_cluster(voters=(1,), brokers=(1,)), 1, {"listeners": "CONTROLLER://localhost:9093"})
+    voter = facts.quorum.voters[0]._replace(endpoints=(("CONTROLLER", "localhost", 9093),))
+    assert check_cluster(replace(facts, quorum=replace(facts.quorum, voters=(voter,)))).exit_code == 0
+
+
+def test_static_voters_that_count_a_gone_one_restart_first():
+    facts = stop(build_cluster(dynamic=False).with_controllers(build_controller(9, "4.1")), 9)
+    for node_id in (1, 3):
+        facts = configure(facts, node_id, {VOTERS: format_voter_list((1, 2, 3, 9))})
+    assessment = plan(facts, gone={9})
+    assert (summarize(assessment)[0], list_outages(assessment)) == ([3, 1, 2], set())
+
+
+@pytest.mark.parametrize(("roles", "is_decommissioned"), [("broker,controller", False), ("broker", True)])
+def test_the_controller_of_a_combined_observer_that_is_down_is_not_stale(roles, is_decommissioned):
+    facts = stop(build_cluster(brokers=(7,)).with_controllers(build_controller(7, "4.1")), 7)
+    assessment = plan(configure(facts, 7, {"process.roles": roles}))
+    assert ("decommission-controller" in summarize(assessment)) == is_decommissioned
+    assert not assessment.steps[-1].obstacles

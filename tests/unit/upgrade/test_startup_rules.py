@@ -6,7 +6,7 @@ import pytest
 
 from mockcontroller.planner import Goal, GoalError, Unknown, check_cluster, render_json, render_text
 from mockcontroller.upgrade.check import list_all_rules
-from mockcontroller.upgrade.facts import StaticConfig
+from mockcontroller.upgrade.facts import Gap, StaticConfig
 from mockcontroller.upgrade.members import find_release_ranges
 from tests.unit.upgrade.clusters import (
     CLUSTER_ID,
@@ -153,3 +153,15 @@ def test_a_downgrade_that_loses_metadata_gets_no_command():
 def test_downgrade_needs_a_target_that_is_not_higher(version):
     with pytest.raises(GoalError, match="--downgrade"):
         plan(HEALTHY, version, downgrade=True)
+
+
+def test_downgrade_raises_nothing_once_the_level_is_reached():
+    lacking = replace(HEALTHY, levels={"metadata.version": 27})
+    assert plan(lacking, "4.1", downgrade=True).steps == ()
+    halfway = replace(HEALTHY, levels={**HEALTHY.levels, "share.version": 1})
+    assert plan(halfway, "4.1", downgrade=True).steps[0].command.endswith("downgrade --feature share.version=0")
+
+
+def test_no_step_is_verified_while_something_readable_was_not_read():
+    facts = replace(HEALTHY, gaps=(Gap("records from offset 5 on", Unknown("the log is truncated")),))
+    assert {step.is_safe for step in plan(facts).steps} == {None}

@@ -57,7 +57,10 @@ def voter_addresses_match_configs(situation: Situation) -> Iterator[Finding]:
             mismatch = _compare_with_voter_set(situation, member, advertised)
         else:
             mismatch = _compare_with_lists(situation, member, advertised)
-        if mismatch is not None:
+        if mismatch is not None and _may_be_forwarded(situation, member, advertised):
+            text = f"{mismatch} It can lead only if the listed port is forwarded to it."
+            yield Finding(Severity.WARNING, text, node_ids=(member.node_id,))
+        elif mismatch is not None:
             mismatches[member.node_id] = mismatch
     if not mismatches:
         return
@@ -72,6 +75,19 @@ def voter_addresses_match_configs(situation: Situation) -> Iterator[Finding]:
         text += " With these configs, no majority can reach each other, so no leader is elected."
     advice = Advice.of("restore the listeners. Change the address of one voter at a time, while the others run")
     yield Finding(severity, text, advice, node_ids=tuple(mismatches), needs_operator=True)
+
+
+def _may_be_forwarded(situation: Situation, member: Member, advertised: Address) -> bool:
+    """Whether a static quorum has worked with these very ports, as it does behind a port mapping."""
+    assert member.controller is not None
+    if situation.is_dynamic or read_advertised_address(member.config.current) != advertised:
+        return False
+    for other in situation.members.values():
+        if read_voter_list(other.config.current) != read_voter_list(other.config.next):
+            return False
+    if member.controller.endpoints:
+        return any(endpoint.port == advertised.port for endpoint in member.controller.endpoints)
+    return member.controller.caught_up is True
 
 
 def _find_recorded_address(situation: Situation, member: Member) -> Address | None:
@@ -138,7 +154,7 @@ def voter_set_is_reachable(situation: Situation) -> Iterator[Finding]:
 
 def _find_remote_address(situation: Situation, member: Member, recorded: Address) -> str | None:
     """The evidence that a voter with a local address is on another machine than its peers."""
-    if not is_local_only(recorded):
+    if not is_local_only(recorded) or len(situation.members) == 1:
         return None
     for owner_id, address in find_listings(situation, member.node_id):
         if not is_local_only(address):
@@ -158,6 +174,8 @@ def _list_bootstrap_servers(properties: Properties | Unknown) -> Sequence[Addres
 @rule(source="KIP-631")
 def stored_ids_match(situation: Situation) -> Iterator[Finding]:
     """A node does not start on a directory with another node id, and voters reject a peer with another cluster id."""
+    if situation.facts.cluster_id == "":
+        yield Finding(Severity.WARNING, "The cluster id is empty, so no command can pin it. Check their addresses.")
     for identity in situation.facts.identities:
         mismatch = _describe_mismatch(situation, identity)
         if mismatch is None:

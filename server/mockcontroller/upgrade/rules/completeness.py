@@ -7,7 +7,14 @@ from collections.abc import Iterator
 from kafkaproto.client.node_configs import STATIC_VOTERS
 from kafkaproto.protocol.releases import METADATA_VERSION, known_metadata_versions
 from mockcontroller.decisions.features.validation import LACKS_IT
-from mockcontroller.upgrade.findings import STATIC_CONFIGS, Finding, report_unknown, report_unknown_setting, rule
+from mockcontroller.upgrade.findings import (
+    STATIC_CONFIGS,
+    Finding,
+    Severity,
+    report_unknown,
+    report_unknown_setting,
+    rule,
+)
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import read_voter_list
 from mockcontroller.upgrade.situation import Situation
@@ -65,8 +72,8 @@ def cluster_was_observed(situation: Situation) -> Iterator[Finding]:
     if isinstance(has_leader, Unknown):
         yield report_unknown("whether the quorum has a leader", has_leader)
     for gap in situation.facts.gaps:
-        if gap.concerns_stops:
-            yield report_unknown(gap.subject, gap.unknown)
+        severity = Severity.NOT_CHECKED if gap.concerns_stops else Severity.ASSUMPTION
+        yield Finding(severity, gap.subject, unknown=gap.unknown)
     if not situation.is_dynamic:
         # Only the controllers show whether they count the majority by different lists.
         for member in situation.voting_members:

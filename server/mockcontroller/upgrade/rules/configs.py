@@ -38,7 +38,8 @@ def static_configs_are_accepted(situation: Situation) -> Iterator[Finding]:
     for member in situation.starting_members:
         properties = member.config.next
         release = situation.get_next_release(member)
-        is_upgraded = situation.is_outdated(member) or situation.started is not None
+        before = situation.started
+        is_upgraded = situation.is_outdated(member) if before is None else before.release != member.release
         if isinstance(properties, Unknown):
             yield report_unknown(STATIC_CONFIGS, properties, member.node_id, hazard_depends=is_upgraded)
         elif isinstance(release, Unknown):

@@ -92,7 +92,9 @@ def downgrade_is_requested_and_allowed(situation: Situation) -> Iterator[Finding
     if obstacles:
         reasons = "; ".join(dict.fromkeys(blocker.found.reason for blocker in obstacles))
         text += f", which Kafka does not allow: {reasons}."
-        yield Finding(Severity.BLOCKER, text, obstacles=obstacles, needs_operator=True)
+        yield Finding(
+            Severity.BLOCKER, text, obstacles=validate_now(situation).obstacles or obstacles, needs_operator=True
+        )
     elif not situation.goal.downgrade:
         advice = Advice.of("for its command, run kafka-upgrade plan with --downgrade")
         obstacles = validate_now(situation).obstacles
@@ -134,7 +136,14 @@ def _group_blockers(situation: Situation, report: Report) -> Iterable[list[Block
             key = blocker.in_the_way
             if isinstance(blocker.found, Rejection) and blocker.found.supported is not None:
                 is_gone = blocker.node_id in situation.goal.gone
-                key = blocker.role, blocker.update, blocker.found.supported, is_gone, _is_marked(situation, blocker)
+                key = (
+                    blocker.role,
+                    blocker.update,
+                    blocker.found.supported,
+                    is_gone,
+                    blocker.node_id in situation.members,
+                    _is_marked(situation, blocker),
+                )
             groups.setdefault(key, []).append(blocker)
     return groups.values()
 
@@ -181,7 +190,9 @@ def _advise_on_nodes(situation: Situation, blocker: Blocker, node_ids: Sequence[
     assert isinstance(blocker.found, Rejection)
     action = blocker.advice.action
     release = f"Kafka {situation.goal.release or situation.final_release}"
-    if action in (Action.DECOMMISSION, Action.DECOMMISSION_IF_GONE):
+    member = situation.members.get(node_ids[0])
+    is_retired = member is None or member.controller is None
+    if action in (Action.DECOMMISSION, Action.DECOMMISSION_IF_GONE) and is_retired:
         text = "stale registration: not a voter, and not fetching. Decommission"
         if action is Action.DECOMMISSION_IF_GONE:
             text = f"not a voter. If running, restart with {release}; if not, decommission"
@@ -189,16 +200,13 @@ def _advise_on_nodes(situation: Situation, blocker: Blocker, node_ids: Sequence[
             text += " after removal from controller.quorum.voters on every node"
         commands = [remedies.decommission(node_id, situation.connection) for node_id in node_ids]
         return Advice.of(text, *commands, action=action)
-    member = situation.members.get(node_ids[0])
-    if (
-        action is Action.START_OR_UNLIST
-        and (member is None or member.controller is None)
-        and node_ids[0] not in situation.goal.gone
-    ):
+    if action is Action.START_OR_UNLIST and is_retired and node_ids[0] not in situation.goal.gone:
         text = "it is not a voter: remove it from that setting on every node"
     elif member is None or (blocker.found.cause is not Cause.BROKER and member.controller is None):
-        text = "permanently gone: the plan has the removal"
-    elif member.has_down_role or not any(role.running is True for role in member.roles):
+        text = "declared gone: see the plan for its removal"
+    elif member.has_down_role or (
+        len(situation.voter_ids) > 1 and not any(role.running is True for role in member.roles)
+    ):
         text = f"start with {release} or, if permanently gone, pass --gone {','.join(map(str, node_ids))}"
     elif blocker.found.cause is Cause.BROKER and blocker.update.feature != METADATA_VERSION:
         text = "a broker registers it only at a controller of 3.9 or later: restart after the controllers"

@@ -133,6 +133,30 @@ def replicas_are_on_remaining_brokers(situation: Situation) -> Iterator[Finding]
         yield Finding(Severity.WARNING, text, Advice.of("reassign them before any restart"))
 
 
+def find_lagging_brokers(situation: Situation) -> dict[int, list[Layout]]:
+    """The running brokers that are outside the ISR of partitions with a leader, and those partitions."""
+    if isinstance(situation.facts.partitions, Unknown):
+        return {}
+    running = {member.node_id for member in situation.broker_members if not member.has_down_role}
+    lagging: dict[int, list[Layout]] = {}
+    for layout in situation.partitions.unsettled:
+        if layout.has_leader:
+            for broker_id in running.intersection(layout.replicas - layout.isr):
+                lagging.setdefault(broker_id, []).append(layout)
+    return lagging
+
+
+@rule(source="The ISR")
+def replicas_are_in_sync(situation: Situation) -> Iterator[Finding]:
+    """A replica that never catches up, as on a failed disk, keeps ok-to-stop from passing for the other replicas."""
+    lagging = find_lagging_brokers(situation)
+    if lagging:
+        topics = situation.partitions.list_topics(layout for layouts in lagging.values() for layout in layouts)
+        text = f"Out of sync: replicas of {format_names('topic', topics)} on {format_names('broker', sorted(lagging))}."
+        advice = Advice.of("a plan assumes that they catch up; if they do not, repair them before you begin")
+        yield Finding(Severity.WARNING, text, advice, node_ids=tuple(sorted(lagging)))
+
+
 @rule(source="KAFKA-15583")
 def min_isr_can_be_met(situation: Situation) -> Iterator[Finding]:
     """Before 3.7, acks=all always fails on a partition with fewer replicas than min.insync.replicas."""

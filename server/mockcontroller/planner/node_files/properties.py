@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 
 from kafkaproto.properties import Entry
-from mockcontroller.planner.node_files_values import PLACEHOLDER, TEMPLATE, find_definition
+from mockcontroller.planner.node_files.values import PLACEHOLDER, TEMPLATE, find_definition
 from mockcontroller.upgrade.unknown import Unknown
 
 _ID_KEYS = frozenset({"node.id", "broker.id"})

@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from mockcontroller.planner.node_files_values import find_definition
+from mockcontroller.planner.node_files.values import find_definition
 from mockcontroller.upgrade.unknown import Unknown
 
 Values = Mapping[str, str | Unknown]

@@ -15,16 +15,16 @@ from kafkaproto.properties import Entry, entries
 from kafkaproto.protocol.addresses import parse_voter_list
 from kafkaproto.text_files import read_text_file
 from kafkaproto.tools.runner import ToolError
-from mockcontroller.planner import node_files_containers as containers
-from mockcontroller.planner.environment_files import Environment, parse_environment
-from mockcontroller.planner.node_files_properties import (
+from mockcontroller.planner.node_files import containers
+from mockcontroller.planner.node_files.environment import Environment, parse_environment
+from mockcontroller.planner.node_files.properties import (
     find_skipped_lines,
     identify_other_content,
     identify_other_format,
     is_config_name,
     is_meta_properties,
 )
-from mockcontroller.planner.node_files_values import PLACEHOLDER, find_definition, interpret_value
+from mockcontroller.planner.node_files.values import PLACEHOLDER, find_definition, interpret_value
 from mockcontroller.upgrade.unknown import Unknown
 
 _KAFKA_ENCODING = "ISO-8859-1"
