@@ -23,14 +23,16 @@ from tests.property.upgrades.observer import (
     find_only_copies,
     iter_partitions,
     list_unsupported_levels,
+    list_visible_voters,
     observe,
     read_membership,
 )
 from tests.property.upgrades.reports import Json, inspect
 from tests.property.upgrades.simulation import SimulatedCluster, list_listeners
+from tests.property.upgrades.specs import Condition
 from tests.property.upgrades.stops import Stop
 from tests.property.upgrades.tools import run_command
-from tests.property.upgrades.twins import prefer_broker
+from tests.property.upgrades.twins import describe_healthy_twin, prefer_broker
 from tests.unit.controller.harness import Peer
 
 _UPGRADE_PARSER = kafka_upgrade.build_parser()
@@ -48,9 +50,10 @@ class PlanExecution:
         """The nodes that were down."""
         self.stopped_ids: list[int] = []
         self.majority_losses = 0
+        self._visible_voters = list_visible_voters(cluster)
 
     async def run(self, steps: list[Json]) -> Json | None:
-        """Returns the step at which the plan itself says that it cannot continue, if there is one."""
+        """Returns the step at which the plan cannot continue, by its own account, if there is one."""
         actions = {
             "command": self._run_command,
             "restart": self._restart_nodes,
@@ -58,7 +61,7 @@ class PlanExecution:
             "reassign": self._reassign,
         }
         for number, step in enumerate(steps, 1):
-            if not step["done"]:
+            if not step["done"] or self._needs_new_plan(step):
                 return step
             try:
                 before, members = await observe(self._cluster), read_membership(self._cluster)
@@ -69,6 +72,12 @@ class PlanExecution:
                 error.add_note(f"in step {number}: {step['command'] or step['about']}")
                 raise
         return None
+
+    def _needs_new_plan(self, step: Json) -> bool:
+        """Whether a command is marked as unverified, and a started voter lists an id that no other voter listed."""
+        cluster = self._cluster
+        discovered_ids = list_visible_voters(cluster) - self._visible_voters - cluster.processes.keys()
+        return step["kind"] == "command" and step["safe"] is None and bool(discovered_ids)
 
     async def _verify_health(self, before: Observation) -> None:
         outages = (await observe(self._cluster)).find_new_outages(before)
@@ -129,7 +138,9 @@ class PlanExecution:
                 self._counts["node: started"] += 1
                 self.started_ids.append(node_id)
             else:
-                assert node_id in cluster.processes, f"node {node_id} is down, but is taken for running"
+                # A broker that is not fenced yet may only be paused.
+                may_run = node_id in cluster.processes or cluster.nodes[node_id].condition is Condition.JUST_KILLED
+                assert may_run, f"node {node_id} is down, but is taken for running"
                 await self._stop_node(step, restart)
             assert not restart["properties"], "no generated node needs other properties"
             await cluster.start(node_id, restart["release"], restart["dropVoters"])
@@ -152,11 +163,13 @@ class PlanExecution:
             facts = await inspect(cluster)
         report = check_stop(facts, node_id, accept_unavoidable=accept_unavoidable)
         assert report.outcome == "passed" or not step["safe"], f"ok-to-stop of node {node_id} would wait forever"
+        if node_id not in cluster.processes:
+            self.started_ids.append(node_id)
+            return
+        twin = prefer_broker(describe_healthy_twin(cluster, node_id, self.started_ids), node_id, self._new_replicas)
         stop = Stop(cluster, node_id)
         await stop.perform(before)
-        await stop.verify_announcement(
-            step["outages"], "the plan", prefer_broker(stop.twin, node_id, self._new_replicas)
-        )
+        await stop.verify_announcement(step["outages"], "the plan", twin)
         await stop.verify_check(facts)
         self.stopped_ids.append(node_id)
         self._counts["node: restarted"] += 1

@@ -50,14 +50,15 @@ def _verify_report(spec: ClusterSpec, report: Json, present: Observation) -> Non
         assert not report["outages"], "a healthy cluster is said to have outages"
     if present.outages:
         assert report["outcome"] != "passed", f"the report passed despite {present.outages}"
-    statuses = {rule["name"]: rule["status"] for rule in report["rules"]}
-    if present.commits and statuses["partitions_are_available"] != "not checked":
+    # After an election, the new leader cannot tell whether an unfenced broker has just been killed.
+    knows_states = not any("the state" in entry.lower() for entry in report["notChecked"])
+    if present.commits and knows_states:
         what = f"the present cluster (not checked: {report['notChecked']})"
         assert_announced(present.outages, read_outages(report["outages"], None), what)
 
 
 async def _execute(cluster: SimulatedCluster, plan: Assessment, source: random.Random, counts: Counter[str]) -> bool:
-    """Returns whether the plan could be followed to its end."""
+    """Returns whether the upgrade can go on."""
     execution = PlanExecution(cluster, source, counts)
     spec = replace(cluster.spec, nodes=tuple(cluster.nodes.values()))
     had_leader = cluster.leader is not None
@@ -68,6 +69,8 @@ async def _execute(cluster: SimulatedCluster, plan: Assessment, source: random.R
         assert losses <= necessary, f"the majority was lost {losses} times; another order loses it {necessary} times"
         if final_step is None:
             counts["plan: completed"] += 1
+        elif final_step["done"]:
+            counts["plan: ends at an unverified command, for a new plan"] += 1
         elif not had_leader:
             counts["plan: ends without a leader"] += 1
         else:
@@ -77,13 +80,16 @@ async def _execute(cluster: SimulatedCluster, plan: Assessment, source: random.R
         error.add_note(render_text(plan))
         raise
     await cluster.end_lag()
-    return final_step is None
+    return final_step is None or final_step["done"]
 
 
 async def _verify_result(cluster: SimulatedCluster) -> None:
     spec, image = cluster.spec, cluster.image
     outages = (await observe(cluster)).outages
     assert not outages, f"the plan leaves {outages}"
+    remaining_voters = set(spec.voters) - spec.gone
+    assert remaining_voters <= set(cluster.list_candidates()), "a voter is still down, or does not vote"
+    assert image.brokers.keys() <= cluster.processes.keys(), "a registered broker is still down"
     assert image.features[METADATA_VERSION] == release_facts(spec.target).latest_production_metadata_version.level
     if spec.dynamic_quorum:
         assert image.quorum.kraft_version == 1, "the quorum is still static"
@@ -92,8 +98,6 @@ async def _verify_result(cluster: SimulatedCluster) -> None:
 async def verify_stop_check(spec: ClusterSpec, source: random.Random, counts: Counter[str]) -> None:
     """``check_stop`` agrees with the stop of a node, in a cluster that no plan has repaired."""
     async with simulate(spec) as cluster:
-        if not cluster.processes:
-            return
         node_id = source.choice(sorted(cluster.processes))
         facts = await inspect(cluster)
         before = await observe(cluster)
@@ -117,12 +121,9 @@ async def verify_hidden_facts(spec: ClusterSpec, source: random.Random, counts: 
         "check without a target": partial(check_cluster, goal=Goal()),
         "plan": partial(plan_upgrade, goal=goal),
     }
-    if node_ids:
-        blocked_ids = [node_id for node_id in node_ids if check_stop(facts, node_id).outcome == "blocked"]
-        stop = partial(
-            check_stop, node_id=source.choice(blocked_ids or node_ids), accept_unavoidable=source.random() < 0.3
-        )
-        questions[f"check_stop with {stop.keywords}"] = stop
+    blocked_ids = [node_id for node_id in node_ids if check_stop(facts, node_id).outcome == "blocked"]
+    options = {"node_id": source.choice(blocked_ids or node_ids), "accept_unavoidable": source.random() < 0.3}
+    questions[f"check_stop with {options}"] = partial(check_stop, **options)
     blocked = {name for name, ask in questions.items() if ask(facts).outcome == "blocked"}
     for path, fewer_facts in hide_each_fact(facts):
         counts["hidden facts"] += 1

@@ -23,8 +23,10 @@ def build_goal(cluster: SimulatedCluster) -> Goal:
 
 async def inspect(cluster: SimulatedCluster) -> ClusterFacts:
     """Every host is a bootstrap address, also one that is down."""
-    has_broker = any(cluster.nodes[node_id].is_broker for node_id in cluster.processes)
-    if cluster.spec.through_broker and has_broker:
+    running = [cluster.nodes[node_id] for node_id in cluster.processes]
+    has_broker = any(node.is_broker for node in running)
+    has_controller = any(node.is_controller for node in running)
+    if has_broker and (cluster.spec.through_broker or not has_controller):
         bootstrap = {"bootstrap_servers": cluster.list_addresses("broker")}
     else:
         bootstrap = {"bootstrap_controllers": cluster.list_addresses("controller")}

@@ -196,6 +196,9 @@ def _draw_conditions(source: random.Random, spec: ClusterSpec) -> ClusterSpec:
                 continue
             spare_voters -= 1
         nodes[node.node_id] = replace(node, condition=condition)
+    # A cluster in which nothing runs cannot be inspected.
+    if all(node.condition in (Condition.DOWN, Condition.JUST_KILLED) for node in nodes.values()):
+        return spec
     return replace(spec, nodes=tuple(nodes.values()))
 
 

@@ -24,7 +24,7 @@ class Stop:
     def __init__(self, cluster: SimulatedCluster, node_id: int) -> None:
         self.node_id = node_id
         self.caused: set[Outage] = set()
-        self.twin = describe_healthy_twin(cluster, node_id)
+        self._twin = describe_healthy_twin(cluster, node_id)
         self._cluster = cluster
         self._affected: set[str | None] = set()
         self._outages_by_twin: dict[ClusterSpec, set[Outage]] = {}
@@ -51,7 +51,7 @@ class Stop:
         what = f"check_stop of node {self.node_id}"
         report = to_json(check_stop(facts, self.node_id))
         if report["outcome"] != "incomplete":
-            await self.verify_announcement(report["outages"], "check_stop", self.twin)
+            await self.verify_announcement(report["outages"], "check_stop", self._twin)
         if report["outcome"] == "passed":
             assert not self.caused, f"{what} passed, but the stop caused {self.caused}"
         if report["outcome"] == "blocked":
@@ -59,7 +59,7 @@ class Stop:
         false_alarms = {outage.topic for outage in read_outages(report["outages"], self.node_id)} - self._affected
         assert not false_alarms, f"{what} names what the stop left available: {false_alarms}"
         if self.caused and check_stop(facts, self.node_id, accept_unavoidable=True).outcome == "passed":
-            avoidable = await self._find_avoidable(self.caused, self.twin)
+            avoidable = await self._find_avoidable(self.caused, self._twin)
             assert not avoidable, f"{what} accepted avoidable outages: {avoidable}"
         return report["outcome"]
 

@@ -1,6 +1,7 @@
 """The planner on random clusters. ``make plan-test`` is the long form, and prints how often each case occurred."""
 
 import logging
+import math
 import os
 import random
 from collections import Counter
@@ -11,7 +12,8 @@ from tests.property.upgrades.properties import verify_hidden_facts, verify_plan,
 from tests.property.upgrades.simulation import run_virtually
 from tests.property.upgrades.specs import generate_cluster
 
-CLUSTERS = int(os.environ.get("KAFKAPROTO_CLUSTERS") or 16)
+CLUSTERS = int(os.environ.get("KAFKAPROTO_CLUSTERS") or 0)
+"""Without it, each test has a small number of its own."""
 FIRST_CLUSTER = int(os.environ.get("KAFKAPROTO_FIRST_CLUSTER") or 0)
 MAX_FAILURES = 25
 
@@ -47,13 +49,13 @@ def verify_clusters(verify, seed, count):
 
 
 def test_a_plan_causes_no_unannounced_outage(seed):
-    verify_clusters(verify_plan, seed, CLUSTERS)
+    verify_clusters(verify_plan, seed, CLUSTERS or 16)
 
 
 def test_check_stop_predicts_the_stop(seed):
-    verify_clusters(verify_stop_check, seed, CLUSTERS)
+    verify_clusters(verify_stop_check, seed, CLUSTERS or 32)
 
 
 def test_hiding_a_fact_never_passes_a_blocked_report(seed):
     # Each cluster takes hundreds of reports.
-    verify_clusters(verify_hidden_facts, seed, min(CLUSTERS, max(2, CLUSTERS // 50)))
+    verify_clusters(verify_hidden_facts, seed, math.ceil(CLUSTERS / 50) or 2)

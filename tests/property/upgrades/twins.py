@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 
 from kafkaproto.constants import ConfigResourceType
@@ -12,19 +12,23 @@ from tests.property.upgrades.simulation import SimulatedCluster
 from tests.property.upgrades.specs import ClusterSpec, Condition, TopicSpec
 
 
-def describe_healthy_twin(cluster: SimulatedCluster, stopped_id: int) -> ClusterSpec:
-    """A cluster with the present voters, replicas and configs, in which every node runs and is in sync."""
+def describe_healthy_twin(cluster: SimulatedCluster, stopped_id: int, unread_ids: Collection[int] = ()) -> ClusterSpec:
+    """A cluster with the present voters, replicas and configs, in which every node runs and is in sync.
+
+    ``unread_ids`` run now, but were down when the planner asked for their voter lists.
+    """
     image, spec = cluster.image, cluster.spec
     recorded_voters = tuple(voter.voter_id for voter in image.quorum.recorded_voters)
     voters = recorded_voters or spec.voters
-    staying = [cluster.nodes[node_id] for node_id in voters if node_id in cluster.processes and node_id != stopped_id]
+    readable_ids = cluster.processes.keys() - set(unread_ids)
+    staying = [cluster.nodes[node_id] for node_id in voters if node_id in readable_ids and node_id != stopped_id]
     longest_list = max((node.voter_list for node in staying), key=len, default=())
     nodes = []
     for node in sorted(cluster.nodes.values(), key=lambda node: node.node_id not in voters):
         voter_list = node.voter_list
         if recorded_voters:
             voter_list = ()
-        elif longest_list and node.node_id not in cluster.processes:
+        elif longest_list and node.node_id not in readable_ids:
             # A node that is down is a voter only as long as another one lists it.
             voter_list = longest_list
         min_isr = read_min_isr(image, ConfigResourceType.BROKER, str(node.node_id))
