@@ -60,7 +60,8 @@ class Availability:
                 self._unknown_defaults[member.node_id] = default
                 default = _LOWEST_MIN_ISR
             self._defaults[member.node_id] = default
-        self._highest_default = max(self._defaults.values(), default=_LOWEST_MIN_ISR)
+        possible_defaults = (value for node_id, value in self._defaults.items() if node_id != self._stopped_id)
+        self._highest_default = max(possible_defaults, default=_LOWEST_MIN_ISR)
         self._down = frozenset(self._partitions.broker_ids).difference(self._defaults)
         self.affected = self._list_affected()
         """The layouts that may have an outage."""

@@ -159,3 +159,8 @@ def test_a_broker_that_is_out_of_sync_is_named_and_restarts_before_the_other_bro
     assessment = plan(with_topics(SEPARATE, thin=((4, 5, 6), 2, (4, 5))))
     assert assessment.warnings[0].text == "Out of sync: replicas of topic thin on broker 6."
     assert summarize(assessment)[0] == [2, 3, 1, 6, 4, 5]
+
+
+def test_the_stopped_brokers_own_default_does_not_apply_to_a_reassigned_partition():
+    facts = with_topics(configure(stop(COMBINED, 100), 1, {MIN_ISR: "2"}), pair=((100, 1), None))
+    assert {outage[0] for outage in list_outages(plan(facts, gone={100}))} == {2, 3}

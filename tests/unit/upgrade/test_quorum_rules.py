@@ -226,6 +226,7 @@ def test_a_voter_whose_list_is_unknown_drops_what_the_others_do():
     facts = configure(facts, 2, {VOTERS: format_voter_list((1, 2, 3, 9))})
     facts = facts.with_static_configs({3: StaticConfig(unread, unread)})
     assert [(each.node_id, each.drop_voters) for each in plan(facts).steps[0].restarts] == [(3, (9,)), (2, (9,))]
+    assert plan(facts).steps[-1].is_safe is None
 
 
 def edit_file(facts, node_id, values):

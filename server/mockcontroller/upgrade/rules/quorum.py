@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from kafkaproto.client.node_configs import STATIC_VOTERS
+from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Advice
@@ -200,12 +201,16 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
 def voter_lists_are_known(situation: Situation) -> Iterator[Finding]:
     """A leader rejects feature updates while an id in its own controller.quorum.voters has no registration."""
     quorum = situation.facts.quorum
+    # A copy never has the lists. In a running cluster, the one list that was not read may be the one that differs.
+    is_decisive = (
+        not situation.is_copy and bool(situation.goal.updates) and situation.level >= CONTROLLER_REGISTRATION_LEVEL
+    )
     for member in situation.voting_members:
         if member.node_id == quorum.leader_id and quorum.declared_voter_ids is not None:
             continue
         for listed in map(read_voter_list, (member.config.current, member.config.next)):
             if isinstance(listed, Unknown):
-                yield report_unknown_setting(STATIC_VOTERS, listed, member)
+                yield report_unknown_setting(STATIC_VOTERS, listed, member, hazard_depends=is_decisive)
 
 
 @rule(source="KIP-595")
