@@ -102,5 +102,5 @@ def test_without_the_right(make_real_controller: MakeController, capsys: Capture
     with pytest.raises(SystemExit, match="2"):
         main(["explain-upgrade", "--bootstrap-controller", real.bootstrap, "--release-version", "4.4"])
     out, err = capsys.readouterr()
-    assert (out, err.count("\n")) == ("", 1)
+    assert ("the check is incomplete" in out, err.count("\n")) == (True, 1)
     assert "needs the permission CLUSTER_ACTION on the cluster" in err

@@ -33,7 +33,7 @@ NOBODY = -1
 
 
 def main(argv: Sequence[str]) -> int:
-    """Run the command. Returns its exit code, or raises ``SystemExit`` for ``--help`` and invalid options."""
+    """Run the command. Returns its exit code, or raises ``SystemExit`` for ``--help`` and the exit code 2."""
     options = build_parser().parse_args(argv)
     return run_printing(lambda: _run(options))
 
@@ -61,5 +61,6 @@ def _run(options: argparse.Namespace) -> int:
         upgrade_options.print_assessment(assessment, options.format)
     if isinstance(facts.log, Unknown):
         print_error(PROGRAM, f"the report is partial: {facts.log.reason}")
-        return EXIT_BLOCKED if assessment.blockers else EXIT_USAGE
+        if not assessment.blockers:
+            raise SystemExit(EXIT_USAGE)
     return EXIT_BLOCKED if assessment.blockers else EXIT_PASSES
