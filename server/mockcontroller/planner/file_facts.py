@@ -35,7 +35,7 @@ def add_node_files(facts: ClusterFacts, files: Sequence[NodeFile]) -> ClusterFac
 
 def _merge(running: Properties | Unknown, written: Properties | Unknown) -> StaticConfig:
     if isinstance(running, Unknown):
-        return StaticConfig(written, written)
+        return StaticConfig(written, written, is_from_file=True)
     if isinstance(written, Unknown):
         return StaticConfig(running, written)
     resolved = dict(written)

@@ -109,22 +109,22 @@ class Availability:
         if not layout.has_leader:
             return None if is_stop else (OutageKind.OFFLINE, False)
         survivors = layout.isr - absent
-        in_sync = len(survivors) + layout.unplaced
+        unplaced = layout.unplaced
         if is_stop and self._stopped_id not in layout.replicas:
             # The operator may have chosen this broker for one of the new replicas.
-            in_sync -= 1
-        required = self._count_required(layout, survivors)
-        kind = _classify(in_sync, required)
+            unplaced -= 1
+        required = self._count_required(layout, survivors, has_unplaced=unplaced > 0)
+        kind = _classify(len(survivors) + unplaced, required)
         if kind is None:
             return None
         return kind, is_stop and kind is _classify(layout.size - 1, required)
 
-    def _count_required(self, layout: Layout, survivors: frozenset[int]) -> int:
+    def _count_required(self, layout: Layout, survivors: frozenset[int], *, has_unplaced: bool) -> int:
         if isinstance(layout.min_isr, int):
             minimum = layout.min_isr
         elif isinstance(layout.min_isr, Unknown):
             minimum = _LOWEST_MIN_ISR
-        elif layout.unplaced:
+        elif has_unplaced:
             minimum = self._highest_default
         else:
             # Any survivor may become the leader, whose default then applies.

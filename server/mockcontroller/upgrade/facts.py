@@ -75,6 +75,8 @@ class StaticConfig:
 
     current: Properties | Unknown = field(repr=False)
     next: Properties | Unknown = field(repr=False)
+    is_from_file: bool = False
+    """Whether ``current`` is only taken from the file, since the node did not describe it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

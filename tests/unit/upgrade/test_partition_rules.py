@@ -164,3 +164,8 @@ def test_a_broker_that_is_out_of_sync_is_named_and_restarts_before_the_other_bro
 def test_the_stopped_brokers_own_default_does_not_apply_to_a_reassigned_partition():
     facts = with_topics(configure(stop(COMBINED, 100), 1, {MIN_ISR: "2"}), pair=((100, 1), None))
     assert {outage[0] for outage in list_outages(plan(facts, gone={100}))} == {2, 3}
+
+
+def test_a_reassigned_replica_is_not_on_two_brokers_at_once():
+    facts = with_topics(configure(stop(COMBINED, 100), 2, {MIN_ISR: "2"}), pair=((100, 1), None))
+    assert {outage[0] for outage in list_outages(plan(facts, gone={100}))} == {1}

@@ -286,3 +286,11 @@ def test_the_controller_of_a_combined_observer_that_is_down_is_not_stale(roles, 
     assessment = plan(configure(facts, 7, {"process.roles": roles}))
     assert ("decommission-controller" in summarize(assessment)) == is_decommissioned
     assert not assessment.steps[-1].obstacles
+
+
+def test_a_list_that_lacks_a_voter_blocks_only_if_it_may_be_an_edit():
+    facts = configure(build_cluster(dynamic=False), 2, {VOTERS: format_voter_list([1, 2])})
+    assert "differs" in check_cluster(facts).warnings[0].text
+    assert check_cluster(facts).exit_code == 0
+    from_file = facts.with_static_configs({2: replace(facts.static_configs[2], is_from_file=True)})
+    assert list_failed_rules(check_cluster(from_file)) == {"files_keep_static_voters"}

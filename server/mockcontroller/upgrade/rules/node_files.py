@@ -66,10 +66,14 @@ def files_keep_static_voters(situation: Situation) -> Iterator[Finding]:
             yield from _check_missing_list(situation, member)
             continue
         own_id = {member.node_id} & situation.voters.keys() if member.is_voter else set()
-        missing = sorted((needed_ids | own_id) - listed.keys())
+        running = read_voter_list(member.config.current)
+        expected_ids = needed_ids | own_id
+        if not isinstance(running, Unknown) and not member.config.is_from_file:
+            # What the node already runs without is no effect of its restart, and has its own warning.
+            expected_ids &= running.keys()
+        missing = sorted(expected_ids - listed.keys())
         if missing:
             yield _report_edit(situation, member, f"lacks {format_names('voter', missing)} in {STATIC_VOTERS}")
-        running = read_voter_list(member.config.current)
         if isinstance(running, Unknown):
             continue
         moved = [
