@@ -22,15 +22,16 @@ from tests.property.upgrades.stops import Stop, assert_announced
 async def verify_plan(spec: ClusterSpec, source: random.Random, counts: Counter[str]) -> None:
     """The plan does what it says, and leaves nothing to do."""
     async with simulate(spec) as cluster:
+        down_ids = cluster.nodes.keys() - cluster.processes.keys() - spec.gone
         first = await _make_plan(cluster)
         _verify_report(spec, to_json(first), await observe(cluster))
         if not await _execute(cluster, first, source, counts):
             return
         last = await _make_plan(cluster)
-        # An incomplete plan leaves out what depends on the configs of a node that was down.
-        if to_json(last)["plan"] and not to_json(first)["complete"]:
-            counts["plan: incomplete, and continued by a second plan"] += 1
-            assert await _execute(cluster, last, source, counts)
+        # A plan leaves out what depends on the configs of a node that is down.
+        if to_json(last)["plan"] and down_ids:
+            counts["plan: continued by a second plan, once all nodes ran"] += 1
+            assert await _execute(cluster, last, source, counts), f"a second plan is stuck:\n{render_text(last)}"
             last = await _make_plan(cluster)
         assert not to_json(last)["plan"], f"another plan has steps:\n{render_text(last)}\nafter\n{render_text(first)}"
         assert last.outcome == "passed", f"another plan does not pass:\n{render_text(last)}"
@@ -73,6 +74,8 @@ async def _execute(cluster: SimulatedCluster, plan: Assessment, source: random.R
             counts["plan: ends at an unverified command, for a new plan"] += 1
         elif not had_leader:
             counts["plan: ends without a leader"] += 1
+        elif final_step["kind"] == "operator" and _lists_disagree(spec):
+            counts["plan: ends at voter lists that disagree"] += 1
         else:
             assert find_only_copies(cluster.image, spec.gone), f"the plan gives up needlessly: {final_step['about']}"
             counts["plan: ends at an only copy"] += 1
@@ -81,6 +84,12 @@ async def _execute(cluster: SimulatedCluster, plan: Assessment, source: random.R
         raise
     await cluster.end_lag()
     return final_step is None or final_step["done"]
+
+
+def _lists_disagree(spec: ClusterSpec) -> bool:
+    """Whether dropping the gone voters leaves different lists in a static quorum. Only the operator can choose."""
+    lists = {frozenset(node.voter_list) - spec.gone for node in spec.nodes if node.node_id not in spec.gone}
+    return not spec.is_dynamic and len(lists) > 1
 
 
 async def _verify_result(cluster: SimulatedCluster) -> None:

@@ -32,6 +32,7 @@ def verify_clusters(verify, seed, count):
     for number in range(FIRST_CLUSTER, FIRST_CLUSTER + count):
         source = random.Random(f"{seed}/{number}")
         spec = generate_cluster(source)
+        counts["clusters"] += 1
         counts.update(f"cluster: {kind}" for kind in spec.list_kinds())
         try:
             run_virtually(verify, spec, source, counts)
@@ -41,7 +42,7 @@ def verify_clusters(verify, seed, count):
             print(f"cluster {number} failed", flush=True)
         if len(failures) == MAX_FAILURES:
             break
-    print(f"\n{verify.__name__}: {count:,} clusters, {len(failures)} failed")
+    print(f"\n{verify.__name__}: {counts.pop('clusters'):,} clusters, {len(failures)} failed")
     for label, occurrences in sorted(counts.items()):
         print(f"{occurrences:>9,}  {label}")
     if failures:
