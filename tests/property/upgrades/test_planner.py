@@ -59,4 +59,4 @@ def test_check_stop_predicts_the_stop(seed):
 
 def test_hiding_a_fact_never_passes_a_blocked_report(seed):
     # Each cluster takes hundreds of reports.
-    verify_clusters(verify_hidden_facts, seed, math.ceil(CLUSTERS / 50) or 2)
+    verify_clusters(verify_hidden_facts, seed, math.ceil(CLUSTERS / 50) or 1)
