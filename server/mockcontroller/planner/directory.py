@@ -36,17 +36,21 @@ def inspect_directory(path: str | Path, **options: Any) -> ClusterFacts:
 
     Raises ``DirectoryError``, ``SchemaError``, or ``ToolError`` for an invalid file in ``server_properties``.
     """
-    inputs = Inputs(**options)
+    # The image is freed before the collector resumes, which would otherwise visit every partition once.
+    with pause_gc():
+        return _inspect(Path(path), Inputs(**options))
+
+
+def _inspect(path: Path, inputs: Inputs) -> ClusterFacts:
     files = read_node_files(map(str, inputs.server_properties))
     unknown_records = inputs.make_unknown_records()
-    directory = MetadataDirectory.find(Path(path))
+    directory = MetadataDirectory.find(path)
     _check_cluster_id(directory, inputs.config.expect_cluster_id)
-    with pause_gc():
-        loaded = load(directory, codec=inputs.make_codec(), report=inputs.on_progress, unknown=unknown_records)
-        leader_id = loaded.image.quorum.leader_id
-        if directory.quorum_state is not None and directory.quorum_state.leader_id >= 0:
-            leader_id = directory.quorum_state.leader_id
-        facts = describe_log(loaded, unknown_records, voters_of(directory, loaded), leader_id, inputs)
+    loaded = load(directory, codec=inputs.make_codec(), report=inputs.on_progress, unknown=unknown_records)
+    leader_id = loaded.image.quorum.leader_id
+    if directory.quorum_state is not None and directory.quorum_state.leader_id >= 0:
+        leader_id = directory.quorum_state.leader_id
+    facts = describe_log(loaded, unknown_records, voters_of(directory, loaded), leader_id, inputs)
     facts = replace(
         facts,
         gaps=(*_find_missing_records(directory, loaded), *facts.gaps),

@@ -72,10 +72,10 @@ class Availability:
             return [*partitions.unsettled, *partitions.find_on([*self._down, *self.doubtful])]
         if stopped_id not in self._defaults:
             return []
-        # An unconfirmed ISR may have the broker although it does not say so.
-        hosted = [
-            layout for layout in partitions.find_on([stopped_id]) if stopped_id in layout.isr or not layout.is_confirmed
-        ]
+        hosted = partitions.find_on([stopped_id])
+        if partitions.unsettled:
+            # An unconfirmed ISR may have the broker although it does not say so.
+            hosted = [layout for layout in hosted if stopped_id in layout.isr or not layout.is_confirmed]
         return [*hosted, *(layout for layout in partitions.with_unplaced if stopped_id not in layout.replicas)]
 
     def find_outages(self, also_down: Iterable[int] = ()) -> list[Outage]:
@@ -95,13 +95,14 @@ class Availability:
 
     def _list_endangered(self, absent: frozenset[int]) -> list[Layout]:
         """A cheap first pass, which drops the partitions that keep enough replicas under any broker's default."""
-        highest = self._highest_default
-        return [
-            layout
-            for layout in self.affected
-            if len(layout.isr - absent) < (layout.min_isr if type(layout.min_isr) is int else highest)
-            or not layout.has_leader
-        ]
+        endangered = []
+        for layout in self.affected:
+            minimum = layout.min_isr if isinstance(layout.min_isr, int) else self._highest_default
+            # Most partitions have replicas to spare even if all absent brokers are among them.
+            has_enough = len(layout.isr) - len(absent) >= minimum or len(layout.isr - absent) >= minimum
+            if not has_enough or not layout.has_leader:
+                endangered.append(layout)
+        return endangered
 
     def _judge(self, layout: Layout, absent: frozenset[int]) -> tuple[OutageKind, bool] | None:
         """The kind of the outage, and whether it is unavoidable."""

@@ -84,6 +84,11 @@ class Partitions:
         ]
 
     @cached_property
+    def is_certain(self) -> bool:
+        """Whether every ISR is confirmed and every topic's own minimum is known, as always with the metadata log."""
+        return all(layout.is_confirmed and not isinstance(layout.min_isr, Unknown) for layout in self._topics)
+
+    @cached_property
     def with_unplaced(self) -> Sequence[Layout]:
         """The layouts that any broker may be part of."""
         return [layout for layout in self._topics if layout.unplaced]

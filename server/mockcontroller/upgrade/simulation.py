@@ -63,7 +63,7 @@ class Simulation:
         gated = []
         for restart in running:
             was_serving = not self.situation.members[restart.node_id].has_down_role
-            while_stopped = collect_findings(STOP_INVARIANTS, replace(self.situation, stopped_id=restart.node_id))
+            while_stopped = collect_findings(STOP_INVARIANTS, self.situation.focus_on(stopped_id=restart.node_id))
             gated.append(replace(restart, ok_to_stop=self._format_gate(restart.node_id, while_stopped)))
             findings += [*while_stopped, *self._start(restart)]
             if not was_serving:
@@ -80,7 +80,7 @@ class Simulation:
     def _start(self, restart: Restart) -> list[Finding]:
         before = self.situation.members[restart.node_id]
         self._advance(transitions.start_node(self.situation, restart))
-        findings = collect_findings(START_INVARIANTS, replace(self.situation, started=before))
+        findings = collect_findings(START_INVARIANTS, self.situation.focus_on(started=before))
         return [finding for finding in findings if finding.severity is not Severity.WARNING]
 
     def _format_gate(self, node_id: int, findings: Sequence[Finding]) -> str:

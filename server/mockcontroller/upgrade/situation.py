@@ -30,6 +30,12 @@ class Situation:
     started: Member | None = None
     """The node that has just been started, as it was before. Rules about starting then judge only that node."""
 
+    def focus_on(self, *, stopped_id: int | None = None, started: Member | None = None) -> Situation:
+        """The same cluster at one node's stop or start. It shares the members, which take long to derive."""
+        focused = Situation(self.facts, self.goal, stopped_id, started)
+        vars(focused)["members"] = self.members
+        return focused
+
     # -- facts that a rule cannot do without
 
     @property

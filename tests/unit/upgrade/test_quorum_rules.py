@@ -145,7 +145,7 @@ def test_a_static_quorum_is_converted_only_on_request():
         ({"advertised.listeners": "CONTROLLER://localhost:9093"}, 1, "advertises localhost:9093"),
         ({"listeners": "CONTROLLER://0.0.0.0:9093"}, 1, "listens on 0.0.0.0:9093"),
         ({"listeners": "CONTROLLER://:9093"}, 1, "CONTROLLER://c2:9093 in advertised.listeners"),
-        ({"advertised.listeners": Unknown("a placeholder", inherent=True)}, 1, "a placeholder"),
+        ({"advertised.listeners": Unknown("a placeholder", inherent=True)}, 1, "static despite --dynamic-quorum"),
         ({VOTERS: Unknown("a placeholder", inherent=True)}, 1, "a placeholder"),
     ],
 )

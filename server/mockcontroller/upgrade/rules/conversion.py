@@ -70,6 +70,16 @@ def conversion_is_safe(situation: Situation) -> Iterator[Finding]:
         yield Finding(Severity.HAZARD, text, Advice.of("omit --dynamic-quorum"))
         return
     require("which controllers are voters", situation.facts.quorum.voters)
+    findings = [*_verify_voters(situation)]
+    yield from findings
+    if any(finding.severity is Severity.NOT_CHECKED for finding in findings):
+        text = "The plan leaves the quorum static despite --dynamic-quorum, since not every endpoint could be verified."
+        yield Finding(
+            Severity.WARNING, text, Advice.of("supply what was not checked, or plan again after the restarts")
+        )
+
+
+def _verify_voters(situation: Situation) -> Iterator[Finding]:
     for member in situation.voting_members:
         assert member.controller is not None
         if len(situation.voter_ids) > 1 and isinstance(member.controller.running, Unknown):

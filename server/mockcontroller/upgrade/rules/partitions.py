@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from mockcontroller.decisions.release_changes import CAPS_MIN_ISR
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
@@ -43,12 +43,17 @@ def partitions_are_available(situation: Situation) -> Iterator[Finding]:
             yield report_unknown("the state", unknown, broker_id)
     for broker_id, unknown in availability.find_unknown_defaults().items():
         yield report_unknown_setting(MIN_INSYNC_REPLICAS, unknown, situation.members[broker_id], hazard_depends=True)
-    unreadable = [layout for layout in availability.affected if isinstance(layout.min_isr, Unknown)]
+    if not situation.partitions.is_certain:
+        yield from _report_uncertain(situation, availability.affected)
+
+
+def _report_uncertain(situation: Situation, layouts: Sequence[Layout]) -> Iterator[Finding]:
+    unreadable = [layout for layout in layouts if isinstance(layout.min_isr, Unknown)]
     if unreadable:
         assert isinstance(unreadable[0].min_isr, Unknown)
         topics = format_names("topic", situation.partitions.list_topics(unreadable))
         yield report_unknown(f"the {MIN_INSYNC_REPLICAS} of {topics}", unreadable[0].min_isr)
-    unconfirmed = [layout for layout in availability.affected if not layout.is_confirmed]
+    unconfirmed = [layout for layout in layouts if not layout.is_confirmed]
     if unconfirmed:
         topics = format_names("topic", situation.partitions.list_topics(unconfirmed))
         yield report_unknown(f"the ISRs of {topics}", Unknown("their leaders did not confirm them"))
