@@ -63,7 +63,7 @@ def combined_3_8(cluster):
     cluster.boot("3.8", [COMBINED] * 3)
 
 
-@case("3.9", omitted=[KRAFT])
+@case("3.9", omitted=[KRAFT], avoidable_outage=True)
 def gone_voter_of_3_7(cluster):
     """3.7, three static voters, one gone for good"""
     cluster.boot("3.7", THREE_VOTERS)
@@ -163,6 +163,7 @@ def dead_static_voter(cluster):
     leader = cluster.leader_id()
     cluster.nodes[leader].kill()
     cluster.wait_until_down(leader)
+    cluster.options += ["--server-properties", str(cluster.nodes[leader].properties_file)]
 
 
 @case("4.4", [], convert=True)
@@ -173,9 +174,10 @@ def dead_static_follower(cluster):
     follower = cluster.leader_id() % 3 + 1
     cluster.nodes[follower].kill()
     cluster.wait_until_down(follower)
+    cluster.options += ["--server-properties", str(cluster.nodes[follower].properties_file)]
 
 
-@case("4.2", ["not-registered"], convert=True)
+@case("4.2", ["not-registered"], convert=True, avoidable_outage=True)
 def static_leftover(cluster):
     """4.2 at 4.0-IV3; `controller.quorum.voters` lists an id that never ran"""
     cluster.boot("4.2", THREE_VOTERS, level="4.0", absent=[3])

@@ -58,7 +58,7 @@ def no_metadata_version(cluster):
     cluster.register(11, "4.0")
     report = explain(cluster, "4.2")
     assert report["verdict"].startswith("Upgrade from 25 (4.0-IV3) to 29 (4.2-IV1): blocked by 1 ")
-    assert "The log has no metadata.version" in report["notChecked"][0]
+    assert "the log has no metadata.version" in report["notChecked"][0]
 
 
 def oauth(release, package, logged, cluster, *, allow_url=True):

@@ -114,12 +114,8 @@ class Executor:
     def _repair_voter(self, step):
         cluster, repair = self._cluster, step["repair"]
         node = cluster.nodes[repair["nodeId"]]
-        remove = (
-            f"remove-controller --controller-id {node.node_id} --controller-directory-id={repair['oldDirectoryId']}"
-        )
-        add = f"--command-config {shlex.quote(str(node.properties_file))} add-controller"
-        for arguments in (remove, add):
-            result = cluster.run_at_controllers("kafka-metadata-quorum", arguments)
+        for instruction in step["instructions"]:
+            result = cluster.shell(f"cd {shlex.quote(str(node.folder))} && {instruction}")
             assert result.returncode == 0, result.stdout + result.stderr
         voters = {voter.replica_id: uuid_to_text(voter.directory_id) for voter in cluster.read().quorum.voters}
         assert voters[node.node_id] == repair["newDirectoryId"]

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from .node import MIN_ISR
+from .node import CONTROLLER, MIN_ISR
 from .polling import poll
 
 _RECOVERY_S = 45
 """For elections and the producer's reconnection. No node is started meanwhile, so a real outage outlasts it."""
 _CONFIRMATION_S = 1.5
 """How long an announced outage is watched for a write that disproves it."""
+_NO_OP_LEVEL = 5
+"""Below 3.3-IV1 an idle quorum commits nothing. A plan raises such a level before it stops a node."""
 
 
 def list_topics(outages):
@@ -36,7 +38,8 @@ class OutageObserver:
         self._check_topics(when, announced=set(), excused=set(excused))
 
     def check_present(self, outages):
-        assert self._commits_within(_RECOVERY_S), "the quorum commits nothing before the first step"
+        if self._cluster.level("metadata.version") >= _NO_OP_LEVEL:
+            assert self._commits_within(_RECOVERY_S), "the quorum commits nothing before the first step"
         self._check_topics("before the first step", list_topics(outages), excused=set())
 
     def check_stopped(self, node_id, outages):
@@ -56,6 +59,9 @@ class OutageObserver:
         self._check_topics(when, announced - hosted, excused=hosted)
 
     def _check_unavoidable(self, outages):
+        if has_quorum_outage(outage for outage in outages if outage["unavoidable"]):
+            controllers = [node for node in self._cluster.nodes.values() if CONTROLLER in node.roles]
+            assert len(controllers) <= 2, "the quorum's outage is called unavoidable, but its other voters suffice"
         for topic in list_topics(outage for outage in outages if outage["unavoidable"]):
             others = len(self.replicas[topic]) - 1
             required = max(map(int, self.min_isr[topic].values()))
