@@ -32,7 +32,7 @@ from tests.property.upgrades.simulation import SimulatedCluster, list_listeners
 from tests.property.upgrades.specs import Condition
 from tests.property.upgrades.stops import Stop
 from tests.property.upgrades.tools import run_command
-from tests.property.upgrades.twins import describe_healthy_twin, prefer_broker
+from tests.property.upgrades.twins import choose_worst_targets, describe_healthy_twin
 from tests.unit.controller.harness import Peer
 
 _UPGRADE_PARSER = kafka_upgrade.build_parser()
@@ -166,7 +166,8 @@ class PlanExecution:
         if node_id not in cluster.processes:
             self.started_ids.append(node_id)
             return
-        twin = prefer_broker(describe_healthy_twin(cluster, node_id, self.started_ids), node_id, self._new_replicas)
+        twin = describe_healthy_twin(cluster, node_id, self.started_ids)
+        twin = choose_worst_targets(twin, node_id, self._new_replicas)
         stop = Stop(cluster, node_id)
         await stop.perform(before)
         await stop.verify_announcement(step["outages"], "the plan", twin)

@@ -22,18 +22,19 @@ from tests.property.upgrades.stops import Stop, assert_announced
 async def verify_plan(spec: ClusterSpec, source: random.Random, counts: Counter[str]) -> None:
     """The plan does what it says, and leaves nothing to do."""
     async with simulate(spec) as cluster:
-        down_ids = cluster.nodes.keys() - cluster.processes.keys() - spec.gone
-        first = await _make_plan(cluster)
-        _verify_report(spec, to_json(first), await observe(cluster))
-        if not await _execute(cluster, first, source, counts):
+        plan = await _make_plan(cluster)
+        _verify_report(spec, to_json(plan), await observe(cluster))
+        running_count = len(cluster.processes)
+        if not await _execute(cluster, plan, source, counts):
             return
         last = await _make_plan(cluster)
-        # A plan leaves out what depends on the configs of a node that is down.
-        if to_json(last)["plan"] and down_ids:
-            counts["plan: continued by a second plan, once all nodes ran"] += 1
-            assert await _execute(cluster, last, source, counts), f"a second plan is stuck:\n{render_text(last)}"
+        # A plan leaves out what depends on the configs of a node that it has yet to start.
+        while to_json(last)["plan"] and len(cluster.processes) > running_count:
+            counts["plan: continued by another, after nodes were started"] += 1
+            plan, running_count = last, len(cluster.processes)
+            assert await _execute(cluster, plan, source, counts), f"a later plan is stuck:\n{render_text(plan)}"
             last = await _make_plan(cluster)
-        assert not to_json(last)["plan"], f"another plan has steps:\n{render_text(last)}\nafter\n{render_text(first)}"
+        assert not to_json(last)["plan"], f"another plan has steps:\n{render_text(last)}\nafter\n{render_text(plan)}"
         assert last.outcome == "passed", f"another plan does not pass:\n{render_text(last)}"
         await _verify_result(cluster)
 

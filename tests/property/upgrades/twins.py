@@ -48,16 +48,23 @@ def describe_healthy_twin(cluster: SimulatedCluster, stopped_id: int, unread_ids
     )
 
 
-def prefer_broker(twin: ClusterSpec, broker_id: int, new_replicas: Mapping[tuple[str, int], int]) -> ClusterSpec:
-    """The twin if the operator had put the reassigned replicas on this broker, which a plan must allow for."""
-    if not any(node.is_broker for node in twin.nodes if node.node_id == broker_id):
-        return twin
+def choose_worst_targets(
+    twin: ClusterSpec, stopped_id: int, new_replicas: Mapping[tuple[str, int], int]
+) -> ClusterSpec:
+    """The twin if the operator had chosen the worst brokers for the reassigned replicas, which a plan must allow for.
+
+    That is the one that stops, or else the one with the highest min.insync.replicas.
+    """
+    brokers = [node for node in twin.nodes if node.is_broker and node.node_id not in twin.gone]
+    brokers.sort(key=lambda node: (node.node_id == stopped_id, node.min_isr or twin.min_isr or 1), reverse=True)
     topics = []
     for topic in twin.topics:
         assignments = list(topic.assignments)
         for index, replicas in enumerate(topic.assignments):
             chosen_id = new_replicas.get((topic.name, index))
-            if broker_id not in replicas:
-                assignments[index] = tuple(broker_id if replica == chosen_id else replica for replica in replicas)
+            if chosen_id is not None:
+                kept = [replica for replica in replicas if replica != chosen_id]
+                worst_id = next(node.node_id for node in brokers if node.node_id not in kept)
+                assignments[index] = (*kept, worst_id)
         topics.append(replace(topic, assignments=tuple(assignments)))
     return replace(twin, topics=tuple(topics))
