@@ -12,7 +12,6 @@ from mockcontroller.upgrade.facts import ClusterFacts
 from mockcontroller.upgrade.findings import Finding, Outage, OutageKind, RuleResult, Severity
 from mockcontroller.upgrade.goal import Goal, GoalError
 from mockcontroller.upgrade.planning import plan_steps
-from mockcontroller.upgrade.rules.addresses import voter_set_is_reachable
 from mockcontroller.upgrade.rules.partitions import describe_outage
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Step
@@ -145,12 +144,8 @@ def check_stop(facts: ClusterFacts, node_id: int, *, accept_unavoidable: bool = 
     facts = facts.with_brokers(*(replace(broker, running=False) for broker in unseen if broker.node_id != node_id))
     situation = Situation(facts, Goal(), stopped_id=node_id)
     results = []
-    for rule, findings in check.apply_rules((*check.STOP_INVARIANTS, check.STOP_EVIDENCE), situation):
+    for rule, findings in check.apply_rules((*check.STOP_INVARIANTS, *check.STOP_EVIDENCE), situation):
         if not accept_unavoidable:
             findings = tuple(map(check.reject_unavoidable, findings))
         results.append(RuleResult(rule, findings))
-    # Correcting an unusable address takes a stop, so it must not prevent one.
-    addresses = voter_set_is_reachable.apply(situation)
-    warnings = [replace(finding, severity=Severity.WARNING) for finding in addresses.findings if finding.is_violation]
-    results.append(RuleResult(addresses.rule, tuple(warnings)))
     return Assessment(situation, tuple(results))

@@ -33,7 +33,7 @@ STOP_INVARIANTS = (
 )
 """What must hold while a node is stopped."""
 
-STOP_EVIDENCE = completeness.cluster_was_observed
+STOP_EVIDENCE = (completeness.cluster_was_observed, addresses.next_leader_is_reachable)
 """What ``ok-to-stop`` needs besides. A plan may assume it, since that command precedes each of its stops."""
 
 START_INVARIANTS = (
@@ -95,7 +95,7 @@ def list_present_rules(situation: Situation) -> list[Rule]:
 
 def list_all_rules() -> list[Rule]:
     """Every rule, for the manual."""
-    rules = [completeness.facts_were_readable, startup.migration_is_finalized, *INVARIANTS, STOP_EVIDENCE]
+    rules = [completeness.facts_were_readable, startup.migration_is_finalized, *INVARIANTS, *STOP_EVIDENCE]
     return list(dict.fromkeys([*rules, *_UPGRADE, *_DOWNGRADE, *_HEALTH]))
 
 

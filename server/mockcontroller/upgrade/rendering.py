@@ -177,7 +177,10 @@ def _build_step_item(step: Step) -> Item:
     gates = [restart.ok_to_stop for restart in step.restarts if restart.ok_to_stop is not None]
     if gates:
         text += " Stop each node only after its command below has succeeded."
-    if gates and step.is_safe is False:
+    violations = [finding for finding in step.findings if finding.is_violation]
+    if step.restarts and any(finding.outage is None for finding in violations):
+        text += " Do not take this step: a node would not start again, which ok-to-stop does not check."
+    elif gates and violations:
         text += (
             " Where that is NOT SAFE, it never will: run it without --wait, and go on only if you accept each blocker."
         )

@@ -102,12 +102,17 @@ class Situation:
         return frozenset()
 
     def _read_list(self, node_id: int) -> frozenset[int] | None:
-        listed = read_voter_list(self.facts.get_static_config(node_id).current)
+        config = self.facts.get_static_config(node_id)
+        listed = read_voter_list(config.current)
         if isinstance(listed, Unknown):
             return None
         # No node runs in a static quorum without a list, so such a file shows only part of its configs.
         if not listed and self.facts.quorum.is_dynamic is False:
             return None
+        quorum = self.facts.quorum
+        if config.is_from_file and quorum.is_dynamic is False and quorum.has_leader is True:
+            # The file may have dropped voters already that the running node still counts.
+            return frozenset(listed).union(self.voters)
         return frozenset(listed)
 
     @cached_property

@@ -65,6 +65,7 @@ def test_a_gone_static_voter_makes_the_first_restart_an_avoidable_outage():
 def test_kafka_3_7_cannot_drop_a_static_voter():
     facts = stop(build_cluster("3.7", voters=(1, 2, 3, 4, 5), dynamic=False), 5)
     assert list_failed_rules(plan(facts, "3.7", gone={5})) == {"voter_list_may_change"}
+    assert "Do not take this step" in render_text(plan(facts, "3.7", gone={5}))
     assert all(step.is_safe for step in plan(facts, "3.8", gone={5}).steps)
 
 
@@ -294,3 +295,36 @@ def test_a_list_that_lacks_a_voter_blocks_only_if_it_may_be_an_edit():
     assert check_cluster(facts).exit_code == 0
     from_file = facts.with_static_configs({2: replace(facts.static_configs[2], is_from_file=True)})
     assert list_failed_rules(check_cluster(from_file)) == {"files_keep_static_voters"}
+
+
+def test_followers_on_other_ports_are_no_evidence_of_a_port_mapping():
+    facts = build_cluster(dynamic=False)
+    for node_id in (2, 3):
+        facts = configure(facts, node_id, {"listeners": f"CONTROLLER://c{node_id}:9094"})
+        facts = change_controller(facts, node_id, endpoints=(Endpoint("CONTROLLER", f"c{node_id}", 9094),))
+    assert (check_cluster(facts).exit_code, plan(facts).steps[0].is_safe) == (3, None)
+    assert [check_stop(facts, node_id).exit_code for node_id in (1, 2)] == [3, 0]
+
+
+def test_an_edited_file_does_not_shrink_the_running_quorum():
+    facts = stop(build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False), 4, 5)
+    for node_id in (1, 2, 3):
+        written = {**facts.static_configs[node_id].next, VOTERS: format_voter_list((1, 2, 3))}
+        facts = facts.with_static_configs({node_id: StaticConfig(written, written, is_from_file=True)})
+    assert check_stop(facts, 2).exit_code == 1
+    assert plan(facts, gone={4, 5}).steps[0].is_safe is False
+    assert list_failed_rules(check_cluster(facts)) == {"files_keep_static_voters"}
+
+
+@pytest.mark.parametrize(
+    "values",
+    [{"controller.quorum.bootstrap.servers": None}, {"listeners": "PLAINTEXT://c2:9092"}, {"process.roles": ""}],
+)
+def test_a_file_that_lacks_what_the_node_needs_is_not_checked(values):
+    assert check_cluster(edit_file(build_cluster(), 2, values)).exit_code == 3
+
+
+def test_the_registration_of_a_retired_broker_role_is_a_warning():
+    facts = configure(build_cluster(brokers=(2,)), 2, {"process.roles": "controller"})
+    assessment = check_cluster(facts.with_brokers(replace(facts.brokers[2], fenced=True, running=False)))
+    assert (assessment.exit_code, "unregister" in assessment.warnings[0].advice.commands[0]) == (0, True)

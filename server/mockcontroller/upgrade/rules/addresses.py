@@ -25,6 +25,9 @@ from mockcontroller.upgrade.node_settings import (
 from mockcontroller.upgrade.rules.quorum import count_majority
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.wording import format_names
+
+_UNVERIFIED_ADDRESS = "the address"
 
 
 class Listing(NamedTuple):
@@ -57,11 +60,19 @@ def voter_addresses_match_configs(situation: Situation) -> Iterator[Finding]:
             mismatch = _compare_with_voter_set(situation, member, advertised)
         else:
             mismatch = _compare_with_lists(situation, member, advertised)
-        if mismatch is not None and _may_be_forwarded(situation, member, advertised):
-            text = f"{mismatch} It can lead only if the listed port is forwarded to it."
-            yield Finding(Severity.WARNING, text, node_ids=(member.node_id,))
-        elif mismatch is not None:
+        if mismatch is None:
+            continue
+        if not _has_run_with(situation, member, advertised):
             mismatches[member.node_id] = mismatch
+        elif _is_leader_forwarded(situation):
+            text = f"{mismatch} It can lead only if the listed port is forwarded to it, as the leader's is."
+            yield Finding(Severity.WARNING, text, node_ids=(member.node_id,))
+        else:
+            # A follower dials the leader, so it keeps up although no voter could reach it.
+            unknown = Unknown(
+                f"it can vote and lead only if the listed port is forwarded to it. {mismatch.rstrip('.')}"
+            )
+            yield report_unknown(_UNVERIFIED_ADDRESS, unknown, member.node_id)
     if not mismatches:
         return
     text = " ".join(mismatches.values())
@@ -77,13 +88,28 @@ def voter_addresses_match_configs(situation: Situation) -> Iterator[Finding]:
     yield Finding(severity, text, advice, node_ids=tuple(mismatches), needs_operator=True)
 
 
-def _may_be_forwarded(situation: Situation, member: Member, advertised: Address) -> bool:
-    """Whether a static quorum has worked with these very ports, as it does behind a port mapping."""
+def _is_leader_forwarded(situation: Situation) -> bool:
+    """Followers reach the leader at its listed port, so a leader on another port proves a port mapping."""
+    quorum = situation.facts.quorum
+    if quorum.has_leader is not True or quorum.leader_id is None or quorum.leader_id not in situation.members:
+        return False
+    leader = situation.members[quorum.leader_id]
+    advertised = read_advertised_address(leader.config.next)
+    if isinstance(advertised, Unknown) or not _has_run_with(situation, leader, advertised):
+        return False
+    return _compare_with_lists(situation, leader, advertised) is not None
+
+
+def _has_run_with(situation: Situation, member: Member, advertised: Address) -> bool:
+    """Whether a static voter has been in the cluster with these very ports, as it is behind a port mapping."""
     assert member.controller is not None
     if situation.is_dynamic or read_advertised_address(member.config.current) != advertised:
         return False
     for other in situation.members.values():
-        if read_voter_list(other.config.current) != read_voter_list(other.config.next):
+        before, after = map(read_voter_list, (other.config.current, other.config.next))
+        if isinstance(before, Unknown) or isinstance(after, Unknown):
+            continue
+        if before.get(member.node_id) != after.get(member.node_id):
             return False
     if member.controller.endpoints:
         return any(endpoint.port == advertised.port for endpoint in member.controller.endpoints)
@@ -169,6 +195,25 @@ def _find_remote_address(situation: Situation, member: Member, recorded: Address
 def _list_bootstrap_servers(properties: Properties | Unknown) -> Sequence[Address]:
     servers = read_bootstrap_servers(properties)
     return () if isinstance(servers, Unknown) else servers
+
+
+@rule(source="KIP-595")
+def next_leader_is_reachable(situation: Situation) -> Iterator[Finding]:
+    """An election needs a majority that can reach each other. Stopping a follower causes no election."""
+    doubted_ids: set[int] = set()
+    for result in (voter_addresses_match_configs.apply(situation), voter_set_is_reachable.apply(situation)):
+        for finding in result.findings:
+            if finding.is_violation:
+                yield Finding(Severity.WARNING, finding.text, node_ids=finding.node_ids)
+            if finding.is_violation or finding.text == _UNVERIFIED_ADDRESS:
+                doubted_ids.update(finding.node_ids)
+    survivor_ids = situation.voter_ids - {situation.stopped_id}
+    majority = count_majority(situation.voter_ids)
+    needs_election = situation.stopped_id == situation.facts.quorum.leader_id
+    if needs_election and len(survivor_ids - doubted_ids) < majority <= len(survivor_ids):
+        voters = format_names("voter", sorted(doubted_ids & survivor_ids))
+        unknown = Unknown(f"{voters} may be unreachable at the address that the others have; run kafka-upgrade check")
+        yield report_unknown("whether another leader can be elected", unknown)
 
 
 @rule(source="KIP-631")

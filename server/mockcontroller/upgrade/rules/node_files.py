@@ -6,12 +6,15 @@ from collections.abc import Iterator
 
 from kafkaproto.client.node_configs import PROCESS_ROLES, STATIC_VOTERS
 from kafkaproto.config import node_listeners
+from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Advice
+from mockcontroller.upgrade.facts import Properties
 from mockcontroller.upgrade.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import (
     BOOTSTRAP_SERVERS,
     read_bootstrap_servers,
+    read_bound_address,
     read_setting,
     read_voter_list,
 )
@@ -38,17 +41,48 @@ def files_keep_roles(situation: Situation) -> Iterator[Finding]:
         if isinstance(written, Unknown):
             continue
         if not isinstance(running, Unknown):
-            omitted = [name for name in _ESSENTIAL if name in running and name not in written]
-            yield from (report_unknown(f"the {name}", _OMITTED, member.node_id) for name in omitted)
+            for subject in _list_omitted(member, running, written):
+                yield report_unknown(subject, _OMITTED, member.node_id)
         text = read_setting(written, PROCESS_ROLES)
         if isinstance(text, Unknown):
             yield report_unknown_setting(PROCESS_ROLES, text, member)
             continue
         # A broker in ZooKeeper mode has no roles.
         roles = node_listeners.split_list(text)
-        for name, is_needed in (("controller", member.is_voter), ("broker", member.broker is not None)):
-            if roles and is_needed and name not in roles:
-                yield _report_edit(situation, member, f"lacks the role {name} in {PROCESS_ROLES}")
+        if roles and member.is_voter and "controller" not in roles:
+            yield _report_edit(situation, member, f"lacks the role controller in {PROCESS_ROLES}")
+        if roles and member.broker is not None and "broker" not in roles:
+            yield _report_missing_broker(situation, member)
+
+
+def _list_omitted(member: Member, running: Properties, written: Properties) -> list[str]:
+    """What the node runs with and cannot start without, but its file lacks."""
+    omitted = [f"the {name}" for name in _ESSENTIAL if _is_set(running, name) and not _is_set(written, name)]
+    ways_to_voters = (STATIC_VOTERS, BOOTSTRAP_SERVERS)
+    if any(_is_set(running, name) for name in ways_to_voters) and not any(
+        _is_set(written, name) for name in ways_to_voters
+    ):
+        omitted.append("the addresses of the voters")
+    has_listener = [not isinstance(read_bound_address(config), Unknown) for config in (running, written)]
+    if member.controller is not None and has_listener == [True, False] and not omitted:
+        omitted.append("the controller listener")
+    return omitted
+
+
+def _is_set(properties: Properties, name: str) -> bool:
+    return properties.get(name, "") != ""
+
+
+def _report_missing_broker(situation: Situation, member: Member) -> Finding:
+    running = read_setting(member.config.current, PROCESS_ROLES)
+    if member.config.is_from_file or isinstance(running, Unknown) or "broker" in node_listeners.split_list(running):
+        return _report_edit(situation, member, f"lacks the role broker in {PROCESS_ROLES}")
+    text = (
+        f"Node {member.node_id} runs without the role broker, but is still registered as one. No restart changes that."
+    )
+    command = remedies.unregister_broker(member.node_id, situation.connection)
+    advice = Advice.of("if that broker is retired, reassign its replicas, unregister it, and make a new plan", command)
+    return Finding(Severity.WARNING, text, advice, node_ids=(member.node_id,))
 
 
 @rule(source="KIP-595, KIP-853; measured on 3.9.1 and 4.0.2")
@@ -56,7 +90,7 @@ def files_keep_static_voters(situation: Situation) -> Iterator[Finding]:
     """A static quorum is what each node lists. One that omits a voter counts another majority."""
     if situation.is_dynamic:
         return
-    needed_ids = {voter.node_id for voter in situation.voting_members if not voter.is_down} & situation.voters.keys()
+    needed_ids = {voter.node_id for voter in situation.voting_members} & situation.voters.keys()
     for member in situation.members.values():
         listed = read_voter_list(member.config.next)
         # A controller that only observes needs no list.
