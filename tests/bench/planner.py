@@ -23,7 +23,7 @@ TARGETS = (
         "the longest list of topics against 100", PART, LISTED_TOPICS, ("list",), max, 1, None, most=True, part=PART
     ),
 )
-_ROUNDS = 3
+_ROUNDS = 9
 
 
 def rows():

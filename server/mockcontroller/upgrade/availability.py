@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property
 
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
@@ -10,7 +11,7 @@ from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.upgrade.facts import ClusterFacts
 from mockcontroller.upgrade.findings import Outage, OutageKind
 from mockcontroller.upgrade.node_settings import parse_min_isr, read_min_isr
-from mockcontroller.upgrade.partitions import Layout
+from mockcontroller.upgrade.partitions import Layout, Partitions
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
 
@@ -62,12 +63,15 @@ class Availability:
             self._defaults[member.node_id] = default
         possible_defaults = (value for node_id, value in self._defaults.items() if node_id != self._stopped_id)
         self._highest_default = max(possible_defaults, default=_LOWEST_MIN_ISR)
-        self._down = frozenset(self._partitions.broker_ids).difference(self._defaults)
-        self.affected = self._list_affected()
-        """The layouts that may have an outage."""
+        self._down = self._partitions.broker_ids.difference(self._defaults)
 
-    def _list_affected(self) -> Sequence[Layout]:
-        partitions, stopped_id = self._partitions, self._stopped_id
+    @cached_property
+    def affected(self) -> Sequence[Layout]:
+        """The layouts that may have an outage."""
+        return self._list_affected(self._partitions)
+
+    def _list_affected(self, partitions: Partitions) -> Sequence[Layout]:
+        stopped_id = self._stopped_id
         if stopped_id is None:
             return [*partitions.unsettled, *partitions.find_on([*self._down, *self.doubtful])]
         if stopped_id not in self._defaults:
@@ -95,14 +99,15 @@ class Availability:
 
     def _list_endangered(self, absent: frozenset[int]) -> list[Layout]:
         """A cheap first pass, which drops the partitions that keep enough replicas under any broker's default."""
-        endangered = []
-        for layout in self.affected:
-            minimum = layout.min_isr if isinstance(layout.min_isr, int) else self._highest_default
+        candidates = self._partitions
+        if self._stopped_id is not None:
             # Most partitions have replicas to spare even if all absent brokers are among them.
-            has_enough = len(layout.isr) - len(absent) >= minimum or len(layout.isr - absent) >= minimum
-            if not has_enough or not layout.has_leader:
-                endangered.append(layout)
-        return endangered
+            candidates = candidates.select_vulnerable(len(absent), self._highest_default)
+        return [
+            layout
+            for layout in self._list_affected(candidates)
+            if not layout.is_served_by(len(layout.isr - absent), self._highest_default)
+        ]
 
     def _judge(self, layout: Layout, absent: frozenset[int]) -> tuple[OutageKind, bool] | None:
         """The kind of the outage, and whether it is unavoidable."""

@@ -93,24 +93,25 @@ def is_open(ranges: Ranges) -> bool:
 
 def _group_partitions(image: Image, configs: DynamicConfigs) -> Partitions:
     own_minimums = _read_topic_minimums(configs)
-    # Nearly all partitions are in sync. A tuple of replicas is a much cheaper key for them than a layout.
-    in_sync: dict[int | None, defaultdict[tuple[int, ...], list[str]]] = {}
+    # Nearly all partitions are in sync. Their replicas are a much cheaper key for them than a layout.
+    in_sync: dict[int | None, dict[frozenset[int], list[str]]] = defaultdict(lambda: defaultdict(list))
     topics_by_layout: dict[Layout, list[str]] = {}
     for topic in image.topics.all():
         name = topic.name
         min_isr = own_minimums.get(name)
-        topics_by_replicas = in_sync.setdefault(min_isr, defaultdict(list))
+        topics_by_replicas = in_sync[min_isr]
         for partition in topic.partitions.values():
             replicas = partition.replicas
             if len(partition.isr) == len(replicas) and partition.leader >= 0 and not partition.removing_replicas:
-                topics_by_replicas[tuple(replicas)].append(name)
+                topics_by_replicas[frozenset(replicas)].append(name)
             elif replicas:
                 # A mock without brokers has partitions without replicas, which no step can affect.
                 topics_by_layout.setdefault(_build_layout(partition, min_isr), []).append(name)
     for min_isr, topics_by_replicas in in_sync.items():
-        for ordered, names in topics_by_replicas.items():
-            brokers = frozenset(ordered)
-            topics_by_layout.setdefault(Layout(brokers, brokers, min_isr), []).extend(names)
+        for brokers, names in topics_by_replicas.items():
+            known_names = topics_by_layout.setdefault(Layout(brokers, brokers, min_isr), names)
+            if known_names is not names:
+                known_names += names
     return Partitions(topics_by_layout)
 
 

@@ -41,12 +41,18 @@ class Layout(NamedTuple):
         """The brokers that have every acknowledged record."""
         return self.isr | self.eligible
 
+    def is_served_by(self, in_sync: int, default_min_isr: int) -> bool:
+        """Whether this many in-sync replicas certainly keep it available, if no broker's default is higher."""
+        minimum = self.min_isr if isinstance(self.min_isr, int) else default_min_isr
+        return self.has_leader and in_sync >= minimum
+
 
 class Partitions:
     """The names of the topics that have partitions with each layout."""
 
     def __init__(self, topics_by_layout: Mapping[Layout, Sequence[str]]) -> None:
         self._topics = topics_by_layout
+        self._vulnerable: dict[tuple[int, int], Partitions] = {}
 
     def __repr__(self) -> str:
         return f"Partitions({len(self._topics)} layouts)"
@@ -62,17 +68,30 @@ class Partitions:
     def layouts(self) -> Collection[Layout]:
         return self._topics.keys()
 
-    @property
-    def broker_ids(self) -> Collection[int]:
+    @cached_property
+    def broker_ids(self) -> frozenset[int]:
         """The ids that have replicas. Such a broker may have been unregistered."""
-        return self._by_broker.keys()
+        return NO_BROKERS.union(*[layout.replicas for layout in self._topics])
 
     def find_on(self, broker_ids: Iterable[int]) -> list[Layout]:
         """The layouts with a replica on one of these brokers. One with several such replicas is repeated."""
         layouts: list[Layout] = []
         for broker_id in broker_ids:
-            layouts += self._by_broker.get(broker_id, ())
+            if broker_id in self.broker_ids:
+                layouts += self._by_broker[broker_id]
         return layouts
+
+    def select_vulnerable(self, absent_count: int, default_min_isr: int) -> Partitions:
+        """The partitions that cannot spare this many in-sync replicas. All restarts of a roll share the result."""
+        key = absent_count, default_min_isr
+        if key not in self._vulnerable:
+            topics = {
+                layout: names
+                for layout, names in self._topics.items()
+                if not layout.is_served_by(len(layout.isr) + layout.unplaced - absent_count, default_min_isr)
+            }
+            self._vulnerable[key] = Partitions(topics)
+        return self._vulnerable[key]
 
     @cached_property
     def unsettled(self) -> Sequence[Layout]:

@@ -95,7 +95,7 @@ def topics_are_visible(situation: Situation) -> Iterator[Finding]:
 def find_departed_brokers(situation: Situation) -> frozenset[int]:
     """The ids that have replicas but will never serve them: declared gone, or no longer registered."""
     remaining = {member.node_id for member in situation.broker_members}
-    return frozenset(situation.partitions.broker_ids) - remaining
+    return situation.partitions.broker_ids - remaining
 
 
 def find_only_copies(situation: Situation) -> list[Layout]:
