@@ -68,9 +68,9 @@ class Availability:
     @cached_property
     def affected(self) -> Sequence[Layout]:
         """The layouts that may have an outage."""
-        return self._list_affected(self._partitions)
+        return self._list_affected(self._partitions, self._down.union(self.doubtful))
 
-    def _list_affected(self, partitions: Partitions) -> Sequence[Layout]:
+    def _list_affected(self, partitions: Partitions, absent: frozenset[int]) -> Sequence[Layout]:
         stopped_id = self._stopped_id
         if stopped_id is None:
             return [*partitions.unsettled, *partitions.find_on([*self._down, *self.doubtful])]
@@ -78,8 +78,7 @@ class Availability:
             return []
         hosted = partitions.find_on([stopped_id])
         if partitions.unsettled:
-            # An unconfirmed ISR may have the broker although it does not say so.
-            hosted = [layout for layout in hosted if stopped_id in layout.isr or not layout.is_confirmed]
+            hosted = [layout for layout in hosted if _may_depend_on(layout, stopped_id, absent)]
         return [*hosted, *(layout for layout in partitions.with_unplaced if stopped_id not in layout.replicas)]
 
     def find_outages(self, also_down: Iterable[int] = ()) -> list[Outage]:
@@ -105,7 +104,7 @@ class Availability:
             candidates = candidates.select_vulnerable(len(absent), self._highest_default)
         return [
             layout
-            for layout in self._list_affected(candidates)
+            for layout in self._list_affected(candidates, absent)
             if not layout.is_served_by(len(layout.isr - absent), self._highest_default)
         ]
 
@@ -151,6 +150,14 @@ class Availability:
             for broker_id, unknown in self._unknown_defaults.items()
             if broker_id in leaders - {self._stopped_id}
         }
+
+
+def _may_depend_on(layout: Layout, replica_id: int, absent: frozenset[int]) -> bool:
+    # An unconfirmed ISR may have the replica although it does not say so.
+    if replica_id in layout.isr or not layout.is_confirmed:
+        return True
+    # Once a dead ISR is fenced, the next leader comes from outside it: an eligible replica, or any if unclean.
+    return layout.has_leader and layout.isr <= absent
 
 
 def _classify(in_sync: int, required: int) -> OutageKind | None:

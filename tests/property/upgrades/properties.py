@@ -110,11 +110,11 @@ async def verify_stop_check(spec: ClusterSpec, source: random.Random, counts: Co
     async with simulate(spec) as cluster:
         node_id = source.choice(sorted(cluster.processes))
         facts = await inspect(cluster)
+        stop = Stop(cluster, node_id)
         before = await observe(cluster)
         if not before.commits:
             assert check_stop(facts, node_id).outcome != "passed", "check_stop passed without a leader"
             return
-        stop = Stop(cluster, node_id)
         await stop.perform(before)
         outcome = await stop.verify_check(facts)
         assert not spec.is_healthy or outcome != "incomplete", "check_stop is incomplete on a healthy cluster"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kafkaproto.messages import PartitionRecord
 from mockcontroller.planner import check_stop
 from mockcontroller.upgrade.facts import ClusterFacts
 from tests.property.upgrades.observer import QUORUM_OUTAGE, Observation, Outage, iter_partitions, observe
@@ -18,6 +19,11 @@ def assert_announced(observed: set[Outage], announced: set[Outage], what: str) -
     assert not unannounced, f"{what}: unannounced {sorted(unannounced, key=str)}; announced {announced}"
 
 
+def _awaits_election(cluster: SimulatedCluster, partition: PartitionRecord) -> bool:
+    """Whether its whole ISR was killed and is not fenced yet. Any other replica may then be its next leader."""
+    return partition.leader >= 0 and cluster.processes.keys().isdisjoint(partition.isr)
+
+
 class Stop:
     """The stop of one node. ``caused`` are the outages that began with it."""
 
@@ -26,7 +32,11 @@ class Stop:
         self.caused: set[Outage] = set()
         self._twin = describe_healthy_twin(cluster, node_id)
         self._cluster = cluster
-        self._affected: set[str | None] = set()
+        self._affected: set[str | None] = {
+            topic
+            for topic, partition in iter_partitions(cluster.image)
+            if node_id in partition.replicas and _awaits_election(cluster, partition)
+        }
         self._outages_by_twin: dict[ClusterSpec, set[Outage]] = {}
 
     async def perform(self, before: Observation) -> None:
@@ -35,7 +45,7 @@ class Stop:
         await cluster.stop(self.node_id)
         after = await observe(cluster)
         self.caused = after.find_new_outages(before)
-        self._affected = {outage.topic for outage in after.outages if outage.topic in hosted}
+        self._affected |= {outage.topic for outage in after.outages if outage.topic in hosted}
         if not after.commits:
             self._affected.add(QUORUM_OUTAGE.topic)
 

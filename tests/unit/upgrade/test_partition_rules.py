@@ -54,6 +54,13 @@ def test_a_killed_broker_that_is_still_in_the_isr_does_not_count():
     assert check_stop(facts.with_brokers(replace(facts.brokers[5], running=Unknown("hidden"))), 4).exit_code == 3
 
 
+@pytest.mark.parametrize(("running", "exit_code"), [(True, 0), (False, 1), (Unknown("hidden"), 3)])
+def test_a_replica_outside_the_isr_is_needed_once_the_whole_isr_is_killed(running, exit_code):
+    facts = with_topics(SEPARATE, orders=((4, 5), 2, (5,)))
+    facts = facts.with_brokers(replace(facts.brokers[5], running=running))
+    assert [check_stop(facts, node_id).exit_code for node_id in (4, 6)] == [exit_code, 0]
+
+
 def test_the_default_of_any_possible_leader_applies():
     facts = with_topics(SEPARATE, orders=((4, 5, 6), None))
     strict = configure(facts, 5, {MIN_ISR: "3"})
