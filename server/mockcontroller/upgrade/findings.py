@@ -6,13 +6,14 @@ import inspect
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from functools import partial
 from typing import NamedTuple
 
 from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.blockers import Blocker
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.situation import Situation
-from mockcontroller.upgrade.unknown import Unknown, UnknownFactError
+from mockcontroller.upgrade.unknown import Unknown, UnknownFactError, collect_until_unknown
 
 STATIC_CONFIGS = "the static configs"
 _JSON_TOPICS_MAX = 100
@@ -96,6 +97,10 @@ def report_unknown(subject: str, unknown: Unknown, *node_ids: int, hazard_depend
     return Finding(severity, subject, node_ids=node_ids, unknown=unknown)
 
 
+def report_needed_fact(error: UnknownFactError) -> Finding:
+    return report_unknown(error.subject, error.unknown)
+
+
 def report_unknown_setting(name: str, unknown: Unknown, member: Member, *, hazard_depends: bool = False) -> Finding:
     """A finding for a setting that a rule needs.
 
@@ -119,12 +124,7 @@ class Rule(NamedTuple):
 
     def apply(self, situation: Situation) -> RuleResult:
         """Run the rule. If it needs an unknown fact it is not checked, but its earlier findings stand."""
-        findings = []
-        try:
-            for finding in self.function(situation):
-                findings.append(finding)  # noqa: PERF402
-        except UnknownFactError as error:
-            findings.append(report_unknown(error.subject, error.unknown))
+        findings = collect_until_unknown(partial(self.function, situation), report_needed_fact)
         return RuleResult(self, tuple(replace(finding, rule=self.name) for finding in findings))
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
@@ -20,7 +21,7 @@ from mockcontroller.upgrade import feature_steps, remedies, restart_steps, trans
 from mockcontroller.upgrade.config_hazards import find_all_hazards
 from mockcontroller.upgrade.facts import Controller
 from mockcontroller.upgrade.finalization import select_downgrades, select_updates
-from mockcontroller.upgrade.findings import Finding, Severity, report_unknown
+from mockcontroller.upgrade.findings import Finding, Severity, report_needed_fact
 from mockcontroller.upgrade.members import supports
 from mockcontroller.upgrade.partitions import Layout
 from mockcontroller.upgrade.rules.min_isr import compare_min_isr
@@ -30,7 +31,7 @@ from mockcontroller.upgrade.rules.startup import needs_floor, needs_migration
 from mockcontroller.upgrade.simulation import Simulation
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Phase, Reassignment, Step, VoterRepair
-from mockcontroller.upgrade.unknown import Unknown, UnknownFactError, require
+from mockcontroller.upgrade.unknown import Unknown, UnknownFactError, collect_until_unknown, require
 from mockcontroller.upgrade.wording import capitalize, format_names
 
 _MAX_SEPARATE_TOPICS = 3
@@ -43,18 +44,16 @@ def plan_steps(situation: Situation, present: Sequence[Finding], *, commands_onl
 
     With ``commands_only``, manual steps are not taken, and each command is judged as it would go without them.
     """
-    steps = []
-    try:
-        for step in _Planner(situation, commands_only=commands_only).iter_steps(present):
-            steps.append(step)  # noqa: PERF402
-    except UnknownFactError as error:
-        about = (
-            f"The plan ends here, since it needs {error.subject}. Resolve what was not checked, and make a new plan."
-        )
-        steps.append(Step("", about, findings=(report_unknown(error.subject, error.unknown),), needs_decision=True))
+    planner = _Planner(situation, commands_only=commands_only)
+    steps = collect_until_unknown(partial(planner.iter_steps, present), _plan_early_end)
     # What should have been readable may hide a hazard for any step.
     doubts = tuple(finding for finding in present if finding.unknown is not None and not finding.unknown.inherent)
     return [replace(step, findings=(*step.findings, *doubts)) for step in steps]
+
+
+def _plan_early_end(error: UnknownFactError) -> Step:
+    about = f"The plan ends here, since it needs {error.subject}. Resolve what was not checked, and make a new plan."
+    return Step("", about, findings=(report_needed_fact(error),), needs_decision=True)
 
 
 def _plan_decision(finding: Finding) -> Step:

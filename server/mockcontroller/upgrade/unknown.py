@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import NoReturn, TypeVar
 
@@ -38,3 +39,14 @@ def require(subject: str, fact: T | Unknown) -> T:
     if isinstance(fact, Unknown):
         raise UnknownFactError(subject, fact)
     return fact
+
+
+def collect_until_unknown(produce: Callable[[], Iterable[T]], conclude: Callable[[UnknownFactError], T]) -> list[T]:
+    """The items that are produced. If an unknown fact ends that, the earlier ones stand, and ``conclude`` adds one."""
+    items = []
+    try:
+        for item in produce():
+            items.append(item)  # noqa: PERF402, since list() would lose the earlier items
+    except UnknownFactError as error:
+        items.append(conclude(error))
+    return items
