@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shlex
 import time
 
@@ -11,7 +10,7 @@ from kafkaproto.messages.alter_partition_reassignments_request import Reassignab
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.real_kafka.tools import parse_version
 
-from .node import SNAPSHOT_BYTES, VERSIONS, VOTERS
+from .node import VERSIONS, VOTERS
 from .outages import list_topics
 from .planner import BLOCKED, PASSED, request_report
 from .polling import TIMEOUT_S, eventually
@@ -36,6 +35,7 @@ class Executor:
             assert step["kind"] in actions, step
             self._cluster.note(f"step: {step['about']}")
             actions[step["kind"]](step)
+            time.sleep(step["pauseSeconds"])
             # After a restart this would be a wait that the plan does not have. The next stop checks the same.
             if step["kind"] != "restart":
                 self.observer.check_available(f"after {step['about']!r}", excused=list_topics(report["outages"]))
@@ -72,8 +72,6 @@ class Executor:
                 self._ask_to_stop(restart["okToStop"], outages, step)
                 self._stop(node, outages)
                 self._start([restart])
-        if pause := re.search(r"allow the voters (\d+) s", step["about"]):
-            time.sleep(int(pause[1]))
 
     def _ask_to_stop(self, command, outages, step):
         if all(outage["unavoidable"] for outage in outages):
@@ -96,7 +94,7 @@ class Executor:
         snapshots = [node.find_snapshot_offset() for node in nodes]
         self._cluster.start(*nodes)
         for restart, node, earlier in zip(restarts, nodes, snapshots, strict=True):
-            if restart["properties"].get(SNAPSHOT_BYTES) and restart["release"] is None:
+            if restart["waitForSnapshot"]:
                 node.wait_for_snapshot(earlier)
 
     def _apply_changes(self, restart):

@@ -28,6 +28,8 @@ from mockcontroller.upgrade.wording import format_names
 
 _SNAPSHOT_BYTES = "metadata.log.max.record.bytes.between.snapshots"
 _MIGRATION_CONFIGS = ("zookeeper.metadata.migration.enable", "zookeeper.connect")
+_VOTER_REPORT_S = 10
+"""A leader rejects the conversion to a dynamic quorum until each voter has reported its kraft.version range."""
 
 Edits = Mapping[int, Mapping[str, str | None]]
 """Changes to server.properties, by node id."""
@@ -60,7 +62,8 @@ def plan_migration_restarts(situation: Situation) -> Step:
 def plan_snapshot_restarts(situation: Situation) -> Step:
     """Make each node write a snapshot, so that it never replays the old metadata.version again."""
     members = _order(situation, situation.outdated)
-    restarts = [Restart(member.node_id, properties={_SNAPSHOT_BYTES: "1024"}) for member in members]
+    properties = {_SNAPSHOT_BYTES: "1024"}
+    restarts = [Restart(member.node_id, properties=properties, awaits_snapshot=True) for member in members]
     about = (
         f"Each node needs a metadata snapshot ({SNAPSHOT_FILES}) that was written after metadata.version was raised. "
         f"Wait until it has one, or force one: {_describe(situation, restarts)}"
@@ -169,7 +172,11 @@ def _build_step(situation: Situation, restarts: Sequence[Restart], phase: Phase,
     if not restarts:
         return None
     sentences = [reason, _describe(situation, restarts), *_list_cautions(situation, restarts)]
-    return Step("", " ".join(filter(None, sentences)), phase=phase, restarts=tuple(restarts))
+    pause_s = 0
+    if converts_quorum(situation) and len(situation.voter_ids) > 1:
+        pause_s = _VOTER_REPORT_S
+        sentences.append(f"Finally, allow the voters {pause_s} s to report to the leader.")
+    return Step("", " ".join(filter(None, sentences)), phase=phase, restarts=tuple(restarts), pause_s=pause_s)
 
 
 def _describe(situation: Situation, restarts: Sequence[Restart]) -> str:
@@ -220,6 +227,4 @@ def _list_cautions(situation: Situation, restarts: Sequence[Restart]) -> list[st
     unknown = [member.node_id for member in members if isinstance(member.release, Unknown)]
     if unknown and release is not None:
         cautions.append(f"Keep the binaries of {format_names('node', unknown)} if they are {release} or later already.")
-    if converts_quorum(situation) and len(situation.voter_ids) > 1:
-        cautions.append("Finally, allow the voters 10 s to report to the leader.")
     return cautions

@@ -38,6 +38,8 @@ class Restart:
     """The lowest suitable patch release of ``release``."""
     ok_to_stop: str | None = None
     """The command to run before stopping the node. ``None`` if it is down."""
+    awaits_snapshot: bool = False
+    """Whether the plan goes on only once the node has written a new metadata snapshot."""
 
     @property
     def changes_node(self) -> bool:
@@ -51,6 +53,7 @@ class Restart:
             "properties": dict(self.properties),
             "dropVoters": list(self.drop_voters),
             "okToStop": self.ok_to_stop,
+            "waitForSnapshot": self.awaits_snapshot,
         }
 
 
@@ -106,6 +109,8 @@ class Step:
     """What the invariants report during and after the step."""
     needs_decision: bool = False
     """Whether the plan cannot go on until the operator has resolved something."""
+    pause_s: int = 0
+    """How long to wait after it, for something that no request shows."""
 
     @property
     def kind(self) -> str:
@@ -145,6 +150,7 @@ class Step:
             "repair": None if self.repair is None else self.repair.as_json(),
             "reassignment": None if self.reassignment is None else self.reassignment.as_json(),
             "instructions": list(self.instructions),
+            "pauseSeconds": self.pause_s,
             "done": not self.obstacles and not self.needs_decision,
             "safe": self.is_safe,
             "outages": [outage.as_json() for outage in self.outages],

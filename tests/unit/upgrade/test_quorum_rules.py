@@ -140,6 +140,12 @@ def test_a_static_quorum_is_converted_only_on_request():
     assert list_features(plan(facts, None, dynamic_quorum=True)) == {"kraft.version"}
 
 
+def test_restarted_voters_get_time_to_report_only_before_a_conversion():
+    facts = build_cluster(dynamic=False)
+    assert [step.as_json()["pauseSeconds"] for step in plan(facts, dynamic_quorum=True).steps] == [10, 0]
+    assert not any(step.pause_s for step in plan(facts).steps)
+
+
 @pytest.mark.parametrize(
     ("values", "exit_code", "named"),
     [

@@ -110,6 +110,8 @@ def test_a_node_that_is_down_keeps_its_binaries_until_it_has_a_snapshot():
         ["4.0", "4.0", "4.0"],
     ]
     assert all(step.is_safe and not step.outages for step in (start, snapshots, rolling))
+    waits = [{restart["waitForSnapshot"] for restart in step.as_json()["restarts"]} for step in (snapshots, rolling)]
+    assert waits == [{True}, {False}]
 
 
 def test_a_node_below_the_finalized_level_cannot_start():
