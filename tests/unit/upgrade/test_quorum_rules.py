@@ -86,6 +86,16 @@ def test_a_lagging_voter_does_not_count_until_it_has_caught_up():
     assert list_outages(plan(facts)) == set()
 
 
+@pytest.mark.parametrize(("caught_up", "exit_code"), [(True, 0), (False, 1), (Unknown("hidden"), 3)])
+def test_a_shorter_static_list_helps_only_if_its_owner_can_lead(caught_up, exit_code):
+    facts = build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False).with_controllers(build_controller(9, "4.1"))
+    facts = stop(facts, 5, 9)
+    for node_id in (1, 2, 3):
+        facts = configure(facts, node_id, {VOTERS: format_voter_list((1, 2, 3, 4, 5, 9))})
+    facts = configure(facts, 4, {VOTERS: format_voter_list((1, 2, 4))})
+    assert check_stop(change_controller(facts, 4, caught_up=caught_up), 3).exit_code == exit_code
+
+
 def test_a_voter_of_unknown_state_makes_a_stop_incomplete_only_if_it_is_needed():
     hidden = {"running": Unknown("hidden"), "caught_up": Unknown("hidden")}
     assert check_stop(change_controller(build_cluster(), 3, **hidden), 1).exit_code == 3

@@ -111,16 +111,18 @@ def majority_is_caught_up(situation: Situation) -> Iterator[Finding]:
     shortfalls = []
     doubts = []
     # One voter that can win an election by its own count is enough.
-    for voter_ids in _list_voter_sets(situation):
+    for candidate_id, voter_ids in _list_elections(situation):
         states = {
             node_id: is_voting(controllers.get(node_id)) for node_id in sorted(voter_ids - {situation.stopped_id})
         }
         missing = [node_id for node_id, state in states.items() if state is False]
         doubtful = {node_id: state for node_id, state in states.items() if isinstance(state, Unknown)}
         possible = len(states) - len(missing)
-        if possible - len(doubtful) >= count_majority(voter_ids):
+        # Voters reject a candidate whose log is behind their own, however few of them it needs.
+        may_win = candidate_id not in missing and possible >= count_majority(voter_ids)
+        if may_win and candidate_id not in doubtful and possible - len(doubtful) >= count_majority(voter_ids):
             return
-        if possible >= count_majority(voter_ids):
+        if may_win:
             doubts.append(doubtful)
         else:
             shortfalls.append(_report_shortfall(situation, voter_ids, missing))
@@ -131,16 +133,19 @@ def majority_is_caught_up(situation: Situation) -> Iterator[Finding]:
         yield max(shortfalls, key=lambda finding: finding.is_violation)
 
 
-def _list_voter_sets(situation: Situation) -> list[frozenset[int]]:
-    """The voter set under each possible leader. In a static quorum, each voter counts by its own list."""
+def _list_elections(situation: Situation) -> list[tuple[int | None, frozenset[int]]]:
+    """Each possible leader with the voter set that it counts by. ``None`` stands for any, if they share the set."""
     leaders_set = frozenset(situation.voters)
     if situation.is_dynamic:
-        return [leaders_set]
-    candidates = [member for member in situation.voting_members if member.node_id != situation.stopped_id]
-    voter_sets = [
-        situation.list_configured_voters(each.node_id) or leaders_set for each in candidates if not each.is_down
+        return [(None, leaders_set)]
+    others = [member for member in situation.voting_members if member.node_id != situation.stopped_id]
+    candidates = [member for member in others if not member.is_down]
+    # The first shortfall is reported, and one that lags may fall short although it counts a majority.
+    candidates.sort(key=lambda member: is_voting(member.controller) is False)
+    elections: list[tuple[int | None, frozenset[int]]] = [
+        (member.node_id, situation.list_configured_voters(member.node_id) or leaders_set) for member in candidates
     ]
-    return list(dict.fromkeys(voter_sets)) or [leaders_set]
+    return elections or [(None, leaders_set)]
 
 
 def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing: list[int]) -> Finding:
