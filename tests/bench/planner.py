@@ -1,13 +1,15 @@
 """An upgrade plan for a large cluster, beside loading its metadata. Times are this process's CPU time."""
 
 import gc
+import io
 import json
 import tempfile
 import time
+from contextlib import redirect_stdout
 from functools import partial
 from pathlib import Path
 
-from mockcontroller.planner import Goal, inspect_directory, plan_upgrade, render_json, render_text
+from mockcontroller.command import kafka_upgrade
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
 from tests.bench import outdated_cluster
@@ -35,12 +37,11 @@ def rows():
 
 def measure(directory, gone):
     """The best of some alternating rounds."""
-    goal = Goal(release_version="4.4", gone=gone)
     loading_ms, planning_ms = [], []
     for _ in range(_ROUNDS):
         loading_ms.append(_time(partial(load, MetadataDirectory.find(directory))))
-        planning_ms.append(_time(partial(make_plan, directory, goal)))
-    text, document = make_plan(directory, goal)
+        planning_ms.append(_time(partial(make_plan, directory, gone, "json")))
+    text, document = (make_plan(directory, gone, form) for form in ("text", "json"))
     steps = json.loads(document)["plan"]
     _check_steps(steps, gone)
     what = f"plan, {PARTITIONS:,} partitions, {BROKERS} brokers, {len(gone)} gone"
@@ -54,10 +55,13 @@ def measure(directory, gone):
     yield Row(what, "topics", in_json, 100, LISTED_TOPICS, "list", PART)
 
 
-def make_plan(directory, goal):
-    """All four stages, with both output formats."""
-    report = plan_upgrade(inspect_directory(directory), goal)
-    return render_text(report), json.dumps(render_json(report))
+def make_plan(directory, gone, form):
+    """The output of the whole command."""
+    arguments = ["plan", "--from", str(directory), "--release-version", "4.4", "--format", form]
+    arguments += [f"--gone={broker_id}" for broker_id in gone]
+    with redirect_stdout(io.StringIO()) as output:
+        kafka_upgrade.main(arguments)
+    return output.getvalue()
 
 
 def _time(job):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import argparse
 import math
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from time import monotonic, sleep
 from typing import TYPE_CHECKING
 
@@ -86,8 +86,18 @@ def _parse_seconds(text: str) -> float:
 
 
 def _run(options: argparse.Namespace) -> int:
+    from mockcontroller.storage.replay import pause_gc
+
+    if options.command == "ok-to-stop":
+        return _report(_wait_for_stop, options)
+    # The facts live until the end, so each collection would visit all partitions and free nothing.
+    with pause_gc():
+        return _report(_assess, options)
+
+
+def _report(assess: Callable[[argparse.Namespace], Assessment], options: argparse.Namespace) -> int:
     with upgrade_options.exit_on_error(PROGRAM):
-        assessment = _wait_for_stop(options) if options.command == "ok-to-stop" else _assess(options)
+        assessment = assess(options)
     upgrade_options.print_assessment(assessment, options.format)
     return assessment.exit_code
 
