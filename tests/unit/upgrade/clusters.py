@@ -95,6 +95,13 @@ def configure(facts, node_id, values, *, only_in_file=False):
     return facts.with_static_configs({node_id: StaticConfig(config.current if only_in_file else edited, edited)})
 
 
+def edit_file(facts, node_id, values):
+    """A value of ``None`` removes the line."""
+    running = facts.static_configs[node_id].current
+    written = {name: value for name, value in {**running, **values}.items() if value is not None}
+    return facts.with_static_configs({node_id: StaticConfig(running, written)})
+
+
 def with_topics(facts, **topics):
     """Each topic is its replicas, its min.insync.replicas and optionally its ISR, by default all that run."""
     running = {node_id for node_id, broker in facts.brokers.items() if not broker.fenced}

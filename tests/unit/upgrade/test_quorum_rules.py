@@ -1,4 +1,4 @@
-"""The voters during a plan: the majority, their addresses, their lists, and the conversion of a static quorum."""
+"""The voters during a plan: the majority, their lists, and the conversion of a static quorum."""
 
 import uuid
 from dataclasses import replace
@@ -6,10 +6,9 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.metadata.registrations import Endpoint
-from mockcontroller.planner import GoalError, Unknown, check_cluster, check_stop, render_text
-from mockcontroller.upgrade.facts import StaticConfig, StoredIdentity
+from mockcontroller.planner import GoalError, Unknown, check_stop, render_text
+from mockcontroller.upgrade.facts import StaticConfig
 from tests.unit.upgrade.clusters import (
-    CLUSTER_ID,
     VOTERS,
     build_cluster,
     build_controller,
@@ -195,41 +194,6 @@ def test_strimzi_stays_static_and_gets_its_own_fields():
     assert "spec.kafka.metadataVersion to 4.1-IV1" in finalization.about
 
 
-def test_a_local_address_in_the_voter_set_blocks_but_allows_the_stop_that_corrects_it():
-    facts = configure(build_cluster(), 2, {"advertised.listeners": "CONTROLLER://localhost:9093"})
-    first, second, third = facts.quorum.voters
-    second = second._replace(endpoints=(("CONTROLLER", "localhost", 9093),))
-    facts = replace(facts, quorum=replace(facts.quorum, voters=(first, second, third)))
-    assert list_failed_rules(check_cluster(facts)) == {"voter_set_is_reachable"}
-    assert summarize(plan(facts)) == ["operator"]
-    stopping = check_stop(facts, 2)
-    assert (stopping.exit_code, len(stopping.warnings)) == (0, 1)
-
-
-@pytest.mark.parametrize("dynamic", [False, True])
-@pytest.mark.parametrize(("moved", "predicted_code"), [((2,), 0), ((1, 2), 1)])
-def test_changed_ports_name_both_addresses(dynamic, moved, predicted_code):
-    facts = build_cluster(dynamic=dynamic)
-    for node_id in moved:
-        facts = configure(facts, node_id, {"listeners": f"CONTROLLER://c{node_id}:9999"}, only_in_file=True)
-    (blocker,) = check_cluster(facts).blockers
-    assert "c2:9093 for voter 2, but its config has c2:9999" in blocker.text
-    assert plan(facts, "4.1", predicts_kafka=True).exit_code == predicted_code
-
-
-@pytest.mark.parametrize(
-    ("identity", "exit_code"),
-    [
-        (StoredIdentity(2, "meta.properties", 2, CLUSTER_ID), 0),
-        (StoredIdentity(2, "meta.properties", 2, "another"), 1),
-        (StoredIdentity(2, "meta.properties", 3, CLUSTER_ID), 1),
-        (StoredIdentity(2, "meta.properties", 3, CLUSTER_ID, is_certain=False), 3),
-    ],
-)
-def test_a_stored_id_must_be_the_nodes(identity, exit_code):
-    assert check_cluster(replace(build_cluster(), identities=(identity,))).exit_code == exit_code
-
-
 def test_nothing_is_planned_while_no_leader_is_reached():
     facts = build_cluster(brokers=(4,))
     facts = replace(facts, quorum=replace(facts.quorum, has_leader=Unknown("no response")))
@@ -246,49 +210,6 @@ def test_a_voter_whose_list_is_unknown_drops_what_the_others_do():
     assert plan(facts).steps[-1].is_safe is None
 
 
-def edit_file(facts, node_id, values):
-    """A value of ``None`` removes the line."""
-    running = facts.static_configs[node_id].current
-    written = {name: value for name, value in {**running, **values}.items() if value is not None}
-    return facts.with_static_configs({node_id: StaticConfig(running, written)})
-
-
-@pytest.mark.parametrize(
-    ("node_id", "values", "exit_code"),
-    [
-        (2, {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}, 1),
-        (4, {VOTERS: None, "controller.quorum.bootstrap.servers": "c1:9093"}, 1),
-        (2, {VOTERS: format_voter_list([2])}, 1),
-        (2, {VOTERS: format_voter_list([1, 3])}, 1),
-        (2, {"process.roles": "broker"}, 1),
-        (4, {"process.roles": "controller"}, 1),
-        (2, {VOTERS: "1@typo:9093,2@c2:9093,3@c3:9093"}, 3),
-        (2, {VOTERS: None}, 3),
-        (2, {"process.roles": None}, 3),
-        (2, {VOTERS: format_voter_list([3, 2, 1])}, 0),
-    ],
-)
-def test_an_edited_file_must_keep_the_node_in_its_static_quorum(node_id, values, exit_code):
-    facts = edit_file(build_cluster(dynamic=False, brokers=(4,)), node_id, values)
-    assert check_cluster(facts).exit_code == exit_code
-    assert plan(facts).steps[0].is_safe is {0: True, 1: False, 3: None}[exit_code]
-
-
-def test_a_static_quorum_behind_a_port_mapping_only_gets_a_warning():
-    facts = build_cluster(dynamic=False)
-    for node_id in (1, 2, 3):
-        facts = configure(facts, node_id, {VOTERS: "1@host:19091,2@host:19092,3@host:19093"})
-    assessment = check_cluster(facts)
-    assert (assessment.exit_code, len(assessment.warnings)) == (0, 3)
-    assert check_cluster(edit_file(facts, 2, {"listeners": "CONTROLLER://c2:9999"})).exit_code == 1
-
-
-def test_a_single_node_may_have_a_local_address():
-    facts = configure(build_cluster(voters=(1,), brokers=(1,)), 1, {"listeners": "CONTROLLER://localhost:9093"})
-    voter = facts.quorum.voters[0]._replace(endpoints=(("CONTROLLER", "localhost", 9093),))
-    assert check_cluster(replace(facts, quorum=replace(facts.quorum, voters=(voter,)))).exit_code == 0
-
-
 def test_static_voters_that_count_a_gone_one_restart_first():
     facts = stop(build_cluster(dynamic=False).with_controllers(build_controller(9, "4.1")), 9)
     for node_id in (1, 3):
@@ -303,44 +224,3 @@ def test_the_controller_of_a_combined_observer_that_is_down_is_not_stale(roles, 
     assessment = plan(configure(facts, 7, {"process.roles": roles}))
     assert ("decommission-controller" in summarize(assessment)) == is_decommissioned
     assert not assessment.steps[-1].obstacles
-
-
-def test_a_list_that_lacks_a_voter_blocks_only_if_it_may_be_an_edit():
-    facts = configure(build_cluster(dynamic=False), 2, {VOTERS: format_voter_list([1, 2])})
-    assert "differs" in check_cluster(facts).warnings[0].text
-    assert check_cluster(facts).exit_code == 0
-    from_file = facts.with_static_configs({2: replace(facts.static_configs[2], is_from_file=True)})
-    assert list_failed_rules(check_cluster(from_file)) == {"files_keep_static_voters"}
-
-
-def test_followers_on_other_ports_are_no_evidence_of_a_port_mapping():
-    facts = build_cluster(dynamic=False)
-    for node_id in (2, 3):
-        facts = configure(facts, node_id, {"listeners": f"CONTROLLER://c{node_id}:9094"})
-        facts = change_controller(facts, node_id, endpoints=(Endpoint("CONTROLLER", f"c{node_id}", 9094),))
-    assert (check_cluster(facts).exit_code, plan(facts).steps[0].is_safe) == (3, None)
-    assert [check_stop(facts, node_id).exit_code for node_id in (1, 2)] == [3, 0]
-
-
-def test_an_edited_file_does_not_shrink_the_running_quorum():
-    facts = stop(build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False), 4, 5)
-    for node_id in (1, 2, 3):
-        written = {**facts.static_configs[node_id].next, VOTERS: format_voter_list((1, 2, 3))}
-        facts = facts.with_static_configs({node_id: StaticConfig(written, written, is_from_file=True)})
-    assert check_stop(facts, 2).exit_code == 1
-    assert plan(facts, gone={4, 5}).steps[0].is_safe is False
-    assert list_failed_rules(check_cluster(facts)) == {"files_keep_static_voters"}
-
-
-@pytest.mark.parametrize(
-    "values",
-    [{"controller.quorum.bootstrap.servers": None}, {"listeners": "PLAINTEXT://c2:9092"}, {"process.roles": ""}],
-)
-def test_a_file_that_lacks_what_the_node_needs_is_not_checked(values):
-    assert check_cluster(edit_file(build_cluster(), 2, values)).exit_code == 3
-
-
-def test_the_registration_of_a_retired_broker_role_is_a_warning():
-    facts = configure(build_cluster(brokers=(2,)), 2, {"process.roles": "controller"})
-    assessment = check_cluster(facts.with_brokers(replace(facts.brokers[2], fenced=True, running=False)))
-    assert (assessment.exit_code, "unregister" in assessment.warnings[0].advice.commands[0]) == (0, True)

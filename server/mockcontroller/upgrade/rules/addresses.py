@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from kafkaproto.client.node_configs import STATIC_VOTERS
@@ -22,7 +23,7 @@ from mockcontroller.upgrade.node_settings import (
     read_listener_name,
     read_voter_list,
 )
-from mockcontroller.upgrade.rules.quorum import count_majority
+from mockcontroller.upgrade.rules.quorum import count_majority, is_voting
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.wording import format_names
@@ -97,7 +98,15 @@ def _is_leader_forwarded(situation: Situation) -> bool:
     advertised = read_advertised_address(leader.config.next)
     if isinstance(advertised, Unknown) or not _has_run_with(situation, leader, advertised):
         return False
-    return _compare_with_lists(situation, leader, advertised) is not None
+    ports = _list_ports(leader, advertised)
+    for follower in situation.voting_members:
+        # Only the list that a caught-up follower runs with shows where the leader is reached.
+        if follower is leader or follower.config.is_from_file or is_voting(follower.controller) is not True:
+            continue
+        listed = read_voter_list(follower.config.current)
+        if not isinstance(listed, Unknown) and leader.node_id in listed and listed[leader.node_id].port not in ports:
+            return True
+    return False
 
 
 def _has_run_with(situation: Situation, member: Member, advertised: Address) -> bool:
@@ -140,8 +149,7 @@ def _compare_with_voter_set(situation: Situation, member: Member, advertised: Ad
 
 def _compare_with_lists(situation: Situation, member: Member, advertised: Address) -> str | None:
     """Only ports are compared, since a static quorum dials the listed host and ignores the advertised one."""
-    bound = read_bound_address(member.config.next)
-    ports = {advertised.port} if isinstance(bound, Unknown) else {advertised.port, bound.port}
+    ports = _list_ports(member, advertised)
     for owner_id, address in find_listings(situation, member.node_id):
         if address.port not in ports:
             return (
@@ -149,6 +157,11 @@ def _compare_with_lists(situation: Situation, member: Member, advertised: Addres
                 f"{advertised}."
             )
     return None
+
+
+def _list_ports(member: Member, advertised: Address) -> set[int]:
+    bound = read_bound_address(member.config.next)
+    return {advertised.port} if isinstance(bound, Unknown) else {advertised.port, bound.port}
 
 
 @rule(source="KIP-853, KAFKA-20380; measured on 4.1.2 and 4.4.0")
@@ -200,20 +213,41 @@ def _list_bootstrap_servers(properties: Properties | Unknown) -> Sequence[Addres
 @rule(source="KIP-595")
 def next_leader_is_reachable(situation: Situation) -> Iterator[Finding]:
     """An election needs a majority that can reach each other. Stopping a follower causes no election."""
-    doubted_ids: set[int] = set()
-    for result in (voter_addresses_match_configs.apply(situation), voter_set_is_reachable.apply(situation)):
-        for finding in result.findings:
-            if finding.is_violation:
-                yield Finding(Severity.WARNING, finding.text, node_ids=finding.node_ids)
-            if finding.is_violation or finding.text == _UNVERIFIED_ADDRESS:
-                doubted_ids.update(finding.node_ids)
+    for finding in _check_addresses(situation):
+        if finding.is_violation:
+            yield Finding(Severity.WARNING, finding.text, node_ids=finding.node_ids)
+    if situation.stopped_id != situation.facts.quorum.leader_id:
+        return
     survivor_ids = situation.voter_ids - {situation.stopped_id}
-    majority = count_majority(situation.voter_ids)
-    needs_election = situation.stopped_id == situation.facts.quorum.leader_id
-    if needs_election and len(survivor_ids - doubted_ids) < majority <= len(survivor_ids):
-        voters = format_names("voter", sorted(doubted_ids & survivor_ids))
-        unknown = Unknown(f"{voters} may be unreachable at the address that the others have; run kafka-upgrade check")
+    states = {node_id: is_voting(situation.facts.controllers.get(node_id)) for node_id in survivor_ids}
+    possible_ids = {node_id for node_id, state in states.items() if state is not False}
+    doubted_ids = possible_ids & _find_doubted_voters(situation)
+    reliable_ids = {node_id for node_id in possible_ids - doubted_ids if states[node_id] is True}
+    if doubted_ids and len(reliable_ids) < count_majority(situation.voter_ids) <= len(possible_ids):
+        unknown = Unknown(
+            f"{format_names('voter', sorted(doubted_ids))} may be unreachable at the address that the others have. "
+            "kafka-upgrade check names it; if you can connect to it from another voter's machine, stop the node anyway"
+        )
         yield report_unknown("whether another leader can be elected", unknown)
+
+
+def _check_addresses(situation: Situation) -> list[Finding]:
+    return [*voter_addresses_match_configs.apply(situation).findings, *voter_set_is_reachable.apply(situation).findings]
+
+
+def _find_doubted_voters(situation: Situation) -> set[int]:
+    """The voters that may be unreachable as the nodes run now. An edited file has no effect on an election."""
+    configs = situation.facts.static_configs
+    unedited = {
+        node_id: replace(config, next=config.current)
+        for node_id, config in configs.items()
+        if not isinstance(config.current, Unknown)
+    }
+    doubted_ids: set[int] = set()
+    for finding in _check_addresses(Situation(situation.facts.with_static_configs(unedited), situation.goal)):
+        if finding.is_violation or finding.text == _UNVERIFIED_ADDRESS:
+            doubted_ids.update(finding.node_ids)
+    return doubted_ids
 
 
 @rule(source="KIP-631")

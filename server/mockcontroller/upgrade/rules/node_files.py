@@ -63,8 +63,11 @@ def _list_omitted(member: Member, running: Properties, written: Properties) -> l
         _is_set(written, name) for name in ways_to_voters
     ):
         omitted.append("the addresses of the voters")
-    has_listener = [not isinstance(read_bound_address(config), Unknown) for config in (running, written)]
-    if member.controller is not None and has_listener == [True, False] and not omitted:
+    if member.controller is None or omitted or isinstance(read_bound_address(running), Unknown):
+        return omitted
+    bound = read_bound_address(written)
+    # A placeholder hides the listener, and is reported as such.
+    if isinstance(bound, Unknown) and bound not in written.values():
         omitted.append("the controller listener")
     return omitted
 
@@ -82,7 +85,9 @@ def _report_missing_broker(situation: Situation, member: Member) -> Finding:
     )
     command = remedies.unregister_broker(member.node_id, situation.connection)
     advice = Advice.of("if that broker is retired, reassign its replicas, unregister it, and make a new plan", command)
-    return Finding(Severity.WARNING, text, advice, node_ids=(member.node_id,))
+    # A plan would count on that broker's return, so it ends here and proves nothing about an upgrade.
+    severity = Severity.HAZARD if situation.goal.updates else Severity.WARNING
+    return Finding(severity, text, advice, node_ids=(member.node_id,), needs_operator=True)
 
 
 @rule(source="KIP-595, KIP-853; measured on 3.9.1 and 4.0.2")

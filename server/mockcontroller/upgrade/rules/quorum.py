@@ -107,14 +107,11 @@ def majority_is_caught_up(situation: Situation) -> Iterator[Finding]:
     """A leader is elected, and commits, only with a majority of the voters. One that lags cannot help soon."""
     if situation.facts.quorum.has_leader is False:
         return
-    controllers = situation.facts.controllers
     shortfalls = []
     doubts = []
     # One voter that can win an election by its own count is enough.
     for candidate_id, voter_ids in _list_elections(situation):
-        states = {
-            node_id: is_voting(controllers.get(node_id)) for node_id in sorted(voter_ids - {situation.stopped_id})
-        }
+        states = {node_id: _will_vote(situation, node_id) for node_id in sorted(voter_ids - {situation.stopped_id})}
         missing = [node_id for node_id, state in states.items() if state is False]
         doubtful = {node_id: state for node_id, state in states.items() if isinstance(state, Unknown)}
         possible = len(states) - len(missing)
@@ -131,6 +128,14 @@ def majority_is_caught_up(situation: Situation) -> Iterator[Finding]:
             yield report_unknown("the state", unknown, node_id, hazard_depends=False)
     else:
         yield max(shortfalls, key=lambda finding: finding.is_violation)
+
+
+def _will_vote(situation: Situation, node_id: int) -> bool | Unknown:
+    state = is_voting(situation.facts.controllers.get(node_id))
+    if state is True and node_id not in situation.voters:
+        # The list that has it may be a file that no node runs with yet.
+        return Unknown(f"it is in a {STATIC_VOTERS}, but the leader does not count it as a voter")
+    return state
 
 
 def _list_elections(situation: Situation) -> list[tuple[int | None, frozenset[int]]]:
