@@ -54,6 +54,7 @@ INVARIANTS = (
     addresses.stored_ids_match,
     node_files.files_keep_roles,
     node_files.files_keep_static_voters,
+    node_files.files_keep_directories_and_listeners,
     partitions.no_only_copy_is_given_up,
     *START_INVARIANTS,
 )

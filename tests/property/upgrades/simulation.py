@@ -202,6 +202,9 @@ class SimulatedCluster:
             self.raft.lagging_brokers.add(node_id)
             await self.start(node_id)
             await self.settle()
+            if not self._is_out_of_sync(node_id):
+                # Its stop cost the majority, so it was never fenced. The fault would strike later, without any sign.
+                self.raft.lagging_brokers.discard(node_id)
         for node_id in self._find(Condition.MARKED):
             config = self.leader.config
             marked = mark_decommissioned(self.image.registrations[node_id], config.behaviour.encoding, config.facts)
@@ -218,6 +221,10 @@ class SimulatedCluster:
             # A sole voter leads again, and so cannot lag.
             if node_id != self.raft.leader_id:
                 self.raft.start_lagging(node_id, int(read_clock() * 1000))
+
+    def _is_out_of_sync(self, node_id: int) -> bool:
+        partitions = [partition for topic in self.image.topics.all() for partition in topic.partitions.values()]
+        return any(node_id in partition.replicas and node_id not in partition.isr for partition in partitions)
 
     async def _stop_nodes(self) -> None:
         # Until now the mock has simulated these voters, so that the setup had a majority.

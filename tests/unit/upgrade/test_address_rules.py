@@ -41,7 +41,7 @@ def test_a_local_address_in_the_voter_set_blocks_but_allows_the_stop_that_correc
 
 
 @pytest.mark.parametrize("dynamic", [False, True])
-@pytest.mark.parametrize(("moved", "predicted_code"), [((2,), 0), ((1, 2), 1)])
+@pytest.mark.parametrize(("moved", "predicted_code"), [((2,), 3), ((1, 2), 1)])
 def test_changed_ports_name_both_addresses(dynamic, moved, predicted_code):
     facts = build_cluster(dynamic=dynamic)
     for node_id in moved:
@@ -101,3 +101,8 @@ def test_an_election_needs_voters_that_are_both_reachable_and_caught_up(caught_u
 def test_another_voters_edited_address_does_not_affect_an_election():
     assessment = check_stop(edit_file(build_cluster(), 2, {"listeners": "CONTROLLER://new:9093"}), 1)
     assert (assessment.exit_code, "new:9093" in assessment.warnings[0].text) == (0, True)
+
+
+def test_brokers_show_that_a_single_voters_port_is_forwarded():
+    facts = build_cluster(voters=(1,), brokers=(4,), dynamic=False)
+    assert check_cluster(configure(facts, 4, {VOTERS: "1@host:19093"})).exit_code == 0

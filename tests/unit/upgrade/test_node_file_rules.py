@@ -87,3 +87,22 @@ def test_the_registration_of_a_retired_broker_role_must_go_before_an_upgrade():
     assert (summarize(plan(facts)), "files_keep_roles" in list_failed_rules(plan(facts))) == (["operator"], True)
     assessment = check_cluster(facts)
     assert (assessment.exit_code, "unregister" in assessment.warnings[0].advice.commands[0]) == (0, True)
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+@pytest.mark.parametrize(
+    ("values", "exit_code"),
+    [
+        ({"listeners": "CONTROLLER://:9999"}, 3),
+        ({"listeners": "CONTROLLER://localhost:9093"}, 3),
+        ({"listeners": Unknown("a placeholder", inherent=True)}, 3),
+        ({"controller.listener.names": "CONTROLLER,OTHER", "listeners": "CONTROLLER://c2:9093,OTHER://c2:9094"}, 3),
+        ({"log.dirs": None}, 3),
+        ({"log.dirs": "/a,/b,/c"}, 3),
+        ({"log.dirs": "/a, /b"}, 0),
+    ],
+)
+def test_a_file_with_other_directories_or_listeners_is_not_checked(dynamic, values, exit_code):
+    running = {"advertised.listeners": "CONTROLLER://c2:9093", "log.dirs": "/a,/b"}
+    facts = edit_file(configure(build_cluster(dynamic=dynamic), 2, running), 2, values)
+    assert check_cluster(facts).exit_code == exit_code

@@ -224,3 +224,10 @@ def test_the_controller_of_a_combined_observer_that_is_down_is_not_stale(roles, 
     assessment = plan(configure(facts, 7, {"process.roles": roles}))
     assert ("decommission-controller" in summarize(assessment)) == is_decommissioned
     assert not assessment.steps[-1].obstacles
+
+
+def test_the_leader_of_a_growing_static_quorum_can_restart_last():
+    facts = build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False)
+    facts = configure(facts, 1, {VOTERS: format_voter_list((1, 2, 3))})
+    facts = replace(facts, quorum=replace(facts.quorum, voters=facts.quorum.voters[:3]))
+    assert check_stop(facts, 1).exit_code == 0

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from kafkaproto.client.node_configs import STATIC_VOTERS
+from kafkaproto.config.node_listeners import LISTENERS
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.upgrade.advice import Advice
@@ -21,6 +22,7 @@ from mockcontroller.upgrade.node_settings import (
     read_bootstrap_servers,
     read_bound_address,
     read_listener_name,
+    read_setting,
     read_voter_list,
 )
 from mockcontroller.upgrade.rules.quorum import count_majority, is_voting
@@ -57,6 +59,9 @@ def voter_addresses_match_configs(situation: Situation) -> Iterator[Finding]:
         if isinstance(advertised, Unknown):
             yield report_unknown_setting("controller listener", advertised, member)
             continue
+        listeners = read_setting(member.config.next, LISTENERS)
+        if isinstance(listeners, Unknown):
+            yield report_unknown_setting(LISTENERS, listeners, member)
         if situation.is_dynamic:
             mismatch = _compare_with_voter_set(situation, member, advertised)
         else:
@@ -99,9 +104,11 @@ def _is_leader_forwarded(situation: Situation) -> bool:
     if isinstance(advertised, Unknown) or not _has_run_with(situation, leader, advertised):
         return False
     ports = _list_ports(leader, advertised)
-    for follower in situation.voting_members:
-        # Only the list that a caught-up follower runs with shows where the leader is reached.
-        if follower is leader or follower.config.is_from_file or is_voting(follower.controller) is not True:
+    for follower in situation.members.values():
+        # Only the list of a node that keeps up with the leader shows where the leader is reached.
+        is_serving = follower.broker is not None and follower.broker.running is True
+        keeps_up = is_serving or is_voting(follower.controller) is True
+        if follower is leader or follower.config.is_from_file or not keeps_up:
             continue
         listed = read_voter_list(follower.config.current)
         if not isinstance(listed, Unknown) and leader.node_id in listed and listed[leader.node_id].port not in ports:

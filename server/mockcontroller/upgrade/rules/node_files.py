@@ -24,6 +24,18 @@ from mockcontroller.upgrade.wording import format_names
 
 _ESSENTIAL = (PROCESS_ROLES, node_listeners.LISTENERS, node_listeners.OF_CONTROLLERS)
 _OMITTED = Unknown("the running node has it, but its file does not; pass the whole file")
+_PLACEMENT = (
+    "log.dirs",
+    "log.dir",
+    "metadata.log.dir",
+    node_listeners.LISTENERS,
+    node_listeners.OF_CONTROLLERS,
+    node_listeners.PROTOCOLS,
+    "inter.broker.listener.name",
+    "security.inter.broker.protocol",
+)
+"""The settings that say where a node's data is, and how its peers connect to it."""
+_EDITED = Unknown("its file differs from what it runs with; apply that change in a restart of its own")
 
 
 def _report_edit(situation: Situation, member: Member, text: str) -> Finding:
@@ -85,8 +97,9 @@ def _report_missing_broker(situation: Situation, member: Member) -> Finding:
     )
     command = remedies.unregister_broker(member.node_id, situation.connection)
     advice = Advice.of("if that broker is retired, reassign its replicas, unregister it, and make a new plan", command)
-    # A plan would count on that broker's return, so it ends here and proves nothing about an upgrade.
-    severity = Severity.HAZARD if situation.goal.updates else Severity.WARNING
+    # The plan ends at this finding, so none of an upgrade's steps would be checked.
+    is_upgrade = any(situation.raises(update.feature) for update in situation.goal.updates)
+    severity = Severity.HAZARD if is_upgrade else Severity.WARNING
     return Finding(severity, text, advice, node_ids=(member.node_id,), needs_operator=True)
 
 
@@ -133,3 +146,15 @@ def _check_missing_list(situation: Situation, member: Member) -> Iterator[Findin
     else:
         unset = Unknown("it is not in the file", inherent=True)
         yield report_unknown(f"the {STATIC_VOTERS}", unset, member.node_id, hazard_depends=False)
+
+
+@rule(source="KIP-631, KIP-853")
+def files_keep_directories_and_listeners(situation: Situation) -> Iterator[Finding]:
+    """Only a restart shows whether a node finds its data in other directories, and is reached at other listeners."""
+    for member in situation.members.values():
+        for name in _PLACEMENT:
+            running, written = (read_setting(config, name) for config in (member.config.current, member.config.next))
+            if isinstance(running, Unknown) or isinstance(written, Unknown):
+                continue
+            if node_listeners.split_list(running) != node_listeners.split_list(written):
+                yield report_unknown(f"the {name}", _EDITED, member.node_id)

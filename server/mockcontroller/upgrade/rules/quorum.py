@@ -111,7 +111,8 @@ def majority_is_caught_up(situation: Situation) -> Iterator[Finding]:
     doubts = []
     # One voter that can win an election by its own count is enough.
     for candidate_id, voter_ids in _list_elections(situation):
-        states = {node_id: _will_vote(situation, node_id) for node_id in sorted(voter_ids - {situation.stopped_id})}
+        staying_ids = sorted(voter_ids - {situation.stopped_id})
+        states = {node_id: _will_vote(situation, node_id, candidate_id) for node_id in staying_ids}
         missing = [node_id for node_id, state in states.items() if state is False]
         doubtful = {node_id: state for node_id, state in states.items() if isinstance(state, Unknown)}
         possible = len(states) - len(missing)
@@ -130,12 +131,20 @@ def majority_is_caught_up(situation: Situation) -> Iterator[Finding]:
         yield max(shortfalls, key=lambda finding: finding.is_violation)
 
 
-def _will_vote(situation: Situation, node_id: int) -> bool | Unknown:
+def _will_vote(situation: Situation, node_id: int, candidate_id: int | None) -> bool | Unknown:
     state = is_voting(situation.facts.controllers.get(node_id))
-    if state is True and node_id not in situation.voters:
-        # The list that has it may be a file that no node runs with yet.
-        return Unknown(f"it is in a {STATIC_VOTERS}, but the leader does not count it as a voter")
-    return state
+    if state is not True or candidate_id is None or node_id in situation.voters:
+        return state
+    if _runs_with_voter(situation, candidate_id, node_id) and _runs_with_voter(situation, node_id, node_id):
+        return True
+    return Unknown(f"it is in a {STATIC_VOTERS}, but the leader does not count it as a voter")
+
+
+def _runs_with_voter(situation: Situation, owner_id: int, voter_id: int) -> bool:
+    """Only the node's own description shows that. Its file may list voters that it does not run with yet."""
+    config = situation.facts.get_static_config(owner_id)
+    listed = read_voter_list(config.current)
+    return not config.is_from_file and not isinstance(listed, Unknown) and voter_id in listed
 
 
 def _list_elections(situation: Situation) -> list[tuple[int | None, frozenset[int]]]:
@@ -145,7 +154,7 @@ def _list_elections(situation: Situation) -> list[tuple[int | None, frozenset[in
         return [(None, leaders_set)]
     others = [member for member in situation.voting_members if member.node_id != situation.stopped_id]
     candidates = [member for member in others if not member.is_down]
-    # The first shortfall is reported, and one that lags may fall short although it counts a majority.
+    # Candidates that lag come last, so that a report explains the count of one that could win.
     candidates.sort(key=lambda member: is_voting(member.controller) is False)
     elections: list[tuple[int | None, frozenset[int]]] = [
         (member.node_id, situation.list_configured_voters(member.node_id) or leaders_set) for member in candidates
