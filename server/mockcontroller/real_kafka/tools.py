@@ -236,7 +236,8 @@ class KafkaDistribution:
         fetches into the same cache. Raises KafkaUnavailable, and ValueError for a malformed version.
         """
         parse_version(version)
-        cache = default_cache() if cache is None else cache
+        # Maven and the nodes run in other directories.
+        cache = (default_cache() if cache is None else cache).absolute()
         present = cls._open(version, cache)
         if present is not None:
             return present
@@ -304,7 +305,8 @@ def _fetch_by_maven(version: str, target: Path) -> None:
 
 
 def _maven(maven: str, version: str, directory: Path, goal: str, *options: str) -> None:
-    command = [maven, "--batch-mode", f"{_DEPENDENCY_PLUGIN}:{goal}", *options]
+    # By default Maven only warns about a wrong checksum, and the damaged jar would stay in the cache.
+    command = [maven, "--batch-mode", "--strict-checksums", f"{_DEPENDENCY_PLUGIN}:{goal}", *options]
     log, started = directory / "maven.log", time.monotonic()
     try:
         with log.open("wb") as output:

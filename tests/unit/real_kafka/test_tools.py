@@ -181,6 +181,21 @@ def test_the_logging_binding_has_the_version_of_the_interface(tmp_path: Path, fa
 
 
 @posix_only
+def test_a_relative_cache_is_below_the_working_directory(tmp_path, fake_maven, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("KAFKAPROTO_CACHE", "cache")
+    assert KafkaDistribution.fetch("4.4.0").folder == tmp_path / "cache" / "kafka-4.4.0"
+
+
+@posix_only
+def test_maven_fails_on_a_wrong_checksum(tmp_path, fake_maven):
+    strict = 'case "$*" in *--strict-checksums*) echo "[ERROR] Checksum validation failed"; exit 1 ;; esac\n'
+    script(tmp_path / "bin" / "mvn", strict + FAKE_MAVEN.format(log=fake_maven))
+    with pytest.raises(KafkaUnavailable, match="Checksum validation failed"):
+        KafkaDistribution.fetch("4.4.0", cache=tmp_path / "cache")
+
+
+@posix_only
 def test_concurrent_fetches_run_maven_once(tmp_path: Path, fake_maven: Path) -> None:
     cache = tmp_path / "cache"
     code = (
