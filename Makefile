@@ -209,6 +209,7 @@ workflows: setup ## check the release workflow and the action for CI, which need
 schemas: setup ## import the definitions and facts of a release: KAFKA=x.y.z (DRY_RUN=1 only shows what would change)
 	@[ -n "$(KAFKA)" ] || { echo "make: say which release, as in: make schemas KAFKA=4.4.0" >&2; exit 2; }
 	$(BIN)/python -m scripts.import_release $(KAFKA) $(if $(DRY_RUN),--dry-run)
+	$(if $(DRY_RUN),,$(BIN)/python -m scripts.import_release.config_history)
 
 lock: setup ## regenerate requirements.lock with the newest versions that pyproject.toml allows
 	@set -eu; \

@@ -1,8 +1,8 @@
 """The configs of brokers, topics, groups and client metrics that Kafka 4.4.0 defines.
 
-They come from ``schemas/releases/configs-4.4.0.json``. There, ``valid`` is the text that Kafka's own validator prints,
-and validators are made from that text. Some of Kafka's validators print nothing, or check more than they print. What
-these check is written in this module.
+They come from ``schemas/releases/configs-4.4.0.json``. There, ``valid`` is the text that Kafka's own validator prints.
+The limits of broker and topic configs are measured, and those of the others are read from that text. The few rules that
+no limit describes are written in this module.
 """
 
 from __future__ import annotations
@@ -16,10 +16,11 @@ from typing import Any
 
 from kafkaproto.config import validators
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigDef, Importance
+from kafkaproto.config.limits import SWEPT_PARTS, build_validator, get_limits, parse_limits
 from kafkaproto.config.validators import Validator
 from kafkaproto.config.values import TRIMMED, ConfigType, ConfigValue
-from kafkaproto.protocol.releases import is_since
-from kafkaproto.schema.config_facts import FILE, config_facts
+from kafkaproto.protocol.releases import RELEASES, is_since
+from kafkaproto.schema.config_facts import config_facts
 from kafkaproto.schema.directories import data_directory
 
 HISTORY_FILE = "releases/config-history.jsonl"
@@ -65,17 +66,7 @@ def definitions(part: str, release: str | None = None) -> ConfigDef:
     configs = ConfigDef(listener_overrides=part == "broker")
     for name, fact in _facts_of(part, release).items():
         kind = ConfigType(fact["type"])
-        validator = _validator(kind, fact["valid"], null=_may_be_null(fact), empty=name not in _NEVER_EMPTY)
-        if kind is ConfigType.LIST and release is not None and not is_since(release, "4.2"):
-            # Lists could repeat an entry until KIP-1161.
-            if name == "match":
-                validator = validators.list_of(_MATCH, duplicates=True)
-            elif found := isinstance(validator, validators.DistinctEntries) and _OF.fullmatch(fact["valid"]):
-                validator = validators.list_of(validators.in_list(found[2].split(", ")), duplicates=True)
-        if part == "group" and isinstance(validator, validators.DistinctEntries):
-            # Kafka validates a group's list before it drops entries that are there twice. So this must not be a
-            # DistinctEntries.
-            validator = validators.both(validator)
+        validator = _choose_validator(part, name, release or RELEASES[-1], fact)
         configs.define(
             name,
             kind,
@@ -132,26 +123,6 @@ def only_at_listeners(broker_config: str) -> bool:
 def cluster_wide_at_listeners(broker_config: str) -> bool:
     """Whether the defaults for all brokers may have this config under ``listener.name.<listener>.`` too."""
     return bool(config_facts("broker").get(broker_config, {}).get("listeners") == "cluster-wide")
-
-
-_RANGE = re.compile(r"\[(-?[\d.]+),\.\.\.(?:,(-?[\d.]+))?\]")
-_OF = re.compile(r"(\(case insensitive\) )?\[(.*)\]")
-
-_NEVER_EMPTY = frozenset(
-    {
-        "advertised.listeners",
-        "controller.listener.names",
-        "group.consumer.assignors",
-        "group.coordinator.rebalance.protocols",
-        "group.share.assignors",
-        "group.streams.assignors",
-        "listeners",
-        "log.dir",
-        "log.dirs",
-        "process.roles",
-    }
-)
-"""Lists that must not be empty. Kafka's validators do not print this rule; it was measured on 4.4.0."""
 
 
 def _may_be_null(fact: Mapping[str, Any]) -> bool:
@@ -242,10 +213,9 @@ _MATCH = validators.Check("must be PARAMETER=PATTERN, the parameter one of a cli
 _SPECIAL = {
     "non-null string": validators.non_null(),
     "non-empty string": validators.non_empty(),
-    "[1,...,9] or -1": validators.either(validators.range_of(1, 9), validators.equal_to(-1)),
     _THROTTLED_REPLICAS: validators.Check("must be a list of PARTITION:BROKER, or *", _are_throttled_replicas),
-    # The quorum's voters and bootstrap servers print this text, though their default is the empty list. It is not
-    # checked here that their entries are ID@HOST:PORT and HOST:PORT.
+    # The quorum's voters and bootstrap servers print this text, though their default is the empty list. The form of
+    # their entries is among the node rules.
     "non-empty list": validators.list_of(duplicates=True),
     "[latest, earliest, by_duration:PnDTnHnMn.nS]": validators.Check(
         "must be latest, earliest, or by_duration: and a duration that is not below none", _is_offset_reset
@@ -268,21 +238,23 @@ def _bounded(fact: Mapping[str, Any], validator: Validator | None) -> Validator 
     return requested[0] if len(requested) == 1 else validators.both(*requested) if requested else None
 
 
-def _number(text: str) -> int | float:
-    return float(text) if "." in text else int(text)
-
-
-def _validator(kind: ConfigType, valid: str | None, *, null: bool, empty: bool) -> Validator | None:
-    if valid is None:
-        return None
+def _choose_validator(part: str, name: str, release: str, fact: Mapping[str, Any]) -> Validator | None:
+    kind, valid = ConfigType(fact["type"]), fact["valid"]
+    # Lists could repeat an entry until KIP-1161.
+    repeats_entries = not is_since(release, "4.2")
+    if name == "match" and repeats_entries:
+        return validators.list_of(_MATCH, duplicates=True)
     if valid in _SPECIAL:
         return _SPECIAL[valid]
-    if found := _RANGE.fullmatch(valid):
-        return validators.range_of(_number(found[1]), _number(found[2]) if found[2] else None)
-    if not valid and kind is ConfigType.LIST:
-        # Any entries, but none of them twice.
-        return validators.list_of(null=null, empty=empty)
-    if found := _OF.fullmatch(valid):
-        allowed = validators.in_list(found[2].split(", "), ignore_case=bool(found[1]))
-        return validators.list_of(allowed, null=null, empty=empty) if kind is ConfigType.LIST else allowed
-    raise ValueError(f"{FILE}: no validator is known by the text {valid!r}")
+    if part in SWEPT_PARTS:
+        limits = get_limits(part, name, release)
+    else:
+        limits = parse_limits(valid)
+        if valid is not None and kind is ConfigType.LIST:
+            limits["empty_entry"] = False
+            if part == "group":
+                # Kafka validates a group's list before it drops the entries that are there twice.
+                limits["duplicates"] = repeats_entries
+            else:
+                limits["distinct"] = not repeats_entries
+    return build_validator(kind, limits, null=_may_be_null(fact))

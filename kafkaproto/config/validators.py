@@ -135,6 +135,8 @@ def list_of(
     are there twice.
     """
     parts = ["must be a list" if empty else "must be a list of at least one entry"]
+    if each is None:
+        parts.append("no empty entry")
     if not duplicates:
         parts.append("no entry twice")
     if each is not None:

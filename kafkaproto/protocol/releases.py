@@ -196,7 +196,9 @@ _OLDER_REGISTRATIONS: Mapping[str, Mapping[str, tuple[int, int]]] = {
     "3.7": {METADATA_VERSION: (1, 19)},
     "3.8": {METADATA_VERSION: (1, 20)},
 }
-"""The feature ranges that controllers of older releases register. There are no other facts about these releases."""
+"""The feature ranges that controllers of older releases register. Only their configs are known besides."""
+
+_OLDER_VERSIONS = {"3.7": "3.7.2", "3.8": "3.8.1"}
 
 REGISTERING_RELEASES = (*_OLDER_REGISTRATIONS, *RELEASES)
 """The releases whose controllers register (KIP-919), from the oldest to the newest."""
@@ -224,6 +226,11 @@ def release_facts(release: str) -> ReleaseFacts:
     if path is None or release not in (release_of(release), path.stem.removeprefix("kafka-")):
         raise ValueError(f"no facts of Kafka {release!r}; there are {', '.join(RELEASES)}")
     return load_facts(path)
+
+
+def get_measured_version(release: str) -> str:
+    """The patch release on which one of ``REGISTERING_RELEASES`` was measured, such as ``4.2.1``."""
+    return _OLDER_VERSIONS.get(release) or release_facts(release).full
 
 
 def registered_features(release: str) -> Mapping[str, tuple[int, int]]:

@@ -14,7 +14,7 @@ import java.util.Map;
  * type and the validator of that config take the text: {@code TYPE} where the type doesn't, {@code NO} where the validator
  * doesn't, else {@code OK} and the text that Kafka writes for the value, in Base64.
  */
-public final class Configs {
+public final class ConfigProbe {
 
     public static void main(String[] args) throws Exception {
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));

@@ -11,11 +11,11 @@ from mockcontroller.real_kafka.tools import KafkaTools, java_environment
 TIMEOUT_S = 600.0
 
 
-def run_java(tools: KafkaTools, program: str, lines: Iterable[str]) -> list[str]:
+def run_java(tools: KafkaTools, program: str | Path, lines: Iterable[str]) -> list[str]:
     """What the program, such as ``Batches.java``, prints on these lines of input beside the jars of that release."""
     command = [
         str(tools.java), "-Xmx1g", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", tools.distribution.classpath,
-        str(Path(__file__).with_name(program)),
+        str(Path(__file__).parent / program),
     ]  # fmt: skip
     done = subprocess.run(
         command, input="".join(f"{line}\n" for line in lines), env=java_environment(), capture_output=True,

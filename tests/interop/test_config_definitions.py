@@ -6,10 +6,14 @@ import base64
 import random
 from collections.abc import Iterator
 
-from kafkaproto.config.builtin import broker_configs, topic_configs
+import pytest
+
+from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import ConfigDef, ConfigKey, ConfigType
 from kafkaproto.config.values import ConfigError, text_of
+from kafkaproto.protocol.releases import REGISTERING_RELEASES, get_measured_version
 from mockcontroller.testing.plugin import GetKafkaTools
+from scripts.import_release.config_sweep import PROGRAM
 from tests.interop.java_programs import run_java
 
 SEED = 20266
@@ -20,16 +24,21 @@ WORDS = (
     "rs256", "requested", "PLAINTEXT", "classic,consumer", "broker,controller", "broker,broker", "PLAINTEXT://:9092",
     "*,*", "compact,compact",
 )  # fmt: skip
-# Kafka checks the form of their entries, ID@HOST:PORT and HOST:PORT, which we do not.
-NOT_COMPARED = {"controller.quorum.voters", "controller.quorum.bootstrap.servers"}
+# The form of the quorum's entries is among the node rules. No rule checks the form of the
+# versions that 4.0 removed.
+NOT_COMPARED = {
+    "controller.quorum.voters", "controller.quorum.bootstrap.servers", "inter.broker.protocol.version",
+    "log.message.format.version", "message.format.version",
+}  # fmt: skip
 
 
-def test_each_config_takes_what_kafkas_takes(kafka_tools: GetKafkaTools) -> None:
+@pytest.mark.parametrize("release", REGISTERING_RELEASES)
+def test_each_config_takes_what_kafkas_takes(kafka_tools: GetKafkaTools, release: str) -> None:
     print(f"seed {SEED}")
-    asked = list(_questions(random.Random(SEED)))
+    asked = list(_questions(random.Random(SEED), release))
     lines = [f"{part}\t{key.name}\t{base64.b64encode(text.encode()).decode()}" for part, _, key, text in asked]
     differing = []
-    answers = run_java(kafka_tools("4.4.0"), "Configs.java", lines)
+    answers = run_java(kafka_tools(get_measured_version(release)), PROGRAM, lines)
     for (part, configs, key, text), theirs in zip(asked, answers, strict=True):
         ours = _answer(configs, key, text)
         if ours != theirs and not _only_digits(key, ours, theirs):
@@ -37,8 +46,9 @@ def test_each_config_takes_what_kafkas_takes(kafka_tools: GetKafkaTools) -> None
     assert differing == []
 
 
-def _questions(source: random.Random) -> Iterator[tuple[str, ConfigDef, ConfigKey, str]]:
-    for part, configs in (("broker", broker_configs()), ("topic", topic_configs())):
+def _questions(source: random.Random, release: str) -> Iterator[tuple[str, ConfigDef, ConfigKey, str]]:
+    for part in ("broker", "topic"):
+        configs = definitions(part, release)
         for key in configs.keys.values():
             # Kafka loads classes, and most are not there.
             if key.type is ConfigType.CLASS or key.name in NOT_COMPARED:

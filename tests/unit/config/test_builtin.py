@@ -42,7 +42,9 @@ def test_every_fact_is_in_the_definitions(part: str, of_part) -> None:  # type: 
         assert key.importance.name == fact["importance"]
         assert (key.internal_config, key.is_sensitive) == (fact["internal"], fact["sensitive"])
         bounded = {"at_least_config", "at_most_config", "one_of_config"} & fact.keys()
-        assert (key.validator is None) is (fact["valid"] is None and not bounded)
+        # Kafka cannot load a class without a name.
+        is_class = fact["type"] == "CLASS"
+        assert (key.validator is None) is (fact["valid"] is None and not bounded and not is_class)
         assert not key.mv_validators
 
 
