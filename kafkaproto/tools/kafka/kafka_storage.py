@@ -87,7 +87,7 @@ def build_parser() -> ToolParser:
                         help="begin a dynamic quorum with these voters; the same on each of them")  # fmt: skip
     format_.add_argument("--dry-run", action="store_true", help="check everything, and write nothing")
     format_.add_argument("--config-constraints", metavar="FILE",
-                         help="config rules by metadata.version, in TOML or Python; "
+                         help="config rules by metadata.version, in TOML or Python, or builtin; "
                          "default: only Kafka's own rules")  # fmt: skip
     mapping = add("version-mapping", "Shows the default feature levels of a release.", _mapping)
     mapping.add_argument("--release-version", "-r", metavar="VERSION", help="as 4.0 or 3.9-IV0; default: the latest")
@@ -142,7 +142,7 @@ def _format_node(arguments: argparse.Namespace, properties: NodeProperties) -> i
         )
     source = random.SystemRandom()
     planned = plan(arguments, properties, source)
-    contradiction = next(find_conflicts(properties), None)
+    contradiction = next(find_conflicts(properties, version.release), None)
     if contradiction is not None:
         raise ToolError(f"{arguments.config}: {contradiction}; nothing was formatted")
     for reason in planned.skipped:

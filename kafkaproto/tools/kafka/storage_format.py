@@ -271,7 +271,7 @@ def _directories_to_format(arguments: argparse.Namespace, properties: NodeProper
                 raise ToolError(f"{meta}: {name} is {theirs}, and not {ours}")
     if formatted and not arguments.ignore_formatted:
         raise ToolError(
-            f"{formatted[0]} is formatted already; --ignore-formatted leaves it as it is and formats the others"
+            f"{formatted[0]} is already formatted; --ignore-formatted leaves it as it is and formats the others"
         )
     return empty, skipped
 

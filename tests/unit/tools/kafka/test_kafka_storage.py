@@ -124,7 +124,7 @@ def test_ignore_formatted(node: Node) -> None:
     assert run(*node.format("-s"))[0] == 0
     before = node.content()
     code, _, err = run(*node.format("-s"))
-    assert (code, f"{node.first} is formatted already" in err, node.content()) == (1, True, before)
+    assert (code, f"{node.first} is already formatted" in err, node.content()) == (1, True, before)
     assert run(*node.format("-s", "-g")) == (0, "All of the log directories are already formatted.\n", "")
     assert node.content() == before
     (node.second / "meta.properties").unlink()

@@ -102,3 +102,24 @@ def test_constraints_that_can_not_be_used(node: Node, text: str | None) -> None:
     before = node.content()
     code, out, err = run(*node.format("-s", "--config-constraints", str(file)))
     assert (code, out, err.count("\n"), node.content()) == (1, "", 1, before)
+
+
+@pytest.mark.parametrize(
+    ("changes", "expected"),
+    [
+        ({"advertised_listeners": "PLAINTEXT://0.0.0.0:19092"}, "routable host for PLAINTEXT"),
+        ({"listeners": "PLAINTEXT://0.0.0.0:19092,CONTROLLER://:19093"}, "routable host for PLAINTEXT"),
+        ({"listeners": "PLAINTEXT://:19092,CONTROLLER://:19093,"}, "no empty entry"),
+    ],
+)
+def test_what_keeps_a_node_from_starting_is_not_formatted(node, changes, expected):
+    node.write(**changes)
+    before = node.content()
+    code, _, err = run(*node.format("-s"))
+    assert (code, expected in err, node.content()) == (1, True, before)
+
+
+@pytest.mark.parametrize(("version", "code"), [("3.7", 0), ("3.8", 1)])
+def test_a_wildcard_voter_is_formatted_only_for_a_release_that_starts_with_it(node, version, code):
+    node.write(controller_quorum_bootstrap_servers=None, controller_quorum_voters="1@0.0.0.0:19093")
+    assert run(*node.format("--dry-run", "-r", version))[0] == code

@@ -1,0 +1,123 @@
+"""Lets the binaries of one Kafka release validate configs and metadata records, in a Java process that is no node.
+
+Requests go to its standard input, so no secret is in a file or an argument. Each begins with a letter:
+
+* ``N`` and ``T``: a length and a JSON object with the configs of a node or a topic
+* ``R``: a record's position, a length and its value. It has no response.
+* ``E``: the end of the records
+
+A response is a line with a JSON list of rejections. The first line of all has the release.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import struct
+import subprocess
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple, Self
+
+from mockcontroller.real_kafka.tools import KafkaUnavailable, find_java, java_environment
+
+_PROGRAM = Path(__file__).with_name("InputValidator.java")
+_LENGTH = struct.Struct(">ci")
+_RECORD_HEADER = struct.Struct(">cqi")
+
+
+class Rejection(NamedTuple):
+    """``subject`` is a config's name, a record's position, or ``None`` for the input as a whole."""
+
+    subject: str | int | None
+    reason: str
+    missing_plugin: bool = False
+    """Whether only a class is missing that is not Kafka's own, and that the node may have."""
+
+
+class InputValidator:
+    """Calls block, and raise ``KafkaUnavailable`` if Java is missing or fails."""
+
+    def __init__(self, jars: Sequence[Path]) -> None:
+        command = [
+            str(find_java()),
+            "-XX:+UseSerialGC",
+            "-XX:MaxRAMPercentage=50",
+            # Kafka resolves the voters' host names while it parses them.
+            f"-Djdk.net.hosts.file={os.devnull}",
+            "-Duser.language=en",
+            "-cp",
+            os.pathsep.join(map(str, jars)),
+            str(_PROGRAM),
+        ]
+        self._process = subprocess.Popen(
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=java_environment()
+        )
+        try:
+            greeting = self._read_response()
+        except BaseException:
+            self.close()
+            raise
+        self.release: str = greeting["release"]
+        """That of the latest metadata.version, such as ``4.2``. A vendor may number the jars differently."""
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        self._process.kill()
+        with suppress(OSError), self._process:
+            pass
+
+    def validate_node(self, configs: Mapping[str, str]) -> list[Rejection]:
+        """Each invalid value, or else the first contradiction between values."""
+        return self._validate_configs(b"N", configs)
+
+    def validate_topic(self, configs: Mapping[str, str]) -> list[Rejection]:
+        return self._validate_configs(b"T", configs)
+
+    def replay(self, records: Iterable[tuple[int, bytes]]) -> list[Rejection]:
+        """The first rejection of these positions and values, if there is one."""
+        for position, value in records:
+            self._write(_RECORD_HEADER.pack(b"R", position, len(value)) + value)
+        return self._request(b"E")
+
+    def _validate_configs(self, kind: bytes, configs: Mapping[str, str]) -> list[Rejection]:
+        body = json.dumps(dict(configs)).encode()
+        return self._request(_LENGTH.pack(kind, len(body)) + body)
+
+    def _request(self, request: bytes) -> list[Rejection]:
+        self._write(request, flush=True)
+        return [Rejection(each["subject"], each["reason"], each["missingPlugin"]) for each in self._read_response()]
+
+    def _write(self, data: bytes, *, flush: bool = False) -> None:
+        assert self._process.stdin is not None
+        try:
+            self._process.stdin.write(data)
+            if flush:
+                self._process.stdin.flush()
+        except OSError:
+            raise self._explain_exit([]) from None
+
+    def _read_response(self) -> Any:
+        assert self._process.stdout is not None
+        other_lines = []
+        for line in self._process.stdout:
+            if line.startswith((b'{"', b"[{", b"[]")):
+                return json.loads(line)
+            other_lines.append(line.decode(errors="replace").strip())
+        raise self._explain_exit(other_lines)
+
+    def _explain_exit(self, lines: Sequence[str]) -> KafkaUnavailable:
+        """Java prints only until the program has started, so the lines hold nothing of the input."""
+        if any("jdk.compiler" in line for line in lines):
+            return KafkaUnavailable("java", "this is a runtime without a compiler; set JAVA_HOME to a JDK")
+        errors = [line.partition("error: ")[2] for line in lines if "error: " in line]
+        if errors:
+            return KafkaUnavailable("kafka", f"the jars are incomplete or too old: {errors[0]}")
+        detail = lines[0] if lines else "it may have run out of memory"
+        return KafkaUnavailable("java", f"exited with {self._process.wait()}: {detail}")

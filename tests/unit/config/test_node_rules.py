@@ -1,0 +1,73 @@
+"""Which release rejects a node's configs, and how they are corrected. tests/differential compares with Kafka."""
+
+import pytest
+
+from kafkaproto.config.node_rules import validate_node
+from kafkaproto.config.repairs import repair_node_config
+from kafkaproto.protocol.releases import REGISTERING_RELEASES
+
+COMBINED = {
+    "process.roles": "broker,controller",
+    "node.id": "1",
+    "listeners": "CONTROLLER://:9093,PLAINTEXT://:9092",
+    "controller.listener.names": "CONTROLLER",
+    "controller.quorum.voters": "1@a:9093",
+}
+CONTROLLER = {"process.roles": "controller", "listeners": "CONTROLLER://:9093"}
+LISTS = (
+    "log.dirs", "log.dir", "metric.reporters", "kafka.metrics.reporters", "ssl.enabled.protocols", "ssl.cipher.suites",
+    "sasl.enabled.mechanisms", "sasl.kerberos.principal.to.local.rules", "sasl.oauthbearer.expected.audience",
+    "listener.name.plaintext.ssl.cipher.suites",
+)  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("changes", "first", "repair"),
+    [
+        *(({name: "a,"}, "4.2", {name: "a"}) for name in LISTS),
+        ({"listeners": f"{COMBINED['listeners']},"}, "4.2", {"listeners": COMBINED["listeners"]}),
+        ({"group.consumer.assignors": ""}, "4.2", {"group.consumer.assignors": None}),
+        ({"log.segment.bytes": "1048575"}, "4.0", {"log.segment.bytes": "1048576"}),
+        ({"group.share.max.size": "1001"}, "3.9", {"group.share.max.size": "1000"}),
+        ({"controller.quorum.fetch.timeout.ms": "-1"}, "4.1", {"controller.quorum.fetch.timeout.ms": "2000"}),
+        ({"group.streams.session.timeout.ms": "1000"}, "4.1", {}),
+        ({"controller.quorum.voters": "1@0.0.0.0:9093"}, "3.8", {}),
+        ({"advertised.listeners": "PLAINTEXT://0.0.0.0:9092"}, "3.7", {}),
+        ({"inter.broker.listener.name": "CONTROLLER", **CONTROLLER}, "4.0", {"inter.broker.listener.name": None}),
+    ],
+)
+def test_a_value_is_rejected_from_the_release_that_introduced_its_rule(changes, first, repair):
+    values, name = COMBINED | changes, next(iter(changes))
+    rejected = {
+        release: [violation.config for violation in validate_node(values, release).violations]
+        for release in REGISTERING_RELEASES
+    }
+    index = REGISTERING_RELEASES.index(first)
+    assert list(rejected.values()) == [[]] * index + [[name]] * (len(rejected) - index)
+    assert repair_node_config(values, name, "4.4") == repair
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"metric.reporters": "", "ssl.cipher.suites": ""},
+        {"log.dirs": "/a,/a"},
+        {
+            "listeners": "CONTROLLER://0.0.0.0:9093,PLAINTEXT://0.0.0.0:9092",
+            "advertised.listeners": "PLAINTEXT://a:9092",
+        },
+        {"listener.name.unused.ssl.client.auth": "perhaps"},
+    ],
+)
+def test_every_release_accepts(changes):
+    assert [release for release in REGISTERING_RELEASES if validate_node(COMBINED | changes, release).violations] == []
+
+
+def test_an_unknown_value_is_undecided_only_if_a_rule_needs_it():
+    unknown = dict.fromkeys(["listeners", "num.io.threads", "broker.rack", "ssl.key.password", "acme.token"])
+    assert validate_node(COMBINED | unknown, "4.4") == ((), {"listeners", "num.io.threads"})
+
+
+def test_an_excerpt_is_validated_value_by_value():
+    found = validate_node({"num.replica.fetchers": "0"}, "4.4", is_complete=False)
+    assert [violation.config for violation in found.violations] == ["num.replica.fetchers"]
