@@ -1,6 +1,7 @@
 """Constraints: which values of a config are allowed from which metadata.version on.
 
-Each cluster defines its own constraints in a TOML or Python file. Those in `EXAMPLES` apply only on request. In TOML::
+Each cluster defines its own constraints in a TOML or Python file. Those in `EXAMPLES`, and Kafka's own limits by
+release (`BUILTIN`), apply only on request. In TOML::
 
     [[config]]                      # a config of your own
     resource = "broker"             # or "topic"; broker where it is left out
@@ -40,6 +41,9 @@ from kafkaproto.config.values import ConfigError, ConfigType, text_of
 from kafkaproto.text_files import TextFileError, parse_toml, read_text_file
 
 Resource: TypeAlias = Literal["broker", "topic"]
+
+BUILTIN = "builtin"
+"""In place of a file, this selects the constraints that were measured on Kafka's releases."""
 
 ILLUSTRATIVE = "illustrative"
 """The source of a constraint that is only an example, and that no release of Kafka has."""
@@ -135,9 +139,13 @@ EXAMPLES = Constraints(
 def load_constraints(path: str | PathLike[str]) -> Constraints:
     """The constraints in a file, which is Python if its name ends in ``.py``, and else TOML.
 
-    Raises ``OSError``, or ``ConfigError`` for an invalid key, an undefined config, or two constraints on one config at
-    the same level.
+    `BUILTIN` selects the bundled constraints, unless a file has that name. Raises ``OSError``, or ``ConfigError`` for
+    an invalid key, an undefined config, or two constraints on one config at the same level.
     """
+    if path == BUILTIN and not Path(path).is_file():
+        from kafkaproto.config.release_constraints import build_release_constraints
+
+        return build_release_constraints()
     path = Path(path)
     loaded = _from_python(path) if path.suffix == ".py" else _from_toml(path)
     # Both are tried now, so that a mistake is found when the file is read.

@@ -227,6 +227,12 @@ class ConfigDef:
         self._keys[name] = self._keys[name].with_mv_validators(mv_validators)
         return self
 
+    def drop_base_rule(self, name: str) -> None:
+        """Leave a config to its type and its validators by metadata.version. It is parsed as before."""
+        key = self._keys[name]
+        unlimited = DistinctEntries("may be anything", lambda _: True)
+        self._keys[name] = replace(key, validator=unlimited if isinstance(key.validator, DistinctEntries) else None)
+
     def key_of(self, name: str) -> ConfigKey | None:
         """Look up a config, ignoring any listener prefix."""
         found = self._keys.get(name)

@@ -141,6 +141,9 @@ class Rules:
                 last = one
         if last is not None and value not in self.by_config[part, known][last]:
             found.append(f"rule {last}")
+        if (part, known) == ("topic", "segment.bytes") and not found and not self.by_config[part, known]:
+            # Without constraints of its own, it has those of its broker synonym.
+            return self.broken("broker", "log.segment.bytes", text, level)
         return tuple(found)
 
 
@@ -220,7 +223,8 @@ def found_by(result: Audit) -> list[Row]:
     """
 
     def labels(rules: tuple[str, ...], typed: bool) -> tuple[str, ...]:
-        return tuple(one if one.startswith("rule ") else "base" if typed else "type" for one in rules)
+        own_rules = (one.removeprefix("overrides log.segment.bytes, which ") for one in rules)
+        return tuple(one if one.startswith("rule ") else "base" if typed else "type" for one in own_rules)
 
     rows = []
     for one in result.findings:

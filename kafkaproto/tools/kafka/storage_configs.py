@@ -38,6 +38,8 @@ def definitions(constraints: str | None) -> ConfigDef:
 
 def violations(properties: NodeProperties, configs: ConfigDef, metadata_version: int) -> list[Violation]:
     """The violations, by config name. Rules that depend on metadata.version apply only to brokers."""
+    from kafkaproto.config.effective import find_synonym_violations
+
     texts = {name: key.default_text for name, key in configs.keys.items()}
     for name in properties.texts:
         texts.pop(name, None)
@@ -48,5 +50,11 @@ def violations(properties: NodeProperties, configs: ConfigDef, metadata_version:
     for alias, other in ((_NODE_ID, _OLD_NODE_ID), (_OLD_NODE_ID, _NODE_ID)):
         if alias not in properties.texts and other in properties.texts:
             texts[alias] = properties.texts[other]
-    level = metadata_version if properties.is_broker else None
-    return [found for name in sorted(texts) for found in configs.violations(name, texts[name], level)]
+    found = []
+    for name, text in sorted(texts.items()):
+        # As in the audit, a config without a value violates no constraint.
+        is_constrained = properties.is_broker and text is not None
+        found += configs.violations(name, text, metadata_version if is_constrained else None)
+    if properties.is_broker:
+        found += find_synonym_violations(texts, configs, metadata_version)
+    return found

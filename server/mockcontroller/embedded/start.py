@@ -104,7 +104,8 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``static_configs``: accept the static configs of brokers (draft KIP)
     * ``overlay`` DIR|JAR: add the message definitions of a proposal
     * ``config_validation`` on|off: validate configs against metadata.version
-    * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version
+    * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version, or builtin for the
+      limits of each release
     * ``topic`` NAME[:PARTITIONS]: start with this topic unless the log has it
     * ``fault`` 'API PARAMETER=VALUE ...': inject a fault
     * ``max_frame_bytes`` N: largest request, as socket.request.max.bytes
@@ -186,7 +187,8 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``static_configs``: accept the static configs of brokers (draft KIP)
     * ``overlay`` DIR|JAR: add the message definitions of a proposal
     * ``config_validation`` on|off: validate configs against metadata.version
-    * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version
+    * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version, or builtin for the
+      limits of each release
     * ``topic`` NAME[:PARTITIONS]: start with this topic unless the log has it
     * ``fault`` 'API PARAMETER=VALUE ...': inject a fault
     * ``max_frame_bytes`` N: largest request, as socket.request.max.bytes

@@ -437,7 +437,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "config_constraints", "FILE",
-            "TOML or Python file of config constraints by metadata.version",
+            "TOML or Python file of config constraints by metadata.version, or builtin for the limits of each release",
             PATH, otherwise="only Kafka's own rules",
         ),
         Option(

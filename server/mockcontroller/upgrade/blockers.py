@@ -21,7 +21,8 @@ from mockcontroller.upgrade.advice import Action, Advice, Clause
 from mockcontroller.upgrade.document import escape_markdown
 
 if TYPE_CHECKING:
-    from mockcontroller.decisions.configs.audit import Audit, Finding, Omission
+    from mockcontroller.decisions.configs.audit import Audit, Omission
+    from mockcontroller.decisions.configs.findings import Finding
     from mockcontroller.decisions.configs.rules import ConfigRules
     from mockcontroller.options.configs import ConfigSettings
     from mockcontroller.state.node import NodeState
@@ -50,6 +51,7 @@ class UpgradeContext:
     * ``behaviour`` is how API key 94 is handled.
     * ``is_connected`` returns whether a controller is running. It is ``None`` if that is unknown.
     * ``rules`` are those of configs. They are ``None`` if a change of metadata.version does not look at configs.
+    * ``topic_names`` replace those of the image.
     """
 
     voters: frozenset[int]
@@ -57,6 +59,7 @@ class UpgradeContext:
     is_connected: Callable[[int], bool | None] | None = None
     rules: ConfigRules | None = None
     connection: remedies.Connection = field(default_factory=remedies.Connection)
+    topic_names: Sequence[str] | None = None
 
     def is_running(self, controller_id: int) -> bool | None:
         return None if self.is_connected is None else self.is_connected(controller_id)
@@ -257,7 +260,7 @@ def find_blockers(situation: FeatureContext, updates: Sequence[Update], around: 
     for rejection in islice(find_rejections(situation, updates), OBSTACLES_MAX):
         role = _role(situation, rejection, around)
         obstacles.append(Blocker.of(rejection.update, rejection, role, _advise(situation, rejection, role, around)))
-    change, found = _audited(situation, updates, around.rules)
+    change, found = _audited(situation, updates, around)
     if change is None or found is None:
         return Report(tuple(updates), tuple(obstacles), situation.skipped())
     image = situation.image
@@ -268,15 +271,15 @@ def find_blockers(situation: FeatureContext, updates: Sequence[Update], around: 
 
 
 def _audited(
-    situation: FeatureContext, updates: Sequence[Update], rules: ConfigRules | None
+    situation: FeatureContext, updates: Sequence[Update], around: UpgradeContext
 ) -> tuple[Update | None, Audit | None]:
     """The change of metadata.version, if one is wanted, and the audit of configs for it."""
-    if rules is None:
+    if around.rules is None:
         return None, None
     from mockcontroller.decisions.configs.audit import audit, find_version_update
 
     change = find_version_update(situation, updates)
-    return change, None if change is None else audit(situation.image, rules, change.level)
+    return change, None if change is None else audit(situation.image, around.rules, change.level, around.topic_names)
 
 
 def _role(situation: FeatureContext, rejection: Rejection, around: UpgradeContext) -> Role | None:
@@ -337,8 +340,10 @@ def _advise_on_config(image: Image, finding: Finding, at: remedies.Connection) -
     if finding.static:
         text = f"change it in server.properties of broker {broker_id} and restart the broker, or if it is gone"
         return Advice.of(text, remedies.unregister_broker(broker_id, at))
-    if not resource.name and config == MIN_INSYNC_REPLICAS and image.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION):
-        # The cluster-wide value cannot be deleted while the feature is enabled.
+    has_eligible_replicas = image.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION)
+    is_pinned = not resource.name and config == MIN_INSYNC_REPLICAS and has_eligible_replicas
+    if is_pinned or config not in image.configs.get(resource, {}):
+        # Neither a default can be deleted, nor the cluster-wide value while the feature is enabled.
         return Advice.of("", remedies.alter_configs(resource, {config: "VALUE"}, at))
     delete = remedies.alter_configs(resource, {config: None}, at)
     if broker_id is not None and broker_id not in image.brokers and broker_id not in image.registrations:

@@ -1,60 +1,27 @@
 """Checks all configs before metadata.version changes: is every value allowed at the new level?
 
 It covers the static configs that brokers registered, fenced or not, and all dynamic ones, even if overridden.
+A constraint also reaches the synonyms of its config, and the values that topics inherit.
 
 It also lists the brokers and values that were not reported, and so could not be checked.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import cache
 from typing import NamedTuple
 
 from kafkaproto.config.definitions import Violation
+from kafkaproto.config.effective import find_synonym_violations
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.releases import METADATA_VERSION
+from mockcontroller.decisions.configs.findings import Finding
+from mockcontroller.decisions.configs.inheritance import audit_inherited, audit_overrides
 from mockcontroller.decisions.configs.rules import ConfigRules
 from mockcontroller.decisions.features.validation import FeatureContext, Update, sort_updates
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.image import Image
-
-
-class Finding(NamedTuple):
-    """A value that is not allowed.
-
-    ``resource`` says what it belongs to, and ``static`` whether a broker reported it when it registered.
-    """
-
-    resource: Resource
-    static: bool
-    violation: Violation
-
-    @property
-    def broker_id(self) -> int | None:
-        """``None`` for the config of a topic, and for the default of all brokers."""
-        kind, name = self.resource
-        return int(name) if kind == ConfigResourceType.BROKER and name.isascii() and name.isdigit() else None
-
-    @property
-    def owner(self) -> str:
-        """What the value belongs to, as text."""
-        kind, name = self.resource
-        if kind == ConfigResourceType.TOPIC:
-            return f"topic {name}"
-        return f"broker {name}" if name else "the default of all brokers"
-
-    @property
-    def reason(self) -> str:
-        """One line with the node or topic, the config, its value as it may be shown, and the rule."""
-        return f"{self.owner}, {'static' if self.static else 'dynamic'} {self.violation}"
-
-    def as_json(self) -> dict[str, object]:
-        broken = self.violation
-        return {
-            "owner": self.owner, "static": self.static, "name": broken.config, "value": broken.value,
-            "rules": list(broken.rules),
-        }  # fmt: skip
 
 
 class Omission(NamedTuple):
@@ -90,8 +57,11 @@ class Audit(NamedTuple):
     omissions: tuple[Omission, ...]
 
 
-def audit(image: Image, rules: ConfigRules, level: int) -> Audit:
-    """Check every config: first those of each broker, in the order of their ids, and then what is in the log."""
+def audit(image: Image, rules: ConfigRules, level: int, topic_names: Collection[str] | None = None) -> Audit:
+    """Check every config: those of each broker in the order of their ids, those in the log, and the inherited ones.
+
+    ``topic_names`` replace those of the image.
+    """
     findings: list[Finding] = []
     omissions: list[Omission] = []
 
@@ -110,12 +80,23 @@ def audit(image: Image, rules: ConfigRules, level: int) -> Audit:
                 findings += [
                     Finding(owner, True, violation) for violation in violations(ConfigResourceType.BROKER, name, value)
                 ]
+        standing_in = find_synonym_violations(dict(broker.static_configs), rules.broker, level)
+        findings += [Finding(owner, True, violation) for violation in standing_in]
     for resource, configs in image.configs.items():
         if resource.type not in (ConfigResourceType.BROKER, ConfigResourceType.TOPIC):
             continue
         for name, value in sorted(configs.items()):
             findings += [Finding(resource, False, violation) for violation in violations(resource.type, name, value)]
-    return Audit(tuple(findings), tuple(omissions))
+        if resource.type == ConfigResourceType.TOPIC:
+            findings += audit_overrides(resource, configs, rules, level)
+    if topic_names is None:
+        topic_names = [topic.name for topic in image.topics.all()]
+    findings += audit_inherited(image, topic_names, rules, level)
+    # One change corrects a value, however many brokers and rules it concerns.
+    first_findings: dict[object, Finding] = {}
+    for finding in findings:
+        first_findings.setdefault((finding.resource, finding.static, finding.violation.config), finding)
+    return Audit(tuple(first_findings.values()), tuple(omissions))
 
 
 def find_version_update(situation: FeatureContext, updates: Sequence[Update]) -> Update | None:
