@@ -1,0 +1,64 @@
+"""The tools on a registration as the fork marks it: with its test features, and with the marker not at the end."""
+
+import json
+import uuid
+
+import pytest
+
+from kafkaproto import messages
+from kafkaproto.protocol.releases import registered_features, release_facts
+from kafkaproto.sets import SchemaSet
+from kafkaproto.tools.inspect import dump_log
+from mockcontroller import running
+from mockcontroller.decisions.quorum.decommission import MARKER, PERMISSIVE_HIGHEST, mark_decommissioned
+from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
+from tests.unit.tools import in_process
+from tests.unit.tools.command_lines import run_line
+from tests.written_log import write_log
+
+TEST_FEATURES = ["test.feature.version", *(f"unit.test.feature.version.{number}" for number in range(8))]
+
+
+def register(controller_id, release):
+    features = tuple(FeatureRange(name, *levels) for name, levels in registered_features(release).items())
+    endpoints = (Endpoint("CONTROLLER", "127.0.0.1", 9093),)
+    return ControllerRegistration(controller_id, uuid.UUID(int=controller_id), False, endpoints, features)
+
+
+def mark_as_the_fork(registration):
+    *real, _ = mark_decommissioned(registration, "A+G", release_facts("4.2")).features
+    tests = [FeatureRange(name, 0, PERMISSIVE_HIGHEST) for name in TEST_FEATURES]
+    return registration._replace(features=(*tests[:4], *real[1:], MARKER, *tests[4:], real[0]))
+
+
+@pytest.fixture
+def directory(tmp_path):
+    stale = register(9990, "3.7")
+    level = messages.FeatureLevelRecord(name="metadata.version", feature_level=15)
+    write_log(tmp_path, [level, register(1, "4.2").record(), stale.record(), mark_as_the_fork(stale).record()])
+    return tmp_path
+
+
+def test_the_record_has_the_size_of_the_forks():
+    marked = mark_as_the_fork(register(9990, "3.7"))
+    assert (len(marked.features), len(SchemaSet.bundled().encode(marked.record(), 0))) == (17, 536)
+
+
+def test_dump_log_shows_the_marker(directory):
+    (segment,) = directory.glob("*/*.log")
+    code, out, _ = in_process.run(dump_log.main, segment)
+    assert (code, out.count("}} __decommissioned_controller: 1-1")) == (0, 1)
+
+
+@pytest.mark.parametrize("behaviour", ["patched", "vanilla"])
+def test_the_planner_takes_the_controller_for_decommissioned(directory, behaviour):
+    line = f"explain-upgrade --from {directory} --behaviour {behaviour} --release-version 4.2 --format json"
+    code, out, _ = run_line(line)
+    assert (code, {node["nodeId"]: node["state"] for node in json.loads(out)["nodes"]}[9990]) == (0, "decommissioned")
+
+
+def test_a_mock_upgrades_past_the_controller_and_accepts_a_repeat(directory):
+    with running(from_=directory, release="4.2") as mock:
+        at = f"--bootstrap-controller {mock.bootstrap}"
+        assert run_line(f"kafka-cluster decommission-controller {at} --id 9990")[0] == 0
+        assert run_line(f"kafka-features {at} upgrade --feature metadata.version=29")[0] == 0
