@@ -425,6 +425,10 @@ NAMES = {
         "LoginFailedError": "AuthenticationFailedError",
         "NotLoggedInError": "NotAuthenticatedError",
     },
+    "mockcontroller.decisions.release_changes": {
+        "Bound": "mockcontroller.upgrade.released.bounds:Bound",
+        "BOUNDS": "mockcontroller.upgrade.released.bounds:BOUNDS",
+    },
     "mockcontroller.options.api_versions": {"gate_of": "list_api_versions"},
     "mockcontroller.state.node": {"Dialer": "ApiVersionsProbe", "Asker": "RequestSender"},
     "mockcontroller.state.raft": {"Heard": "LeaderAndEpoch"},

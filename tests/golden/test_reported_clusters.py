@@ -2,29 +2,17 @@
 
 import json
 import shutil
-import tarfile
-from pathlib import Path
 
 import pytest
 
 from mockcontroller import running
+from tests.golden.reported_clusters import NODE, extract_clusters
 from tests.unit.tools.command_lines import run_line
-
-NODE = """\
-process.roles=broker,controller
-node.id=1
-listeners=CONTROLLER://127.0.0.1:22120,PLAINTEXT://127.0.0.1:22121
-controller.listener.names=CONTROLLER
-controller.quorum.voters=1@127.0.0.1:22120
-"""
 
 
 @pytest.fixture(scope="module")
 def clusters(tmp_path_factory):
-    root = tmp_path_factory.mktemp("reports")
-    with tarfile.open(Path(__file__).with_name("clusters") / "reports.tar.xz") as archive:
-        archive.extractall(root, filter="data")
-    return root
+    return extract_clusters(tmp_path_factory.mktemp("reports"))
 
 
 def ask(line):
@@ -115,3 +103,22 @@ def test_an_unregistered_id_in_a_files_voter_list_blocks(clusters, tmp_path):
     text = NODE + "controller.quorum.voters=1@127.0.0.1:22120,9@127.0.0.1:22129"
     report = plan_with_file(clusters, tmp_path / "server.properties", text)
     assert ("not-registered", 9) in [(obstacle["cause"], obstacle["nodeId"]) for obstacle in report["obstacles"]]
+
+
+def test_a_trailing_comma_is_removed_before_the_restart(clusters, tmp_path):
+    report = plan_with_file(clusters, tmp_path / "server.properties", NODE.replace("22121", "22121,"))
+    assert report["obstacles"][0]["config"]["name"] == "listeners"
+    assert report["plan"][0]["restarts"][0]["properties"]["listeners"].endswith(":22121")
+
+
+def test_a_wildcard_voter_must_be_corrected_before_any_restart(clusters, tmp_path):
+    file = tmp_path / "server.properties"
+    file.write_text(
+        "process.roles=controller\nnode.id=4\nlisteners=CONTROLLER://127.0.0.1:22160\n"
+        "controller.listener.names=CONTROLLER\ncontroller.quorum.voters=4@0.0.0.0:22160\n"
+    )
+    source = f"--from {clusters / 'cluster-3.7'} --server-properties {file}"
+    assert ask(f"explain-upgrade {source} --release-version 3.7")[0] == 0
+    code, report = ask(f"explain-upgrade {source} --release-version 4.4 --plan")
+    assert (code, report["obstacles"][0]["config"]["name"]) == (1, "controller.quorum.voters")
+    assert [step["done"] for step in report["plan"]] == [False]

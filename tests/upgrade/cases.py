@@ -228,6 +228,15 @@ def rejected_properties(cluster):
     cluster.options += ["--from", str(copy), "--server-properties", str(node.properties_file)]
 
 
+@case("4.4", [*OLD_NODES, "config"])
+def empty_list_entries(cluster):
+    """3.9, trailing commas in `listeners`, `log.dirs` and `ssl.enabled.protocols`; read from the running node"""
+    (node,) = cluster.define("3.9", settings={1: {"ssl.enabled.protocols": "TLSv1.3"}})
+    for name in ("listeners", "log.dirs", "ssl.enabled.protocols"):
+        node.settings[name] += ","
+    cluster.start_all()
+
+
 @case("4.4", [])
 def min_isr_dynamic(cluster):
     """4.4 at 4.0-IV3; min.insync.replicas is 3 (dynamic) over 2 (static), and 1 on the controller"""

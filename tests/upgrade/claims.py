@@ -10,11 +10,12 @@ import pytest
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, RELEASES, is_since
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.decisions import release_changes as changes
+from mockcontroller.upgrade.released.bounds import BOUNDS
 from tests.interop.real_kafka import NodeFailedError
 from tests.interop.secured import jaas
 
 from .node import BOOTSTRAP_SERVERS, CONTROLLER, VOTERS
-from .planner import explain
+from .planner import ask_binaries, explain
 from .polling import eventually
 
 _VALIDATOR = "org.apache.kafka.common.security.oauthbearer.{}OAuthBearerValidatorCallbackHandler"
@@ -24,22 +25,42 @@ def _previous(release):
     return REGISTERING_RELEASES[REGISTERING_RELEASES.index(release) - 1]
 
 
-def _check_fatal(cluster, release, logged):
-    """The report predicts that the node does not start with this release, and it does not."""
+def _check_fatal(cluster, release, logged, *, binaries_know=True):
+    """The reports predict that the node does not start with this release, and it does not."""
     assert {"config", "level-floor"} & {obstacle["cause"] for obstacle in explain(cluster, release)["obstacles"]}
+    if binaries_know:
+        assert ask_binaries(cluster, release)[0] == "failed"
     with pytest.raises(NodeFailedError):
         cluster.restart(1, release)
     assert logged in cluster.nodes[1].log()
 
 
 def bound(name, cluster):
-    rule = changes.BOUNDS[name]
+    rule = BOUNDS[name]
     of_topic = name == "segment.bytes"
     value = str(-1 if rule.replacement else rule.lowest - 1)
     cluster.boot(_previous(rule.release), settings={1: {} if of_topic else {name: value}})
     if of_topic:
         cluster.topics.create("orders", {name: value})
     _check_fatal(cluster, rule.release, f"Invalid value {value} for configuration {name}")
+
+
+def empty_entry(name, cluster):
+    cluster.boot("4.1")
+    cluster.restart(1, changes={name: f"{cluster.nodes[1].settings[name]},"})
+    _check_fatal(cluster, "4.2", f"'{name}' values must not be empty")
+
+
+def wildcard_voter(cluster):
+    (node,) = cluster.define("3.7", [CONTROLLER])
+    node.settings[VOTERS] = f"1@0.0.0.0:{node.port}"
+    cluster.start_all()
+    _check_fatal(cluster, "3.8", "0.0.0.0")
+
+
+def inter_broker_listener(cluster):
+    cluster.boot("3.9", [CONTROLLER], settings={1: {"inter.broker.listener.name": cluster.listener}})
+    _check_fatal(cluster, "4.0", "inter.broker.listener.name")
 
 
 def old_record(cluster):
@@ -78,7 +99,8 @@ def oauth(release, package, logged, cluster, *, allow_url=True):
     }
     cluster.restart(1, changes=settings)
     if allow_url:
-        _check_fatal(cluster, release, logged)
+        # The expected claims are checked only when the listener starts.
+        _check_fatal(cluster, release, logged, binaries_know=bool(package))
         return
     assert any(logged in warning for warning in explain(cluster, release)["warnings"])
     with pytest.raises(NodeFailedError):
@@ -143,7 +165,10 @@ def static_to_dynamic_page(release, cluster):
 
 
 CLAIMS = {
-    **{f"hazard-{name}": partial(bound, name) for name in changes.BOUNDS},
+    **{f"hazard-{name}": partial(bound, name) for name in BOUNDS},
+    **{f"hazard-empty-{name}": partial(empty_entry, name) for name in ("listeners", "log.dirs")},
+    "hazard-wildcard-voter": wildcard_voter,
+    "hazard-inter-broker-listener": inter_broker_listener,
     "hazard-no-metadata-version": no_metadata_version,
     "hazard-old-record": old_record,
     "hazard-oauth-class": partial(oauth, "4.0", "secured.", "could not be found"),

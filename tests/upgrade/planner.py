@@ -39,3 +39,10 @@ def explain(cluster, target, *options):
     report = json.loads(result.stdout)
     assert result.returncode == report["blocked"]
     return report
+
+
+def ask_binaries(cluster, target, *options):
+    """The status that the target's own binaries give the cluster, and the report."""
+    report = request_report(cluster, "check", "--release-version", target, "--kafka-home", "auto", *options)
+    (status,) = [rule["status"] for rule in report["rules"] if rule["name"] == "binaries_accept_their_inputs"]
+    return status, report

@@ -7,7 +7,7 @@ from functools import partial
 
 from .node import BOOTSTRAP_SERVERS, BROKER, COMBINED, CONTROLLER, MIN_ISR
 from .outages import list_topics
-from .planner import PASSED, request_plan, request_report, run_planner
+from .planner import PASSED, ask_binaries, request_plan, request_report, run_planner
 from .polling import eventually, poll
 from .security import allow, allow_on_cluster, boot_with_separate_credentials
 
@@ -26,6 +26,8 @@ def healthy(cluster):
         assert len(result.stdout.splitlines()) <= _SCREEN_LINES, result.stdout
         report = request_report(cluster, "check", *source)
         assert (report["complete"], report["warnings"], report["outages"]) == (True, [], [])
+        status, report = ask_binaries(cluster, "4.4", *source)
+        assert (status, report["outcome"], report["warnings"]) == ("passed", "passed", [])
     for node_id in cluster.nodes:
         assert request_report(cluster, "ok-to-stop", "--node-id", str(node_id), *through_broker)["outcome"] == "passed"
 

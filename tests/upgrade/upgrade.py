@@ -10,7 +10,7 @@ from kafkaproto.protocol.releases import is_since
 from .execution import Executor
 from .node import BOOTSTRAP_SERVERS, BROKER, CONTROLLER, MIN_ISR
 from .outages import OutageObserver
-from .planner import explain, request_plan
+from .planner import ask_binaries, explain, request_plan
 from .polling import eventually
 from .traffic import Traffic
 
@@ -27,6 +27,7 @@ def upgrade(cluster, target, *, causes=None, omitted=(), avoidable_outage=False)
     _check_prediction(cluster, target, causes)
     report = request_plan(cluster, target, *cluster.options)
     assert avoidable_outage or False not in [step["safe"] for step in report["plan"]], report["plan"]
+    _check_binaries_agree(cluster, target, report)
     levels = {update["feature"]: update["level"] for update in report["updates"]} | dict.fromkeys(omitted, 0)
     if DYNAMIC_QUORUM not in cluster.options:
         levels[KRAFT] = int(BOOTSTRAP_SERVERS in cluster.settings)
@@ -70,6 +71,15 @@ def _check_prediction(cluster, target, causes):
         node = cluster.nodes.get(row["nodeId"])
         if node is not None and (BROKER if row["kind"] == BROKER else CONTROLLER) in node.roles:
             assert row["release"] == node.release, row
+
+
+def _check_binaries_agree(cluster, target, planned):
+    """``--kafka-home`` raises no alarm, and leaves nothing unchecked, where the planner's own rules do not."""
+    status, report = ask_binaries(cluster, target, *cluster.options)
+    cluster.note(f"--kafka-home: {status}")
+    if {"config", "level-floor"}.isdisjoint(obstacle["cause"] for obstacle in planned["obstacles"]):
+        assert status != "failed", report["blockers"]
+        assert report["complete"] == planned["complete"], report["notChecked"]
 
 
 def _check_nothing_remains(cluster, target):

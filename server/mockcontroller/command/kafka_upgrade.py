@@ -57,6 +57,12 @@ def build_parser() -> argparse.ArgumentParser:
     for name in ("check", "plan"):
         upgrade_options.add_source_options(commands[name])
         upgrade_options.add_goal_options(commands[name], needs_target=False)
+        commands[name].add_argument(
+            "--kafka-home",
+            metavar="DIR",
+            help="let the target's own binaries validate the configs and the metadata log, which needs a JDK: a Kafka "
+            "installation, a directory of its jars, or auto to download them",
+        )
     commands["plan"].add_argument(
         "--downgrade", action="store_true", help="for a lower --release-version, plan the downgrade if Kafka allows it"
     )
@@ -107,6 +113,7 @@ def _assess(options: argparse.Namespace) -> Assessment:
 
     goal = upgrade_options.build_goal(options)
     inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=LEADER_WAIT_S)
+    inputs["kafka_home"] = options.kafka_home
     facts = upgrade_options.inspect_source(options.source, inputs, PROGRAM)
     return plan_upgrade(facts, goal) if options.command == "plan" else check_cluster(facts, goal)
 

@@ -180,22 +180,25 @@ def inspect_source(source: Path | None, inputs: dict[str, Any], program: str, *,
     from mockcontroller.storage.progress import ProgressLine
 
     progress = ProgressLine(f"reading {source or inputs['bootstrap_controllers'] or inputs['bootstrap_servers']}")
+    replay_progress = ProgressLine("replaying with --kafka-home")
 
     def notify(text: str) -> None:
         if not quiet:
             progress.end()
             print_error(program, text)
 
+    callbacks = {"on_progress": progress, "on_replay_progress": replay_progress, "on_notice": notify}
     try:
         if source is None:
-            return inspect_cluster(**inputs, on_progress=progress, on_notice=notify)
-        return inspect_directory(source, **inputs, on_progress=progress)
+            return inspect_cluster(**inputs, **callbacks)
+        return inspect_directory(source, **inputs, **callbacks)
     except DirectoryError as error:
         raise ToolError(str(error) if source is None else f"--from: {error}") from None
     except SchemaError as error:
         raise ToolError(f"--schemas: {error}") from None
     finally:
         progress.end()
+        replay_progress.end()
 
 
 def print_assessment(assessment: Assessment, form: str) -> None:

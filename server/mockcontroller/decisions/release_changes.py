@@ -1,7 +1,7 @@
 """What each Kafka release changed that matters to an upgrade. The planner and the mock both read it here.
 
 The sources are Kafka's upgrade notes and a comparison of the config definitions of 3.6 to 4.4. ``make upgrade-test``
-confirms on real nodes that each rejected value stops the release that is named.
+confirms them on real nodes. The values that each release rejects are measured, and are in ``kafkaproto.config``.
 """
 
 from __future__ import annotations
@@ -47,24 +47,6 @@ class Patch(NamedTuple):
 LOWEST_PATCHES: Mapping[str, Patch] = {
     "3.9": Patch("3.9.1", "3.9.0 does not start with a controller listener on 0.0.0.0"),
     "4.2": Patch("4.2.1", "4.2.0 can break transactional producers during the restart (KAFKA-20322)"),
-}
-
-
-class Bound(NamedTuple):
-    """A minimum that is enforced from ``release`` on."""
-
-    release: str
-    lowest: int
-    replacement: int | None = None
-    """What to use instead of an invalid value, if not the minimum."""
-
-
-BOUNDS: Mapping[str, Bound] = {
-    "log.segment.bytes": Bound("4.0", 1 << 20),
-    "remote.log.manager.copier.thread.pool.size": Bound("4.0", 1, replacement=10),
-    "remote.log.manager.expiration.thread.pool.size": Bound("4.0", 1, replacement=10),
-    "segment.bytes": Bound("4.1", 1 << 20),
-    "num.replica.fetchers": Bound("4.2", 1),
 }
 
 

@@ -17,6 +17,7 @@ from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, error_name
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.node_probe import Probe, select_source
+from kafkaproto.config.limits import list_limit_changes
 from kafkaproto.constants import METADATA_TOPIC, ConfigResourceType, ConfigSource
 from kafkaproto.messages import (
     DescribeConfigsRequest,
@@ -31,7 +32,7 @@ from kafkaproto.messages.describe_configs_response import DescribeConfigsResult
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.messages.metadata_response import MetadataResponsePartition
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.release_changes import BOUNDS, REMOVED_TOPIC_CONFIGS
+from mockcontroller.decisions.release_changes import REMOVED_TOPIC_CONFIGS
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.planner.probing import explain_failure
@@ -44,7 +45,7 @@ from mockcontroller.upgrade.wording import format_names
 _TOPICS_PER_REQUEST = 1_000
 _CONCURRENCY = 16
 _SUCCESSORS = [name for removal in REMOVED_TOPIC_CONFIGS.values() for name in removal.successors]
-_TOPIC_CONFIGS = [MIN_INSYNC_REPLICAS, *BOUNDS, *REMOVED_TOPIC_CONFIGS, *_SUCCESSORS]
+_TOPIC_CONFIGS = sorted({MIN_INSYNC_REPLICAS, *list_limit_changes("topic"), *REMOVED_TOPIC_CONFIGS, *_SUCCESSORS})
 """The topic configs that rules read."""
 _NO_TOPIC_PERMISSION = Unknown("that needs DESCRIBE_CONFIGS permission on the topics")
 _NO_LOG_DIRS = Unknown("that needs DESCRIBE permission on the cluster, and shows whether ACLs hide topics")
@@ -83,6 +84,7 @@ async def add_partitions(facts: ClusterFacts, discovery: Discovery, probes: Mapp
     return replace(
         facts.with_brokers(*brokers),
         partitions=grouped,
+        topic_names=tuple(names),
         dynamic_configs=_merge_configs(topic_configs, views.values()),
         gaps=(*facts.gaps, *_list_topic_gaps(metadata, topic_configs)),
     )

@@ -13,6 +13,7 @@ from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.planner import file_facts
+from mockcontroller.planner.binary_validation import BinaryValidation
 from mockcontroller.planner.command_options import add_connection, choose_registered_addresses
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.log_facts import describe_log, supply_levels
@@ -34,11 +35,15 @@ _CURRENT_COPY = "The copy is current. The commands use the addresses in it, or H
 def inspect_directory(path: str | Path, **options: Any) -> ClusterFacts:
     """Read a log directory, its parent, an archive of it, or a snapshot. ``options`` are the fields of `Inputs`.
 
-    Raises ``DirectoryError``, ``SchemaError``, or ``ToolError`` for an invalid file in ``server_properties``.
+    Raises ``DirectoryError``, ``SchemaError``, or ``ToolError`` for an invalid ``server_properties`` or ``kafka_home``.
     """
+    inputs = Inputs(**options)
     # The image is freed before the collector resumes, which would otherwise visit every partition once.
     with pause_gc():
-        return _inspect(Path(path), Inputs(**options))
+        if inputs.kafka_home is None:
+            return _inspect(Path(path), inputs)
+        with BinaryValidation(inputs) as validation:
+            return validation.add_verdicts(_inspect(Path(path), validation.inputs))
 
 
 def _inspect(path: Path, inputs: Inputs) -> ClusterFacts:
@@ -46,7 +51,13 @@ def _inspect(path: Path, inputs: Inputs) -> ClusterFacts:
     unknown_records = inputs.make_unknown_records()
     directory = MetadataDirectory.find(path)
     _check_cluster_id(directory, inputs.config.expect_cluster_id)
-    loaded = load(directory, codec=inputs.make_codec(), report=inputs.on_progress, unknown=unknown_records)
+    loaded = load(
+        directory,
+        codec=inputs.make_codec(),
+        report=inputs.on_progress,
+        unknown=unknown_records,
+        copy=inputs.record_copy,
+    )
     leader_id = loaded.image.quorum.leader_id
     if directory.quorum_state is not None and directory.quorum_state.leader_id >= 0:
         leader_id = directory.quorum_state.leader_id

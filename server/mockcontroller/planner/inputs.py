@@ -12,6 +12,7 @@ from kafkaproto.client.connect import Connector, open_stream
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.sets import SchemaSet
 from mockcontroller.metadata.image import Image
+from mockcontroller.storage.record_copy import RecordCopy
 from mockcontroller.storage.replay import Progress
 from mockcontroller.storage.unknown_records import UnknownRecords
 
@@ -46,6 +47,8 @@ class Inputs:
     """A vendor's record definitions."""
     release_version: str | None = None
     """If the log cannot be read, Kafka is asked in a dry run whether it accepts this metadata.version."""
+    kafka_home: str | Path | None = None
+    """An installation of ``release_version``, whose classes validate the configs and the log, or ``auto``."""
     leader_wait_s: float = math.inf
     """How long to wait for a leader before reporting without one, at most ``default.api.timeout.ms``."""
     connect: Connector = open_stream
@@ -53,6 +56,9 @@ class Inputs:
     on_image: Callable[[Image], object] = lambda _: None
     """Gets the whole metadata image, of which the facts keep only a part."""
     on_progress: Callable[[Progress], None] | None = None
+    on_replay_progress: Callable[[Progress], None] = lambda _: None
+    """Gets the progress of ``kafka_home`` in the log."""
+    record_copy: RecordCopy | None = None
     on_notice: Callable[[str], object] = lambda _: None
     """Gets the reason for each retry, and for each group of nodes that could not be asked."""
 

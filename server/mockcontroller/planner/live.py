@@ -14,6 +14,7 @@ from kafkaproto.client.errors import AdminError, ClientError, DeadlineError
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.tools.connection_options import CONNECT_TO
+from mockcontroller.planner.binary_validation import BinaryValidation
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.log_inspection import LogInspection
 from mockcontroller.planner.node_files import NodeFile, read_node_files
@@ -31,7 +32,7 @@ def inspect_cluster(**options: Any) -> ClusterFacts:
     """Read a running cluster. ``options`` are the fields of `Inputs`, with one of the two bootstrap lists.
 
     This blocks, and must not be called in a trio run. Raises ``ClientError`` if no node can be asked,
-    ``DirectoryError`` if the log is invalid, and ``ToolError`` for an invalid file in ``server_properties``.
+    ``DirectoryError`` if the log is invalid, and ``ToolError`` for an invalid ``server_properties`` or ``kafka_home``.
     """
     with pause_gc():
         return trio.run(partial(inspect_cluster_async, **options))
@@ -40,6 +41,14 @@ def inspect_cluster(**options: Any) -> ClusterFacts:
 async def inspect_cluster_async(**options: Any) -> ClusterFacts:
     """`inspect_cluster` for a trio run."""
     inputs = Inputs(**options)
+    if inputs.kafka_home is None:
+        return await _inspect(inputs)
+    with await trio.to_thread.run_sync(BinaryValidation, inputs) as validation:
+        facts = await _inspect(validation.inputs)
+        return await trio.to_thread.run_sync(validation.add_verdicts, facts)
+
+
+async def _inspect(inputs: Inputs) -> ClusterFacts:
     files = read_node_files(map(str, inputs.server_properties))
     config = inputs.for_controllers if inputs.bootstrap_servers is None else inputs.for_brokers
     patience = _Patience(inputs, config, inputs.leader_wait_s)

@@ -37,10 +37,11 @@ def describe_log(
 
 
 def _describe_conflict(conflict: Conflict) -> UnreplayableRecord:
-    position = f"offset {conflict.offset}"
-    if conflict.in_snapshot:
-        position += " of the snapshot"
-    return UnreplayableRecord(position, conflict.reason)
+    return UnreplayableRecord(describe_position(conflict.offset, in_snapshot=conflict.in_snapshot), conflict.reason)
+
+
+def describe_position(offset: int, *, in_snapshot: bool) -> str:
+    return f"offset {offset} of the snapshot" if in_snapshot else f"offset {offset}"
 
 
 def supply_levels(facts: ClusterFacts, levels: Mapping[str, int], source: str) -> ClusterFacts:

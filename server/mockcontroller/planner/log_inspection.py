@@ -61,7 +61,9 @@ class LogInspection:
         """Raises ``ClientError`` or ``DirectoryError``."""
         observer, inputs = self._observer, self._inputs
         unknown_records = inputs.make_unknown_records()
-        consumer = ImageConsumer(self._source, inputs.make_codec(), inputs.on_progress, unknown_records)
+        consumer = ImageConsumer(
+            self._source, inputs.make_codec(), inputs.on_progress, unknown_records, inputs.record_copy
+        )
         loaded = await consumer.catch_up(observer)
         quorum = await describe_quorum_if_permitted(observer)
         controllers, brokers = await self._ask_nodes(loaded.image, quorum)

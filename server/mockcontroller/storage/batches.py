@@ -25,7 +25,8 @@ from mockcontroller.storage.unknown_records import UnknownRecords
 _PREFIX = 3
 """Bytes before a metadata record: frame version, API key and version. Each nearly always takes one byte."""
 
-_NO_OP = bytes((1, 20, 0, 0))
+NO_OP = bytes((1, 20, 0, 0))
+"""The value of a NoOpRecord."""
 _NO_OP_RECORD = Record(NoOpRecord())
 
 _NEWER = f"which a vendor or a release after {RELEASES[-1]} must have written"
@@ -41,7 +42,7 @@ class BatchReader:
         # Class and version of the records seen so far, by their first bytes.
         self._known: dict[bytes, tuple[type[Message], int]] = {}
         self._programs: Programs = {}
-        self._learn(_NO_OP[:_PREFIX], NoOpRecord, 0)
+        self._learn(NO_OP[:_PREFIX], NoOpRecord, 0)
 
     def read(self, batch: RecordBatch, where: Path) -> Batch:
         """Decode the batch. Raises ``LoadError``, with ``where`` and the record's offset, if a record can't be read."""
@@ -60,7 +61,7 @@ class BatchReader:
         known, decode = self._known, self._codec.decode_prefix
         for record in batch.records():
             value = record.value or b""
-            if value == _NO_OP:
+            if value == NO_OP:
                 # A leader writes one each half second, so most records of a log are of this kind.
                 yield _NO_OP_RECORD
                 continue

@@ -27,6 +27,7 @@ from kafkaproto.sets import SchemaSet
 from mockcontroller.storage.batches import BatchReader
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DamagedLogError, LoadError, os_reason
+from mockcontroller.storage.record_copy import RecordCopy
 from mockcontroller.storage.replay import LoadResult, Progress, Replay, pause_gc
 from mockcontroller.storage.unknown_records import UnknownRecords
 
@@ -40,11 +41,12 @@ def load(
     codec: SchemaSet | None = None,
     report: Callable[[Progress], None] | None = None,
     unknown: UnknownRecords | None = None,
+    copy: RecordCopy | None = None,
 ) -> LoadResult:
     """Replay everything. Raises ``LoadError``, which says what can't be replayed, and where.
 
     ``codec`` must have the overlays that the log was written with. ``report`` is called after each batch. With
-    ``unknown``, unknown records are counted there and skipped.
+    ``unknown``, unknown records are counted there and skipped. ``copy`` gets the undecoded records.
     """
     partition = directory.partition
     for attempt in range(1, TRIES + 1):
@@ -52,7 +54,7 @@ def load(
             found = _names(partition)
             try:
                 with pause_gc():
-                    return _read(partition, codec or SchemaSet.bundled(), report, unknown)
+                    return _read(partition, codec or SchemaSet.bundled(), report, unknown, copy)
             except (FileNotFoundError, LoadError):
                 if attempt == TRIES or _names(partition) == found:
                     raise
@@ -87,7 +89,11 @@ def formatted_level(directory: MetadataDirectory) -> int | None:
 
 
 def _read(
-    partition: Path, codec: SchemaSet, report: Callable[[Progress], None] | None, unknown: UnknownRecords | None
+    partition: Path,
+    codec: SchemaSet,
+    report: Callable[[Progress], None] | None,
+    unknown: UnknownRecords | None,
+    copy: RecordCopy | None,
 ) -> LoadResult:
     newest = next(reversed(snapshots(partition)), None)
     segments = log_segments(partition)
@@ -95,7 +101,7 @@ def _read(
     start = begins.end_offset if begins else 0
     _check_reach(partition, segments, newest, start)
     total_bytes = sum(_sizes([*filter(None, [newest]), *_from(segments, start)]))
-    replay = Replay(partition, codec, Progress(total_bytes), report, unknown)
+    replay = Replay(partition, codec, Progress(total_bytes), report, unknown, copy)
     tail: list[Recovery] = []
     try:
         if newest is not None and begins is not None:

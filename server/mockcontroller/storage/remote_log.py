@@ -34,6 +34,7 @@ from kafkaproto.records.state_files import MetaProperties
 from kafkaproto.sets import SchemaSet
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import LoadError
+from mockcontroller.storage.record_copy import RecordCopy
 from mockcontroller.storage.replay import LoadResult, Progress, Replay, pause_gc
 from mockcontroller.storage.unknown_records import UnknownRecords
 
@@ -132,8 +133,14 @@ class ImageConsumer:
     """Replays committed batches into a metadata image. Errors name ``where``."""
 
     def __init__(
-        self, where: Path, codec: SchemaSet, report: Callable[[Progress], None] | None, unknown: UnknownRecords | None
+        self,
+        where: Path,
+        codec: SchemaSet,
+        report: Callable[[Progress], None] | None,
+        unknown: UnknownRecords | None,
+        copy: RecordCopy | None = None,
     ) -> None:
+        self._copy = copy
         self.where = where
         self._codec = codec
         self._report = report
@@ -149,7 +156,7 @@ class ImageConsumer:
         return self.replay.loaded()
 
     def reset(self) -> None:
-        self.replay = Replay(self.where, self._codec, Progress(0), self._report, self._unknown)
+        self.replay = Replay(self.where, self._codec, Progress(0), self._report, self._unknown, self._copy)
 
     def begin_snapshot(self, snapshot: SnapshotId) -> None:
         self.replay.begin_snapshot(snapshot, self.where / snapshot.file_name)

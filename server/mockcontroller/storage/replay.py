@@ -23,6 +23,7 @@ from mockcontroller.metadata.image import Image, UnknownRecordError
 from mockcontroller.metadata.log import Batch
 from mockcontroller.storage.batches import BatchReader
 from mockcontroller.storage.errors import LoadError
+from mockcontroller.storage.record_copy import RecordCopy
 from mockcontroller.storage.unknown_records import UnknownRecords
 
 _FRAMING = frozenset({"SnapshotHeaderRecord", "SnapshotFooterRecord"})
@@ -95,7 +96,7 @@ class LoadResult:
 class Replay:
     """First the snapshot, if there is one, and then the log.
 
-    ``report`` is called after each batch. Raises ``LoadError``, which names ``where``.
+    ``report`` is called after each batch, and ``copy`` gets its records. Raises ``LoadError``, which names ``where``.
     """
 
     def __init__(
@@ -105,9 +106,13 @@ class Replay:
         progress: Progress,
         report: Callable[[Progress], None] | None = None,
         unknown: UnknownRecords | None = None,
+        copy: RecordCopy | None = None,
     ) -> None:
         if unknown is not None:
             unknown.clear()
+        if copy is not None:
+            copy.clear()
+        self._copy = copy
         self.progress = progress
         self._where = where
         self._reader = BatchReader(codec, unknown)
@@ -162,7 +167,7 @@ class Replay:
         self._add_conflicts(self._feed(batch, path) | _find_transaction_markers(batch), in_snapshot=True)
         image.end_offset = found.last_offset + 1
         self._timestamp = max(self._timestamp, found.max_timestamp)
-        self._count(found)
+        self._finish_batch(found, in_snapshot=True)
 
     def end_snapshot(self) -> None:
         """The next batches are those of the log."""
@@ -191,7 +196,7 @@ class Replay:
         if found.leader_epoch != self._epoch:
             self._begin_epoch(found.leader_epoch, found.base_offset)
         self._timestamp = found.max_timestamp
-        self._count(found)
+        self._finish_batch(found, in_snapshot=False)
 
     def _begin_epoch(self, epoch: int, offset: int) -> None:
         self._epoch = epoch
@@ -209,7 +214,9 @@ class Replay:
         room = MAX_CONFLICTS - len(self._conflicts)
         self._conflicts += [Conflict(offset, reasons[offset], in_snapshot) for offset in sorted(reasons)[:room]]
 
-    def _count(self, batch: RecordBatch) -> None:
+    def _finish_batch(self, batch: RecordBatch, *, in_snapshot: bool) -> None:
+        if self._copy is not None:
+            self._copy.add(batch, in_snapshot=in_snapshot)
         self.progress.records += batch.count
         self.progress.bytes += batch.size
         if self._report is not None:

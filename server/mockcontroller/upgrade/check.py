@@ -12,6 +12,7 @@ from mockcontroller.upgrade.findings import Finding, Rule, RuleResult, Severity
 from mockcontroller.upgrade.goal import GoalError
 from mockcontroller.upgrade.rules import (
     addresses,
+    binaries,
     completeness,
     configs,
     conversion,
@@ -80,8 +81,13 @@ _UPGRADE = (
     conversion.conversion_is_safe,
     startup.older_binaries_can_read_log,
     configs.release_notes_are_heeded,
+    binaries.binaries_accept_their_inputs,
 )
-_DOWNGRADE = (features.downgrade_is_requested_and_allowed, startup.older_binaries_can_read_log)
+_DOWNGRADE = (
+    features.downgrade_is_requested_and_allowed,
+    startup.older_binaries_can_read_log,
+    binaries.binaries_accept_their_inputs,
+)
 
 
 def list_present_rules(situation: Situation) -> list[Rule]:

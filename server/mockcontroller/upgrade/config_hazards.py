@@ -1,21 +1,26 @@
-"""Finds the configs that a release rejects or ignores, by the tables in ``release_changes``."""
+"""Finds the configs that a release rejects or ignores, by its measured rules and the tables in ``release_changes``."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from functools import partial
 
+from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import Violation
+from kafkaproto.config.node_rules import validate_node
+from kafkaproto.config.repairs import repair_node_config, repair_value
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import ConfigResourceType
-from kafkaproto.protocol.releases import is_since
+from kafkaproto.protocol.releases import REGISTERING_RELEASES, is_since, release_number
 from kafkaproto.secrets import HIDDEN
 from mockcontroller.decisions import release_changes as changes
-from mockcontroller.decisions.configs.audit import Finding
+from mockcontroller.decisions.configs.findings import Finding
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.upgrade.facts import DynamicConfigs, Properties
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.situation import Situation
+from mockcontroller.upgrade.static_validation import hide_unknowns, validate_start
 from mockcontroller.upgrade.unknown import Unknown, require
 
 _HANDLER_SUFFIX = ".callback.handler.class"
@@ -33,6 +38,8 @@ class Hazard:
     finding: Finding
     fatal: bool
     fix: Mapping[str, str | None] = field(default_factory=dict)
+    since: str | None = None
+    """The first release that rejects it, if a measured rule does."""
 
 
 def find_static_hazards(situation: Situation, member: Member) -> list[Hazard]:
@@ -42,7 +49,9 @@ def find_static_hazards(situation: Situation, member: Member) -> list[Hazard]:
     if isinstance(properties, Unknown) or isinstance(release, Unknown):
         return []
     owner = Resource(ConfigResourceType.BROKER, str(member.node_id))
-    hazards = [*_check_broker_configs(situation, owner, properties, release, static=True)]
+    violations = validate_start(properties, release, situation.started or member).violations
+    hazards = [_build_static_hazard(owner, hide_unknowns(properties), violation, release) for violation in violations]
+    hazards += _check_broker_configs(situation, owner, properties, release, static=True)
     hazards += _check_requirements(owner, properties, release)
     if situation.is_outdated(member):
         return hazards
@@ -50,36 +59,76 @@ def find_static_hazards(situation: Situation, member: Member) -> list[Hazard]:
     return [hazard for hazard in hazards if hazard.fatal]
 
 
-def list_relevant_unknowns(properties: Properties, release: str) -> Iterator[tuple[str, Unknown]]:
-    """The unknown values that could be a hazard for this release."""
-    for name, value in sorted(properties.items()):
+def _build_static_hazard(
+    owner: Resource, values: Mapping[str, str | None], violation: Violation, release: str
+) -> Hazard:
+    def is_rejected(other_release: str) -> bool:
+        return any(each.config == violation.config for each in validate_node(values, other_release).violations)
+
+    since = _find_first_release(release, is_rejected)
+    finding = Finding(owner, True, _explain(violation, since, "fails to start"))
+    return Hazard(finding, fatal=True, fix=repair_node_config(values, violation.config, release), since=since)
+
+
+def _build_dynamic_hazard(owner: Resource, violation: Violation, release: str) -> Hazard:
+    is_topic = owner.type == ConfigResourceType.TOPIC
+    part, name, text = "topic" if is_topic else "broker", violation.config, violation.value
+    since = _find_first_release(release, partial(_is_invalid, part, name, text))
+    finding = Finding(owner, False, _explain(violation, since, "fails to start" if is_topic else "ignores it"))
+    return Hazard(finding, fatal=is_topic, fix=repair_value(part, name, text, release), since=since)
+
+
+def _is_invalid(part: str, name: str, text: str, release: str) -> bool:
+    return bool(definitions(part, release).violations(name, text, None))
+
+
+def _find_first_release(release: str, is_rejected: Callable[[str], bool]) -> str:
+    """The release from which on, up to this one, all reject the input."""
+    first = release
+    for earlier in reversed(REGISTERING_RELEASES):
+        if not is_since(earlier, first):
+            if not is_rejected(earlier):
+                break
+            first = earlier
+    return first
+
+
+def _explain(violation: Violation, since: str, effect: str) -> Violation:
+    releases = "Kafka" if since == REGISTERING_RELEASES[0] else f"from {since} on, Kafka"
+    return replace(violation, rules=(f"{violation.rule}; {releases} {effect} otherwise",))
+
+
+def list_relevant_unknowns(properties: Properties, release: str, before: Member) -> Iterator[tuple[str, Unknown]]:
+    """The configs that could not be checked, and could be a hazard for this release."""
+    unknowns = dict(validate_start(properties, release, before).unknowns)
+    for name, value in properties.items():
         if not isinstance(value, Unknown):
             continue
         releases = [requirement.release for requirement in changes.REQUIREMENTS if name.endswith(requirement.waiver)]
-        if name in changes.BOUNDS:
-            releases.append(changes.BOUNDS[name].release)
         if name.endswith(_HANDLER_SUFFIX):
             releases += [removal.release for removal in changes.REMOVED_CLASSES.values()]
         if any(is_since(release, first) for first in releases):
-            yield name, value
+            unknowns[name] = value
+    yield from sorted(unknowns.items())
 
 
-def find_topic_bound_hazards(situation: Situation) -> list[Hazard]:
-    """The topic configs below a minimum of the releases that the nodes start with."""
+def find_topic_hazards(situation: Situation) -> list[Hazard]:
+    """The topic configs that the target rejects. They are fatal if the release that a broker starts with does."""
     configs = _get_dynamic_configs(situation)
-    hazards: list[Hazard] = []
-    for name, bound in changes.BOUNDS.items():
-        fatal = any(_starts_with(situation, member, bound.release) for member in situation.starting_members)
-        if not fatal and not is_since(situation.goal.release or "0", bound.release):
-            continue
-        for owner in _list_topics(configs, name):
-            hazards += _check_bound(owner, name, configs[owner][name], fatal=fatal, static=False)
-    return hazards
+    next_releases = (situation.get_next_release(member) for member in situation.starting_members if member.broker)
+    broker_releases = {release for release in next_releases if isinstance(release, str)}
+    releases = [*sorted(broker_releases, key=release_number, reverse=True), *filter(None, [situation.goal.release])]
+    hazards: dict[tuple[Resource, str], Hazard] = {}
+    for release in filter(_is_measured, releases):
+        for topic, violation in configs.find_invalid_topic_values(release):
+            if (topic, violation.config) not in hazards:
+                hazard = _build_dynamic_hazard(topic, violation, release)
+                hazards[topic, violation.config] = replace(hazard, fatal=release in broker_releases)
+    return list(hazards.values())
 
 
-def _starts_with(situation: Situation, member: Member, first: str) -> bool:
-    release = situation.get_next_release(member)
-    return member.broker is not None and isinstance(release, str) and is_since(release, first)
+def _is_measured(release: str) -> bool:
+    return is_since(release, REGISTERING_RELEASES[0])
 
 
 def find_dynamic_hazards(situation: Situation) -> list[Hazard]:
@@ -97,7 +146,11 @@ def find_dynamic_hazards(situation: Situation) -> list[Hazard]:
             ]
     for owner_name in ("", *map(str, situation.members)):
         owner = Resource(ConfigResourceType.BROKER, owner_name)
-        hazards += _check_broker_configs(situation, owner, configs.get(owner, {}), release, static=False)
+        values = configs.get(owner, {})
+        hazards += _check_broker_configs(situation, owner, values, release, static=False)
+        for name, text in sorted(values.items()) if _is_measured(release) else ():
+            violations = definitions("broker", release).violations(name, text, None)
+            hazards += [_build_dynamic_hazard(owner, violation, release) for violation in violations]
     return hazards
 
 
@@ -105,7 +158,7 @@ def find_all_hazards(situation: Situation) -> list[Hazard]:
     """Every hazard that is known."""
     hazards = []
     if not isinstance(situation.facts.dynamic_configs, Unknown):
-        hazards += [*find_topic_bound_hazards(situation), *find_dynamic_hazards(situation)]
+        hazards += [*find_topic_hazards(situation), *find_dynamic_hazards(situation)]
     for member in situation.members.values():
         hazards += find_static_hazards(situation, member)
     return hazards
@@ -123,30 +176,11 @@ def _check_broker_configs(
     situation: Situation, owner: Resource, configs: Properties, release: str, *, static: bool
 ) -> Iterator[Hazard]:
     for name, value in sorted(configs.items()):
-        bound = changes.BOUNDS.get(name)
         removal = changes.REMOVED_BROKER_CONFIGS.get(name)
         if removal is not None and is_since(release, removal.release):
             yield _check_removed(situation, owner, configs, name, removal, static=static)
-        elif isinstance(value, Unknown):
-            continue
-        elif bound is not None and is_since(release, bound.release):
-            # A broker ignores an invalid dynamic value.
-            yield from _check_bound(owner, name, value, fatal=static, static=static)
-        else:
+        elif not isinstance(value, Unknown):
             yield from _check_class(owner, name, value.strip(), release, static=static)
-
-
-def _check_bound(owner: Resource, name: str, value: str, *, fatal: bool, static: bool) -> Iterator[Hazard]:
-    bound = changes.BOUNDS[name]
-    number = whole_number(value.strip(), 64)
-    if number is None or number >= bound.lowest:
-        return
-    effect = "ignore this value"
-    if static or owner.type == ConfigResourceType.TOPIC:
-        effect = "fail to start otherwise"
-    text = f"Kafka {bound.release} and later need at least {bound.lowest}, and {effect}"
-    fix = {name: str(bound.replacement or bound.lowest)}
-    yield Hazard(Finding(owner, static, Violation(name, value.strip(), (text,))), fatal, fix)
 
 
 def _check_class(owner: Resource, name: str, value: str, release: str, *, static: bool) -> Iterator[Hazard]:

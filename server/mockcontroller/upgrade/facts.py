@@ -6,18 +6,22 @@ Facts are immutable. One that could not be read is an `Unknown` with the reason,
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from types import MappingProxyType
 from typing import NamedTuple
 
+from kafkaproto.config.builtin import definitions
+from kafkaproto.config.definitions import Violation
+from kafkaproto.constants import ConfigResourceType
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.upgrade.partitions import Partitions
 from mockcontroller.upgrade.remedies import Connection
 from mockcontroller.upgrade.unknown import Unknown
+from mockcontroller.upgrade.verdicts import BinaryVerdicts
 
 Ranges = Mapping[str, tuple[int, int]]
 """The lowest and highest supported level of each feature."""
@@ -145,6 +149,7 @@ class DynamicConfigs(Mapping[Resource, Mapping[str, str]]):
 
     def __init__(self, values: Mapping[Resource, Mapping[str, str]]) -> None:
         self._values = {resource: MappingProxyType(dict(configs)) for resource, configs in values.items()}
+        self._invalid: dict[str, list[tuple[Resource, Violation]]] = {}
 
     def __getitem__(self, resource: Resource) -> Mapping[str, str]:
         return self._values[resource]
@@ -158,6 +163,20 @@ class DynamicConfigs(Mapping[Resource, Mapping[str, str]]):
     def find_owners(self, name: str) -> tuple[Resource, ...]:
         """The resources that set this config. Rules ask at each planned restart, so it does not scan all topics."""
         return self._owners.get(name, ())
+
+    def find_invalid_topic_values(self, release: str) -> Sequence[tuple[Resource, Violation]]:
+        """What a release from 3.7 on rejects. All restarts of a plan share the result."""
+        if release not in self._invalid:
+            topic_configs = definitions("topic", release)
+            invalid = self._invalid[release] = []
+            for name in sorted(self._owners.keys() & topic_configs.keys.keys()):
+                topics = [owner for owner in self._owners[name] if owner.type == ConfigResourceType.TOPIC]
+                texts = {self._values[topic][name] for topic in topics}
+                rejected = {text: each for text in texts for each in topic_configs.violations(name, text, None)}
+                if rejected:
+                    values = ((topic, self._values[topic][name]) for topic in topics)
+                    invalid += [(topic, rejected[text]) for topic, text in values if text in rejected]
+        return self._invalid[release]
 
     @cached_property
     def _owners(self) -> Mapping[str, tuple[Resource, ...]]:
@@ -185,9 +204,13 @@ class ClusterFacts:
     dynamic_configs: DynamicConfigs | Unknown = field(repr=False)
     log: LogFacts | Unknown
     """If it is unknown, further controllers and fenced brokers may be registered."""
+    topic_names: tuple[str, ...] = field(default=(), repr=False)
+    """Those that the source shows, also without a replica."""
     static_configs: Mapping[int, StaticConfig] = field(default_factory=dict)
     identities: tuple[StoredIdentity, ...] = ()
     dry_run: DryRun | Unknown | None = None
+    verdicts: BinaryVerdicts | None = None
+    """Set if the target's binaries were asked."""
     gaps: tuple[Gap, ...] = ()
     assumptions: tuple[str, ...] = ()
     connection: Connection = field(default_factory=Connection)

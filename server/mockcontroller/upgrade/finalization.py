@@ -98,6 +98,7 @@ def build_contexts(situation: Situation, leader_id: int | None) -> tuple[Feature
         is_connected=partial(_is_running, facts),
         rules=situation.goal.config_rules,
         connection=situation.connection,
+        topic_names=facts.topic_names,
     )
     return features, context
 

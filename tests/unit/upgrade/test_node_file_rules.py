@@ -75,7 +75,7 @@ def test_an_edited_file_does_not_shrink_the_running_quorum():
 
 @pytest.mark.parametrize(
     "values",
-    [{"controller.quorum.bootstrap.servers": None}, {"listeners": "PLAINTEXT://c2:9092"}, {"process.roles": ""}],
+    [{"controller.quorum.bootstrap.servers": None}, {"listeners": None}, {"process.roles": ""}],
 )
 def test_a_file_that_lacks_what_the_node_needs_is_not_checked(values):
     assert check_cluster(edit_file(build_cluster(), 2, values)).exit_code == 3
@@ -105,4 +105,4 @@ def test_the_registration_of_a_retired_broker_role_must_go_before_an_upgrade():
 def test_a_file_with_other_directories_or_listeners_is_not_checked(dynamic, values, exit_code):
     running = {"advertised.listeners": "CONTROLLER://c2:9093", "log.dirs": "/a,/b"}
     facts = edit_file(configure(build_cluster(dynamic=dynamic), 2, running), 2, values)
-    assert check_cluster(facts).exit_code == exit_code
+    assert (check_cluster(facts).exit_code, plan(facts).steps[0].is_safe) == (exit_code, None if exit_code else True)

@@ -88,7 +88,8 @@ def test_configs_that_the_source_cannot_show_are_assumed_until_the_node_restarts
     facts = HEALTHY.with_static_configs({2: StaticConfig(unseen, unseen)})
     assert "the static configs of node 2" in render_json(check_cluster(facts))["assumptions"][0]
     report = render_json(plan(facts))
-    assert (report["notChecked"], report["assumptions"]) == (["The static configs of node 2: not in a copy."], [])
+    assert report["notChecked"] == ["The static configs of node 2: not in a copy."]
+    assert not any("node 2" in assumption for assumption in report["assumptions"])
     assert report["plan"][0]["safe"] is None
 
 

@@ -16,7 +16,7 @@ from mockcontroller.upgrade.config_hazards import (
     Hazard,
     find_dynamic_hazards,
     find_static_hazards,
-    find_topic_bound_hazards,
+    find_topic_hazards,
     list_prefixes,
     list_relevant_unknowns,
 )
@@ -28,6 +28,8 @@ from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.wording import format_names
 
 _SOURCE = "Kafka's config definitions; measured on real nodes"
+CORRECT_FILE = Advice.of("correct the file, and pass it with --server-properties")
+CORRECT_TOPIC = Advice.of("correct it with kafka-configs")
 
 
 @rule(source=_SOURCE)
@@ -45,7 +47,7 @@ def static_configs_are_accepted(situation: Situation) -> Iterator[Finding]:
         elif isinstance(release, Unknown):
             yield report_unknown("the release", release, member.node_id, hazard_depends=is_upgraded)
         else:
-            for name, unknown in list_relevant_unknowns(properties, release):
+            for name, unknown in list_relevant_unknowns(properties, release, before or member):
                 yield report_unknown(f"the {name}", unknown, member.node_id)
         hazards = upgraded if is_upgraded else unchanged
         hazards += find_static_hazards(situation, member)
@@ -85,11 +87,11 @@ def _changes_voter_list(situation: Situation, member: Member) -> bool:
 @rule(source=_SOURCE)
 def topic_configs_are_accepted(situation: Situation) -> Iterator[Finding]:
     """A broker builds each topic's log config when it starts, and exits on a value that its release rejects."""
-    hazards = find_topic_bound_hazards(situation)
+    hazards = find_topic_hazards(situation)
     if not hazards:
         return
     has_down_broker = any(member.has_down_role for member in situation.broker_members)
-    is_crossed = any(situation.crosses(changes.BOUNDS[hazard.finding.violation.config].release) for hazard in hazards)
+    is_crossed = any(situation.crosses(since) for since in {hazard.since for hazard in hazards} if since)
     # Otherwise the brokers run that release already, and only fail at their next start.
     severity = Severity.BLOCKER if has_down_broker or is_crossed else Severity.HAZARD
     yield from _report_hazards(situation, hazards, severity)
@@ -111,9 +113,17 @@ def _report_hazards(situation: Situation, hazards: Iterable[Hazard], if_fatal: S
         text = f"{owners}: {violation}."
         node_ids = tuple(hazard.finding.broker_id for hazard in group if hazard.finding.broker_id is not None)
         if group[0].fatal:
-            yield Finding(if_fatal, text, node_ids=node_ids, obstacles=_build_blockers(situation, group))
+            # The other rules would judge the steps by a value that the operator has yet to choose.
+            needs_choice = group[0].since is not None and not all(hazard.fix for hazard in group)
+            obstacles = _build_blockers(situation, group)
+            advice = _advise_on_choice(group[0]) if needs_choice else None
+            yield Finding(if_fatal, text, advice, node_ids, obstacles=obstacles, needs_operator=needs_choice)
         else:
             yield Finding(Severity.WARNING, text, node_ids=node_ids)
+
+
+def _advise_on_choice(hazard: Hazard) -> Advice:
+    return CORRECT_FILE if hazard.finding.static else CORRECT_TOPIC
 
 
 def _name_owner(hazard: Hazard) -> str:
@@ -129,7 +139,8 @@ def _build_blockers(situation: Situation, hazards: Sequence[Hazard]) -> tuple[Bl
     for hazard in hazards:
         advice = Advice.of("change server.properties")
         if not hazard.finding.static:
-            advice = Advice.of("", remedies.alter_configs(hazard.finding.resource, hazard.fix, at))
+            fix = hazard.fix or {hazard.finding.violation.config: "VALUE"}
+            advice = Advice.of("", remedies.alter_configs(hazard.finding.resource, fix, at))
         blockers.append(Blocker.of(update, hazard.finding, None, advice))
     return tuple(blockers)
 

@@ -1,0 +1,61 @@
+"""Applies a release's config rules to the file that a node starts with."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from kafkaproto.config.definitions import Violation
+from kafkaproto.config.node_listeners import LISTENERS, OF_CONTROLLERS
+from kafkaproto.config.node_rules import validate_node
+from kafkaproto.config.node_rules.node_config import ROLES
+from mockcontroller.upgrade.facts import Properties
+from mockcontroller.upgrade.members import Member
+from mockcontroller.upgrade.node_settings import has_controller_role
+from mockcontroller.upgrade.unknown import Unknown
+
+
+class StaticValidation(NamedTuple):
+    violations: tuple[Violation, ...]
+    unknowns: Mapping[str, Unknown]
+    """By config, why it could not be checked."""
+
+
+def hide_unknowns(properties: Properties) -> dict[str, str | None]:
+    return {name: None if isinstance(value, Unknown) else value for name, value in properties.items()}
+
+
+def validate_start(properties: Properties, release: str, before: Member) -> StaticValidation:
+    """What keeps the node, as it was ``before``, from starting with these properties and this release."""
+    found = validate_node(hide_unknowns(properties), release, is_complete=_is_complete(properties))
+    unknowns = {name: value for name, value in properties.items() if isinstance(value, Unknown)}
+    unknowns = {name: unknown for name, unknown in unknowns.items() if name in found.undecided}
+    if not found.violations or isinstance(before.release, Unknown):
+        return StaticValidation(found.violations, unknowns)
+    # A node that runs despite a rule has shown that the rule does not hold for it.
+    disproved = set() if before.config.is_from_file else _list_rejected(before.config.current, before.release)
+    lasting = _list_rejected(properties, before.release)
+    violations = []
+    for violation in found.violations:
+        setting = violation.config, properties.get(violation.config)
+        if setting in disproved:
+            continue
+        if setting in lasting and violation.config not in properties:
+            unknowns[violation.config] = Unknown(f"it is not in the file, but {violation.rule}; pass the whole file")
+        else:
+            violations.append(violation)
+    return StaticValidation(tuple(violations), unknowns)
+
+
+def _list_rejected(properties: Properties | Unknown, release: str) -> set[tuple[str, object]]:
+    """Each name with its value. Releases may reject the same setting by different rules."""
+    if isinstance(properties, Unknown):
+        return set()
+    violations = validate_node(hide_unknowns(properties), release, is_complete=_is_complete(properties)).violations
+    return {(violation.config, properties.get(violation.config)) for violation in violations}
+
+
+def _is_complete(properties: Properties) -> bool:
+    """An excerpt of a file lacks what every node needs. The rules about files report that."""
+    needs_listeners = has_controller_role(properties) is True
+    return ROLES in properties and OF_CONTROLLERS in properties and (LISTENERS in properties or not needs_listeners)

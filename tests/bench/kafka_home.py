@@ -1,0 +1,49 @@
+"""``python -m tests.bench.kafka_home``: a plan with ``--kafka-home`` beside one without, as whole processes."""
+
+import json
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from mockcontroller.real_kafka.tools import KafkaDistribution
+from tests.bench import outdated_cluster
+
+SIZES, BROKERS, ROUNDS = (20_000, 200_000), 100, 3
+_COMMAND = """\
+import json, resource, sys
+from mockcontroller.command.kafka_upgrade import main
+main(sys.argv[1:])
+usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
+print(json.dumps([usage.ru_maxrss / 1024 for usage in usages]))
+"""
+
+
+def measure(directory, *options):
+    """The seconds of wall time, and the peak MB of Python and of Java."""
+    arguments = ["plan", "--from", directory, "--release-version", "4.4", "--format", "json", *options]
+    start = time.perf_counter()
+    done = subprocess.run([sys.executable, "-c", _COMMAND, *arguments], capture_output=True, text=True, check=True)
+    seconds = time.perf_counter() - start
+    report, memory = map(json.loads, done.stdout.splitlines())
+    assert not any(" rejects " in blocker for blocker in report["blockers"]), "a replay that ends early would be fast"
+    return seconds, *memory
+
+
+def main():
+    home = KafkaDistribution.fetch("4.4.0").folder
+    for partitions in SIZES:
+        with tempfile.TemporaryDirectory() as directory:
+            outdated_cluster.write(Path(directory), partitions, BROKERS, frozenset())
+            pairs = [(measure(directory), measure(directory, "--kafka-home", home)) for _ in range(ROUNDS)]
+        (plain_s, plain_mb, _), (seconds, python_mb, java_mb) = map(min, zip(*pairs, strict=True))
+        print(
+            f"{partitions:>7,} partitions: {seconds:.1f} s against {plain_s:.1f} s ({seconds / plain_s:.1f}×); "
+            f"{python_mb:.0f} MB and Java's {java_mb:.0f} MB against {plain_mb:.0f} MB "
+            f"({(python_mb + java_mb) / plain_mb:.1f}×)"
+        )
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,19 @@
+"""The directories of real controllers that operators have reported."""
+
+import tarfile
+from pathlib import Path
+
+NODE = """\
+process.roles=broker,controller
+node.id=1
+listeners=CONTROLLER://127.0.0.1:22120,PLAINTEXT://127.0.0.1:22121
+controller.listener.names=CONTROLLER
+controller.quorum.voters=1@127.0.0.1:22120
+"""
+"""The properties of the node of ``cluster-3.9``."""
+
+
+def extract_clusters(root):
+    with tarfile.open(Path(__file__).with_name("clusters") / "reports.tar.xz") as archive:
+        archive.extractall(root, filter="data")
+    return root

@@ -1,0 +1,181 @@
+"""``kafka-upgrade --kafka-home`` with Kafka's real jars, and without the planner's own rules about configs and logs."""
+
+import json
+
+import pytest
+
+from kafkaproto import messages
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.protocol.prefixes import encode_metadata_record
+from kafkaproto.sets import SchemaSet
+from mockcontroller import running
+from mockcontroller.planner import Goal, check_cluster, inspect_cluster, render_json
+from mockcontroller.real_kafka.input_validator import InputValidator
+from mockcontroller.upgrade import check
+from mockcontroller.upgrade.rules import configs, startup
+from tests.golden.reported_clusters import NODE, extract_clusters
+from tests.unit.tools.command_lines import run_line
+from tests.written_log import write_log
+
+pytestmark = pytest.mark.interop
+
+CANARY = "canary-7b1f"
+CONTROLLER = "process.roles=controller\nlisteners=CONTROLLER://127.0.0.1:22120\n"
+
+
+@pytest.fixture(scope="module")
+def clusters(tmp_path_factory):
+    return extract_clusters(tmp_path_factory.mktemp("reports"))
+
+
+@pytest.fixture
+def home(kafka_tools):
+    return kafka_tools("4.4.0").distribution.folder
+
+
+@pytest.fixture
+def ask(home, monkeypatch):
+    own_rules = {
+        configs.static_configs_are_accepted,
+        configs.topic_configs_are_accepted,
+        startup.log_can_be_replayed,
+        startup.log_has_no_legacy_level,
+    }
+    apply_rules = check.apply_rules
+    monkeypatch.setattr(
+        check, "apply_rules", lambda rules, *rest: apply_rules([rule for rule in rules if rule not in own_rules], *rest)
+    )
+
+    def ask_binaries(source, options=""):
+        """The rejections, and the whole report."""
+        line = f"kafka-upgrade plan --from {source} {options} --release-version 4.4 --kafka-home {home} --format json"
+        _, out, err = run_line(line)
+        assert CANARY not in out + err
+        report = json.loads(out)
+        assert {rule.name for rule in own_rules}.isdisjoint(rule["name"] for rule in report["rules"])
+        return [text for text in report["blockers"] if text.startswith("Kafka 4.4 rejects")], report
+
+    return ask_binaries
+
+
+@pytest.fixture
+def ask_about_file(ask, clusters, tmp_path):
+    def ask_with_lines(lines):
+        file = tmp_path / "server.properties"
+        file.write_text(f"{NODE}{lines}\n")
+        return ask(clusters / "cluster-3.9", f"--server-properties {file}")
+
+    return ask_with_lines
+
+
+@pytest.mark.parametrize(
+    ("lines", "named"),
+    [
+        ("listeners=CONTROLLER://127.0.0.1:22120,PLAINTEXT://127.0.0.1:22121,", "the listeners of node 1"),
+        ("log.dirs=data,", "the log.dirs of node 1"),
+        ("controller.quorum.voters=1@0.0.0.0:22120", "the configs of node 1: Host string (0.0.0.0)"),
+        (f"{CONTROLLER}inter.broker.listener.name=CONTROLLER", "inter.broker.listener.name"),
+        ("log.segment.bytes=100000", "the log.segment.bytes of node 1"),
+        ("num.replica.fetchers=0", "the num.replica.fetchers of node 1"),
+        ("remote.log.manager.copier.thread.pool.size=-1", "the remote.log.manager.copier.thread.pool.size of node 1"),
+        ("authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "the authorizer.class.name of node 1"),
+    ],
+)
+def test_a_rejected_file_blocks(ask_about_file, lines, named):
+    (rejection,), _ = ask_about_file(lines)
+    assert named in rejection
+
+
+def test_a_record_with_another_broker_epoch_blocks(ask, clusters):
+    (rejection,), _ = ask(clusters / "wrong-epoch")
+    assert "the record at offset 282: " in rejection
+
+
+def test_a_level_below_the_minimum_blocks(ask, tmp_path):
+    write_log(
+        tmp_path, [messages.FeatureLevelRecord(name="metadata.version", feature_level=level) for level in (6, 21)]
+    )
+    (rejection,), _ = ask(tmp_path)
+    assert "the record at offset 1: " in rejection
+
+
+def test_a_rejected_topic_config_blocks(ask, tmp_path):
+    records = [messages.FeatureLevelRecord(name="metadata.version", feature_level=21)]
+    for topic, size in {"small": "100000", "tiny": "100000", "large": "2000000"}.items():
+        owner = {"resource_type": int(ConfigResourceType.TOPIC), "resource_name": topic}
+        records.append(messages.ConfigRecord(**owner, name="segment.bytes", value=size))
+        records.append(messages.ConfigRecord(**owner, name="acme.secret", value=CANARY))
+    write_log(tmp_path, records)
+    (rejection,), _ = ask(tmp_path)
+    assert "the segment.bytes of topics small, tiny: " in rejection
+
+
+def test_secrets_providers_and_plugins_cause_no_rejection(ask_about_file, tmp_path):
+    plugins = ("principal.builder.class", "authorizer.class.name", "group.consumer.assignors")
+    lines = [
+        f"ssl.key.password={CANARY}",
+        f"acme.token={CANARY}",
+        "config.providers=own",
+        # Kafka would fail to create this provider.
+        "config.providers.own.class=com.example.Provider",
+        "ssl.keystore.password=${own:a:b}",
+        "num.io.threads=${own:a:c}",
+        *(f"{name}=com.example.Plugin" for name in plugins),
+    ]
+    rejections, report = ask_about_file("\n".join(lines))
+    unchecked = " ".join(report["notChecked"])
+    assert rejections == []
+    assert [name for name in (*plugins, "num.io.threads") if name not in unchecked] == []
+    assert "password" not in unchecked
+
+
+def test_a_rejection_that_may_follow_from_an_unknown_value_is_not_checked(ask_about_file):
+    lines = "listeners=CONTROLLER://:22120,PLAINTEXT://0.0.0.0:22121\nadvertised.listeners=${env:ADDRESS}"
+    rejections, report = ask_about_file(lines)
+    assert rejections == []
+    assert any("without the unknown config advertised.listeners" in text for text in report["notChecked"])
+
+
+def test_only_the_records_of_an_ended_transaction_count(kafka_tools):
+    invalid = messages.FenceBrokerRecord(id=1, epoch=5)
+    begin = messages.BeginTransactionRecord()
+    with InputValidator(kafka_tools("4.4.0").distribution.jars) as kafka:
+
+        def replay(*records):
+            values = [encode_metadata_record(SchemaSet.bundled(), record, 0) for record in records]
+            return [rejection.subject for rejection in kafka.replay(enumerate(values))]
+
+        assert replay(begin, invalid, messages.AbortTransactionRecord()) == []
+        assert replay(begin, invalid) == []
+        assert replay(begin, invalid, messages.EndTransactionRecord()) == [1]
+
+
+def test_a_running_cluster_is_replayed_from_its_snapshot(home, tmp_path):
+    notices = []
+    with running(release="4.4", behaviour="vanilla", topic=["orders:3"], data_dir=tmp_path) as mock:
+        mock.snapshot()
+        options = {"release_version": "4.4", "kafka_home": home, "on_notice": notices.append}
+        facts = inspect_cluster(bootstrap_controllers=mock.bootstrap, **options)
+    report = render_json(check_cluster(facts, Goal(release_version="4.4")))
+    assert (report["outcome"], facts.verdicts.log) == ("passed", ())
+    assert "--kafka-home" not in " ".join(report["assumptions"])
+    assert " 0 metadata records" not in notices[0]
+
+
+def test_the_binaries_must_be_those_of_the_target(home, clusters):
+    code, out, err = run_line(
+        f"kafka-upgrade check --from {clusters / 'cluster-3.9'} --release-version 4.2 --kafka-home {home}"
+    )
+    assert (code, out, err) == (
+        2,
+        "",
+        f"kafka-upgrade: --kafka-home {home}: this is Kafka 4.4, but the target is 4.2\n",
+    )
+
+
+def test_incomplete_jars_are_named(home, clusters, tmp_path):
+    (tmp_path / "kafka-clients-4.4.0.jar").symlink_to(home / "lib" / "kafka-clients-4.4.0.jar")
+    code, _, err = run_line(
+        f"kafka-upgrade check --from {clusters / 'cluster-3.9'} --release-version 4.4 --kafka-home {tmp_path}"
+    )
+    assert (code, "the jars are incomplete or too old" in err, err.count("\n")) == (2, True, 1)

@@ -1,0 +1,96 @@
+"""Configs that the target rejects, by the planner's own rules and by the verdicts of its binaries."""
+
+from dataclasses import replace
+
+import pytest
+
+from mockcontroller.planner import Goal, Unknown, check_cluster, render_json
+from mockcontroller.upgrade.facts import StaticConfig
+from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
+from tests.unit.upgrade.clusters import build_cluster, configure, list_failed_rules, plan, summarize, with_topic_configs
+
+CLUSTER = build_cluster(brokers=(4,))
+BINARIES = "binaries_accept_their_inputs"
+
+
+def read_from_file(facts, node_id, values):
+    written = {**facts.static_configs[node_id].next, "node.id": str(node_id), **values}
+    written = {name: value for name, value in written.items() if value is not None}
+    return facts.with_static_configs({node_id: StaticConfig(written, written, is_from_file=True)})
+
+
+def with_verdicts(facts, release="4.2", nodes=(), topics=(), log=()):
+    return replace(facts, verdicts=BinaryVerdicts(release, dict(nodes), topics, log))
+
+
+def test_an_empty_entry_is_removed_only_for_a_target_that_rejects_it():
+    facts = configure(build_cluster("4.0"), 2, {"listeners": "CONTROLLER://c2:9093,"})
+    assert "static_configs_are_accepted" not in list_failed_rules(plan(facts, "4.1"))
+    assessment = plan(facts, "4.2")
+    assert "from 4.2 on, Kafka fails to start" in assessment.blockers[0].text
+    assert assessment.steps[0].restarts[0].properties == {"listeners": "CONTROLLER://c2:9093"}
+    assert all(step.is_safe for step in assessment.steps)
+
+
+def test_a_value_that_only_the_operator_can_correct_ends_the_plan():
+    assessment = plan(configure(build_cluster("4.0"), 2, {"group.streams.session.timeout.ms": "1"}))
+    assert summarize(assessment) == ["operator"]
+    assert "group.streams.min.session.timeout.ms" in assessment.steps[0].about
+
+
+def test_a_rule_that_a_running_node_violates_counts_only_for_a_file():
+    values = {"log.retention.ms": "0"}
+    assert check_cluster(configure(CLUSTER, 2, values)).exit_code == 0
+    assert check_cluster(read_from_file(CLUSTER, 2, values)).exit_code == 1
+
+
+def test_a_file_without_the_node_id_is_not_checked():
+    assert check_cluster(read_from_file(CLUSTER, 2, {})).exit_code == 0
+    assert check_cluster(read_from_file(CLUSTER, 2, {"node.id": None})).exit_code == 3
+
+
+@pytest.mark.parametrize(("value", "steps"), [("compact,", ["--alter", [2, 3, 1, 4]]), ("forever", ["operator"])])
+def test_a_rejected_topic_config_is_corrected_if_its_intent_is_clear(value, steps):
+    assessment = plan(with_topic_configs(CLUSTER, orders={"cleanup.policy": value}))
+    kinds = [
+        "--alter" if "--alter" in step.command else [each.node_id for each in step.restarts] or step.kind
+        for step in assessment.steps
+    ]
+    assert ("topic_configs_are_accepted" in list_failed_rules(assessment), kinds[:2]) == (True, steps)
+
+
+def test_the_report_mentions_the_binaries_once_unless_they_were_asked():
+    lines = [render_json(plan(facts))["assumptions"] for facts in (CLUSTER, with_verdicts(CLUSTER))]
+    assert [sum("--kafka-home" in line for line in each) for each in lines] == [1, 0]
+
+
+@pytest.mark.parametrize(
+    "verdicts",
+    [
+        {"nodes": {4: (Objection("acme.limit", "too high"),)}},
+        {"topics": (Objection("acme.limit", "too high", ("orders",)),)},
+        {"log": (Objection("offset 7", "too high"),)},
+    ],
+)
+def test_a_rejection_that_no_step_corrects_ends_the_plan(verdicts):
+    assessment = plan(with_verdicts(CLUSTER, **verdicts))
+    assert (BINARIES in list_failed_rules(assessment), summarize(assessment)) == (True, ["operator"])
+
+
+def test_a_rejection_that_a_step_corrects_leaves_the_rest_unverified():
+    facts = configure(CLUSTER, 4, {"num.replica.fetchers": "0"})
+    assessment = plan(with_verdicts(facts, nodes={4: (Objection("num.replica.fetchers", "too low"),)}))
+    assert (summarize(assessment), assessment.steps[0].is_safe) == ([[2, 3, 1, 4], "upgrade"], None)
+
+
+def test_older_binaries_that_no_node_gets_only_warn():
+    facts = with_verdicts(build_cluster("4.2", level="4.1"), "4.1", log=(Objection("offset 7", "unknown level"),))
+    assessment = check_cluster(facts, Goal(release_version="4.1"))
+    assert (assessment.exit_code, "offset 7" in assessment.warnings[0].text) == (0, True)
+
+
+@pytest.mark.parametrize(
+    "verdicts", [{"release": "4.2"}, {"release": "4.1", "nodes": {4: (Objection("a", Unknown("b")),)}}]
+)
+def test_what_the_target_has_not_judged_is_not_checked(verdicts):
+    assert check_cluster(with_verdicts(CLUSTER, **verdicts), Goal(release_version="4.1")).exit_code == 3
