@@ -12,6 +12,7 @@ from pathlib import Path
 from mockcontroller.command import kafka_upgrade
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
+from mockcontroller.storage.replay import pause_gc
 from tests.bench import outdated_cluster
 from tests.bench.rows import Row
 from tests.bench.targets import Target
@@ -39,7 +40,7 @@ def measure(directory, gone):
     """The best of some alternating rounds."""
     loading_ms, planning_ms = [], []
     for _ in range(_ROUNDS):
-        loading_ms.append(_time(partial(load, MetadataDirectory.find(directory))))
+        loading_ms.append(_time(partial(load_metadata, directory)))
         planning_ms.append(_time(partial(make_plan, directory, gone, "json")))
     text, document = (make_plan(directory, gone, form) for form in ("text", "json"))
     steps = json.loads(document)["plan"]
@@ -55,6 +56,12 @@ def measure(directory, gone):
     yield Row(what, "topics", in_json, 100, LISTED_TOPICS, "list", PART)
 
 
+def load_metadata(directory):
+    """As in the command, the collector does not visit the image before it is freed."""
+    with pause_gc():
+        load(MetadataDirectory.find(directory))
+
+
 def make_plan(directory, gone, form):
     """The output of the whole command."""
     arguments = ["plan", "--from", str(directory), "--release-version", "4.4", "--format", form]
@@ -65,13 +72,11 @@ def make_plan(directory, gone, form):
 
 
 def _time(job):
-    """In ms. The result is freed afterwards."""
+    """In ms. Each job frees its metadata image within that time."""
     gc.collect()
     start = time.process_time()
-    result = job()
-    elapsed = time.process_time() - start
-    del result
-    return elapsed * 1000
+    job()
+    return (time.process_time() - start) * 1000
 
 
 def _check_steps(steps, gone):

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 
-from kafkaproto.constants import ConfigResourceType
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
-from mockcontroller.metadata.configs import ALL_BROKERS, Resource
+from mockcontroller.metadata.configs import Resource
 from mockcontroller.upgrade.facts import ClusterFacts
 from mockcontroller.upgrade.findings import Outage, OutageKind
 from mockcontroller.upgrade.node_settings import parse_min_isr, read_min_isr
@@ -29,11 +28,10 @@ def find_default_min_isr(facts: ClusterFacts, broker_id: int) -> int | Unknown:
     reported = facts.brokers[broker_id].reported_min_isr
     if reported is not None:
         return reported
-    for resource in (Resource(ConfigResourceType.BROKER, str(broker_id)), ALL_BROKERS):
-        dynamic = find_dynamic_min_isr(facts, resource)
-        if dynamic is not None:
-            return dynamic
-    return read_min_isr(facts.get_static_config(broker_id).current)
+    if isinstance(facts.dynamic_configs, Unknown):
+        return facts.dynamic_configs
+    dynamic = facts.dynamic_configs.broker_min_isrs
+    return dynamic.get(str(broker_id)) or dynamic.get("") or read_min_isr(facts.get_static_config(broker_id).current)
 
 
 class Availability:

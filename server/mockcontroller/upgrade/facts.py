@@ -15,9 +15,11 @@ from typing import NamedTuple
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import Violation
 from kafkaproto.constants import ConfigResourceType
+from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import Endpoint
+from mockcontroller.upgrade.node_settings import parse_min_isr
 from mockcontroller.upgrade.partitions import Partitions
 from mockcontroller.upgrade.remedies import Connection
 from mockcontroller.upgrade.unknown import Unknown
@@ -177,6 +179,12 @@ class DynamicConfigs(Mapping[Resource, Mapping[str, str]]):
                     values = ((topic, self._values[topic][name]) for topic in topics)
                     invalid += [(topic, rejected[text]) for topic, text in values if text in rejected]
         return self._invalid[release]
+
+    @cached_property
+    def broker_min_isrs(self) -> Mapping[str, int | None]:
+        """The min.insync.replicas by broker id, with the empty id for all. Each planned restart asks for each one."""
+        owners = (owner for owner in self.find_owners(MIN_INSYNC_REPLICAS) if owner.type == ConfigResourceType.BROKER)
+        return {owner.name: parse_min_isr(self._values[owner][MIN_INSYNC_REPLICAS]) for owner in owners}
 
     @cached_property
     def _owners(self) -> Mapping[str, tuple[Resource, ...]]:

@@ -58,7 +58,7 @@ def build_facts(image: Image, static_voter_ids: Iterable[int], leader_id: int | 
         },
         brokers=brokers,
         partitions=_group_partitions(image, configs),
-        topic_names=tuple(topic.name for topic in image.topics.all()),
+        topic_names=tuple(image.topics.names()),
         dynamic_configs=configs,
         log=LogFacts(
             has_legacy_level=image.features.has_legacy_record,

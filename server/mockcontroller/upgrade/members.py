@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, cached_property
 
 from kafkaproto.protocol.releases import (
     METADATA_VERSION,
@@ -21,7 +21,7 @@ from mockcontroller.upgrade.facts import Broker, Controller, Ranges, StaticConfi
 from mockcontroller.upgrade.unknown import Unknown
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Member:
     """One process. It has no ``controller`` if that role is stale, and no ``broker`` if that one is gone."""
 
@@ -44,7 +44,7 @@ class Member:
     def has_down_role(self) -> bool:
         return any(role.running is False for role in self.roles)
 
-    @property
+    @cached_property
     def release(self) -> str | Unknown:
         """The oldest release that one of its roles shows. The roles share their binaries, so one is enough."""
         releases = [find_release(role.ranges) for role in self.roles]

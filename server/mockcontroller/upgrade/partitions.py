@@ -1,6 +1,6 @@
 """The partitions of a cluster, grouped by everything that decides their availability.
 
-A plan checks the invariants at each restart. With an index by broker, that costs only as much as the broker hosts.
+A plan checks the invariants at each restart. That costs little, since few partitions lack a replica to spare.
 """
 
 from __future__ import annotations
@@ -52,6 +52,7 @@ class Partitions:
 
     def __init__(self, topics_by_layout: Mapping[Layout, Sequence[str]]) -> None:
         self._topics = topics_by_layout
+        self._by_broker: dict[int, list[Layout]] = {}
         self._vulnerable: dict[tuple[int, int], Partitions] = {}
 
     def __repr__(self) -> str:
@@ -77,8 +78,9 @@ class Partitions:
         """The layouts with a replica on one of these brokers. One with several such replicas is repeated."""
         layouts: list[Layout] = []
         for broker_id in broker_ids:
-            if broker_id in self.broker_ids:
-                layouts += self._by_broker[broker_id]
+            if broker_id not in self._by_broker:
+                self._by_broker[broker_id] = [layout for layout in self._topics if broker_id in layout.replicas]
+            layouts += self._by_broker[broker_id]
         return layouts
 
     def select_vulnerable(self, absent_count: int, default_min_isr: int) -> Partitions:
@@ -105,7 +107,9 @@ class Partitions:
     @cached_property
     def is_certain(self) -> bool:
         """Whether every ISR is confirmed and every topic's own minimum is known, as always with the metadata log."""
-        return all(layout.is_confirmed and not isinstance(layout.min_isr, Unknown) for layout in self._topics)
+        minimums = {layout.min_isr for layout in self._topics}
+        is_confirmed = all(layout.is_confirmed for layout in self.unsettled)
+        return is_confirmed and not any(isinstance(minimum, Unknown) for minimum in minimums)
 
     @cached_property
     def with_unplaced(self) -> Sequence[Layout]:
@@ -122,14 +126,3 @@ class Partitions:
         for layout, names in moved:
             topics[layout] = [*topics.get(layout, ()), *names]
         return Partitions(topics)
-
-    @cached_property
-    def _by_broker(self) -> Mapping[int, Sequence[Layout]]:
-        index: dict[int, list[Layout]] = {}
-        for layout in self._topics:
-            for broker_id in layout.replicas:
-                if broker_id in index:
-                    index[broker_id].append(layout)
-                else:
-                    index[broker_id] = [layout]
-        return index
