@@ -55,7 +55,7 @@ class ResolvedProperties(Mapping[str, str]):
             value = value.strip(TRIMMED)
             if value and (name == about or name in message):
                 forms = "|".join(map(re.escape, (value, repr(value)[1:-1])))
-                message = placeholder.join(re.split(rf"(?<![\w.])(?:{forms})(?!\w)", message))
+                message = placeholder.join(re.split(rf"(?<![\w.])(?:{forms})(?!\w)", message, flags=re.IGNORECASE))
         return message
 
     def _resolve(self, name: str, match: re.Match[str]) -> str:

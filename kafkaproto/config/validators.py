@@ -136,7 +136,7 @@ def list_of(
     """
     parts = ["must be a list" if empty else "must be a list of at least one entry"]
     if each is None:
-        parts.append("no empty entry")
+        parts.append("with no empty entry")
     if not duplicates:
         parts.append("no entry twice")
     if each is not None:

@@ -111,6 +111,12 @@ def test_a_trailing_comma_is_removed_before_the_restart(clusters, tmp_path):
     assert report["plan"][0]["restarts"][0]["properties"]["listeners"].endswith(":22121")
 
 
+@pytest.mark.parametrize("line", ["num.io.threads=many", "auto.create.topics.enable=yes", "log.retention.ms="])
+def test_a_value_of_another_type_blocks(clusters, tmp_path, line):
+    report = plan_with_file(clusters, tmp_path / "server.properties", NODE + line)
+    assert report["obstacles"][0]["config"]["name"] == line.partition("=")[0]
+
+
 def test_a_wildcard_voter_must_be_corrected_before_any_restart(clusters, tmp_path):
     file = tmp_path / "server.properties"
     file.write_text(
@@ -122,3 +128,16 @@ def test_a_wildcard_voter_must_be_corrected_before_any_restart(clusters, tmp_pat
     code, report = ask(f"explain-upgrade {source} --release-version 4.4 --plan")
     assert (code, report["obstacles"][0]["config"]["name"]) == (1, "controller.quorum.voters")
     assert [step["done"] for step in report["plan"]] == [False]
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        "listeners=CONTROLLER://:22120,\\\nssl.key.password=canary",
+        "ssl.client.auth=required ssl.keystore.password=canary",
+        "num.io.threads=8 acme.token=canary",
+    ],
+)
+def test_a_setting_that_is_joined_to_another_line_is_not_shown(clusters, tmp_path, lines):
+    report = plan_with_file(clusters, tmp_path / "server.properties", NODE + lines)
+    assert (report["complete"], "canary" in json.dumps(report)) == (False, False)

@@ -78,6 +78,8 @@ def ask_about_file(ask, clusters, tmp_path):
         ("log.segment.bytes=100000", "the log.segment.bytes of node 1"),
         ("num.replica.fetchers=0", "the num.replica.fetchers of node 1"),
         ("remote.log.manager.copier.thread.pool.size=-1", "the remote.log.manager.copier.thread.pool.size of node 1"),
+        ("num.io.threads=many", "the num.io.threads of node 1"),
+        ("broker.rack=${env:RACK}\ngroup.consumer.assignors=org.apache.kafka.None", "the configs of node 1"),
         ("authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "the authorizer.class.name of node 1"),
     ],
 )
@@ -136,6 +138,12 @@ def test_a_rejection_that_may_follow_from_an_unknown_value_is_not_checked(ask_ab
     assert any("without the unknown config advertised.listeners" in text for text in report["notChecked"])
 
 
+def test_an_excerpt_is_not_checked(ask, clusters, tmp_path):
+    (tmp_path / "excerpt").write_text("node.id=1\nnum.io.threads=8\n")
+    rejections, report = ask(clusters / "cluster-3.9", f"--server-properties {tmp_path / 'excerpt'}")
+    assert (rejections, any("without the rest of the file" in text for text in report["notChecked"])) == ([], True)
+
+
 def test_only_the_records_of_an_ended_transaction_count(kafka_tools):
     invalid = messages.FenceBrokerRecord(id=1, epoch=5)
     begin = messages.BeginTransactionRecord()
@@ -178,4 +186,4 @@ def test_incomplete_jars_are_named(home, clusters, tmp_path):
     code, _, err = run_line(
         f"kafka-upgrade check --from {clusters / 'cluster-3.9'} --release-version 4.4 --kafka-home {tmp_path}"
     )
-    assert (code, "the jars are incomplete or too old" in err, err.count("\n")) == (2, True, 1)
+    assert (code, "the jars are incomplete" in err, err.count("\n")) == (2, True, 1)

@@ -52,7 +52,8 @@ def empty_entry(name, cluster):
 
 
 def wildcard_voter(cluster):
-    (node,) = cluster.define("3.7", [CONTROLLER])
+    """Below 3.7-IV0 the controller does not register, which it could not do at that address."""
+    (node,) = cluster.define("3.7", [CONTROLLER], level="3.6")
     node.settings[VOTERS] = f"1@0.0.0.0:{node.port}"
     cluster.start_all()
     _check_fatal(cluster, "3.8", "0.0.0.0")

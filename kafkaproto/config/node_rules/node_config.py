@@ -64,9 +64,10 @@ class NodeConfig:
         text = self._values[source]
         if text is None:
             self.undecided.add(source)
-        if text is None or self._definitions.violations(name, text, None):
+        key = self._find_key(name)
+        if text is None or key is None or self._definitions.violations(key.name, text, None):
             raise UndecidedError(name)
-        return self._definitions.parse(name, text)
+        return self._definitions.parse(key.name, text)
 
     @property
     def is_broker(self) -> bool:

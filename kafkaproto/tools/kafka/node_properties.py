@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -11,6 +12,7 @@ from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, controller_l
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.server_properties import BROKER, CONTROLLER, ServerProperties
 from kafkaproto.config.static import check_kafka_encoding
+from kafkaproto.config.values import ConfigError
 from kafkaproto.tools.kafka.controller_properties import parse_endpoints, read_properties, reporting_errors, require
 from kafkaproto.tools.runner import ToolError
 
@@ -50,6 +52,14 @@ class NodeProperties:
                 )
             log_dirs = tuple(dict.fromkeys(map(Path, node.log_dirs or [_DEFAULT_LOG_DIR])))
             return cls(path, texts, node.node_id, node.roles, log_dirs, Path(node.metadata_log_dir or log_dirs[0]))
+
+    def resolve_available(self) -> dict[str, str | None]:
+        """Each value, or ``None`` if its provider or secret is available only when the node starts."""
+        values: dict[str, str | None] = dict.fromkeys(self.texts)
+        for name in values:
+            with suppress(ConfigError):
+                values[name] = self.texts[name]
+        return values
 
     @property
     def folders(self) -> tuple[Path, ...]:

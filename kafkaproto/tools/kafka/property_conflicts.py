@@ -14,10 +14,10 @@ from kafkaproto.tools.kafka.node_properties import NodeProperties
 def find_conflicts(properties: NodeProperties, oldest_release: str = RELEASES[-1]) -> Iterator[str]:
     """The contradictions for the newest release, each as a line that names the properties.
 
-    ``oldest_release`` is the oldest that the node may run. Raises ``ConfigError`` for a placeholder that a rule needs,
-    and that cannot be resolved.
+    ``oldest_release`` is the oldest that the node may run. A rule is skipped if it needs a placeholder that cannot be
+    resolved here.
     """
     # Kafka's own tool does not check the voters' hosts, so they count only if no release could start with them.
     rules = [rule for rule in RULES if rule.function is not check_voter_hosts or rule.applies_to(oldest_release)]
-    for violation in find_contradictions(NodeConfig(properties.texts, RELEASES[-1]), rules):
+    for violation in find_contradictions(NodeConfig(properties.resolve_available(), RELEASES[-1]), rules):
         yield f"{violation.config}: {violation.rule}"

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from kafkaproto.config.values import ConfigError
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.tools.kafka.node_properties import NodeProperties
 from kafkaproto.tools.runner import ToolError
@@ -41,11 +39,10 @@ def violations(properties: NodeProperties, configs: ConfigDef, metadata_version:
     from kafkaproto.config.effective import find_synonym_violations
 
     texts = {name: key.default_text for name, key in configs.keys.items()}
-    for name in properties.texts:
+    for name, text in properties.resolve_available().items():
         texts.pop(name, None)
-        # A secret that formatting does not need may be mounted only when the node starts.
-        with suppress(ConfigError):
-            texts[name] = properties.texts[name]
+        if text is not None:
+            texts[name] = text
     # In Kafka, each of the two is the default of the other.
     for alias, other in ((_NODE_ID, _OLD_NODE_ID), (_OLD_NODE_ID, _NODE_ID)):
         if alias not in properties.texts and other in properties.texts:

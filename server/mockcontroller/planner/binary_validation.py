@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Self
 
 from kafkaproto.config.builtin import definitions
+from kafkaproto.config.node_rules import find_contradictions
+from kafkaproto.config.node_rules.node_config import NodeConfig
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.secrets import HIDDEN
 from kafkaproto.tools.runner import ToolError
@@ -19,6 +21,7 @@ from mockcontroller.storage.record_copy import RecordCopy
 from mockcontroller.storage.replay import Progress
 from mockcontroller.upgrade.facts import ClusterFacts, DynamicConfigs, Properties
 from mockcontroller.upgrade.goal import Goal
+from mockcontroller.upgrade.static_validation import hide_unknowns, is_whole_file
 from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
 from mockcontroller.upgrade.wording import format_count, format_names
@@ -77,13 +80,23 @@ class BinaryValidation:
                 unknowns[name] = value
         objections = [Objection(name, unknown) for name, unknown in unknowns.items()]
         for rejection in self._validator.validate_node(known):
-            if rejection.subject is None and unknowns:
-                lacking = format_names("config", sorted(unknowns))
-                reason = f"without the unknown {lacking}, Kafka rejects them: {rejection.reason.rstrip('.')}"
-                objections.append(Objection(None, Unknown(reason)))
-            else:
+            doubt = None if rejection.subject else self._find_doubt(properties, unknowns.keys(), rejection.reason)
+            if doubt is None:
                 objections.append(_convert(rejection))
+            else:
+                objections.append(
+                    Objection(None, Unknown(f"{doubt}, Kafka rejects them: {rejection.reason.rstrip('.')}"))
+                )
         return tuple(objections)
+
+    def _find_doubt(self, properties: Properties, unknown_names: Iterable[str], reason: str) -> str | None:
+        """Why a contradiction may only follow from what Kafka was not given."""
+        if not is_whole_file(properties):
+            return "without the rest of the file"
+        config = NodeConfig(hide_unknowns(properties), self._validator.release)
+        list(find_contradictions(config))
+        needed = sorted(name for name in unknown_names if name in config.undecided or name in reason)
+        return f"without the unknown {format_names('config', needed)}" if needed else None
 
     def _validate_topics(self, configs: DynamicConfigs) -> tuple[Objection, ...]:
         """Topics with the same configs share one request, and those with the same rejection one objection."""

@@ -36,7 +36,7 @@ def _list_jars(home: str | Path, release: str) -> list[Path]:
     if home == AUTO:
         return list(KafkaDistribution.fetch(get_measured_version(release)).jars)
     root = Path(home)
-    if not root.is_dir():
+    if not home or not root.is_dir():
         raise ToolError(f"{OPTION} {home}: no such directory")
     # Those of Kafka's archive, of this project's cache, and of Confluent's archive.
     for directory in (root / "libs", root / "lib", root / "share/java/kafka", root):

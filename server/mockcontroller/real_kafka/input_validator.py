@@ -118,6 +118,6 @@ class InputValidator:
             return KafkaUnavailable("java", "this is a runtime without a compiler; set JAVA_HOME to a JDK")
         errors = [line.partition("error: ")[2] for line in lines if "error: " in line]
         if errors:
-            return KafkaUnavailable("kafka", f"the jars are incomplete or too old: {errors[0]}")
+            return KafkaUnavailable("kafka", f"the jars are incomplete, or older than 3.7: {errors[0]}")
         detail = lines[0] if lines else "it may have run out of memory"
         return KafkaUnavailable("java", f"exited with {self._process.wait()}: {detail}")

@@ -49,14 +49,29 @@ def find_static_hazards(situation: Situation, member: Member) -> list[Hazard]:
     if isinstance(properties, Unknown) or isinstance(release, Unknown):
         return []
     owner = Resource(ConfigResourceType.BROKER, str(member.node_id))
-    violations = validate_start(properties, release, situation.started or member).violations
-    hazards = [_build_static_hazard(owner, hide_unknowns(properties), violation, release) for violation in violations]
+    hazards = _find_rejected_settings(owner, properties, release, situation.started or member)
     hazards += _check_broker_configs(situation, owner, properties, release, static=True)
     hazards += _check_requirements(owner, properties, release)
     if situation.is_outdated(member):
         return hazards
     # What a node ignores already is no reason to restart it.
     return [hazard for hazard in hazards if hazard.fatal]
+
+
+def _find_rejected_settings(owner: Resource, properties: Properties, release: str, before: Member) -> list[Hazard]:
+    """An invalid value hides the rules that read it, so the corrected file is validated again."""
+    hazards: dict[str, Hazard] = {}
+    while True:
+        violations = validate_start(properties, release, before).violations
+        fixes: dict[str, str | None] = {}
+        for violation in violations:
+            if violation.config not in hazards:
+                hazard = _build_static_hazard(owner, hide_unknowns(properties), violation, release)
+                hazards[violation.config] = hazard
+                fixes.update(hazard.fix)
+        if not fixes:
+            return list(hazards.values())
+        properties = {name: value for name, value in {**properties, **fixes}.items() if value is not None}
 
 
 def _build_static_hazard(

@@ -27,7 +27,7 @@ def hide_unknowns(properties: Properties) -> dict[str, str | None]:
 
 def validate_start(properties: Properties, release: str, before: Member) -> StaticValidation:
     """What keeps the node, as it was ``before``, from starting with these properties and this release."""
-    found = validate_node(hide_unknowns(properties), release, is_complete=_is_complete(properties))
+    found = validate_node(hide_unknowns(properties), release, is_complete=is_whole_file(properties))
     unknowns = {name: value for name, value in properties.items() if isinstance(value, Unknown)}
     unknowns = {name: unknown for name, unknown in unknowns.items() if name in found.undecided}
     if not found.violations or isinstance(before.release, Unknown):
@@ -51,11 +51,11 @@ def _list_rejected(properties: Properties | Unknown, release: str) -> set[tuple[
     """Each name with its value. Releases may reject the same setting by different rules."""
     if isinstance(properties, Unknown):
         return set()
-    violations = validate_node(hide_unknowns(properties), release, is_complete=_is_complete(properties)).violations
+    violations = validate_node(hide_unknowns(properties), release, is_complete=is_whole_file(properties)).violations
     return {(violation.config, properties.get(violation.config)) for violation in violations}
 
 
-def _is_complete(properties: Properties) -> bool:
+def is_whole_file(properties: Properties) -> bool:
     """An excerpt of a file lacks what every node needs. The rules about files report that."""
     needs_listeners = has_controller_role(properties) is True
     return ROLES in properties and OF_CONTROLLERS in properties and (LISTENERS in properties or not needs_listeners)

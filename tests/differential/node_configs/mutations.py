@@ -136,7 +136,7 @@ def _name_a_listener(source, configs):
 
 def _rename_listener(source, configs):
     old = _draw_name(source, configs)
-    new = source.choice(["PLAINTEXT", "SSL", "Internal", "controller", "OTHER"])
+    new = source.choice(["PLAINTEXT", "SSL", "Internal", "controller", "OTHER", "A.B"])
     for name in _STRUCTURE:
         if name in configs and old:
             configs[name] = re.sub(rf"(?<![\w:-]){re.escape(old)}(?![\w-])", new, configs[name])

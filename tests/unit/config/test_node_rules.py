@@ -53,6 +53,13 @@ def test_a_value_is_rejected_from_the_release_that_introduced_its_rule(changes, 
         {"metric.reporters": "", "ssl.cipher.suites": ""},
         {"log.dirs": "/a,/a"},
         {
+            "listeners": "CONTROLLER://:9093,A.B://:9092",
+            "inter.broker.listener.name": "A.B",
+            "listener.security.protocol.map": "A.B:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "listener.name.a.b.sasl.enabled.mechanisms": "PLAIN",
+            "sasl.mechanism.inter.broker.protocol": "PLAIN",
+        },
+        {
             "listeners": "CONTROLLER://0.0.0.0:9093,PLAINTEXT://0.0.0.0:9092",
             "advertised.listeners": "PLAINTEXT://a:9092",
         },

@@ -24,7 +24,12 @@ CASES: list[tuple[Validator, str, list[ConfigValue], list[ConfigValue]]] = [
     (v.non_empty(), "must not be empty", ["a", (("a"),), None], ["", ()]),
     (v.regex("a+"), "must match a+", ["aa"], ["aab", "baa", "", None, "a\n"]),
     (v.regex("a", "must be a"), "must be a", ["a"], ["b"]),
-    (v.list_of(), "must be a list, no empty entry, no entry twice", [(), ("a", "b")], [("a", "a"), ("",), None, "a"]),
+    (
+        v.list_of(),
+        "must be a list, with no empty entry, no entry twice",
+        [(), ("a", "b")],
+        [("a", "a"), ("",), None, "a"],
+    ),
     (
         v.list_of(v.in_list(["a", "b"]), empty=False, null=True, duplicates=True),
         "must be a list of at least one entry, each must be one of a, b",

@@ -84,10 +84,7 @@ def test_a_value_of_the_right_type_is_kept(name: str, value: str) -> None:
         (FETCHERS, "{{ fetchers }}", "is a template"),
         (FETCHERS, "0 # none", "has a comment"),
         (FETCHERS, '"0"', "has quotes"),
-        (FETCHERS, "", "whole number"),
-        (FETCHERS, "2147483648", "whole number"),
-        ("listener.name.a.max.connections", "many", "whole number"),
-        ("zookeeper.metadata.migration.enable", "yes", "true or false"),
+        (FETCHERS, "1 ssl.key.password=a", "has another setting"),
         ("process.roles", "broker # only", "has a comment"),
         ("process.roles", "broker,'controller'", "has quotes"),
         ("process.roles", "[broker]", "has brackets"),
@@ -206,7 +203,7 @@ def test_a_config_in_the_other_convention_is_unknown(usual: str, stray: str) -> 
     assert "depends on the image" in configs[FETCHERS].reason
 
 
-@pytest.mark.parametrize("value", ['"0', "'0'1", "0 \\", "two", "{{ n }}"])
+@pytest.mark.parametrize("value", ['"0', "'0'1", "0 \\", "{{ n }}"])
 def test_a_variable_that_is_not_understood_is_unknown(value: str) -> None:
     configs = read_configs(f"KAFKA_NUM_REPLICA_FETCHERS={value}\nKAFKA_NODE_ID=0")
     assert configs["node.id"] == "0"

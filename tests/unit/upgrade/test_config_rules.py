@@ -7,7 +7,15 @@ import pytest
 from mockcontroller.planner import Goal, Unknown, check_cluster, render_json
 from mockcontroller.upgrade.facts import StaticConfig
 from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
-from tests.unit.upgrade.clusters import build_cluster, configure, list_failed_rules, plan, summarize, with_topic_configs
+from tests.unit.upgrade.clusters import (
+    build_cluster,
+    configure,
+    edit_file,
+    list_failed_rules,
+    plan,
+    summarize,
+    with_topic_configs,
+)
 
 CLUSTER = build_cluster(brokers=(4,))
 BINARIES = "binaries_accept_their_inputs"
@@ -30,6 +38,14 @@ def test_an_empty_entry_is_removed_only_for_a_target_that_rejects_it():
     assert "from 4.2 on, Kafka fails to start" in assessment.blockers[0].text
     assert assessment.steps[0].restarts[0].properties == {"listeners": "CONTROLLER://c2:9093"}
     assert all(step.is_safe for step in assessment.steps)
+
+
+def test_a_rejection_that_another_one_hides_is_corrected_too():
+    values = {"controller.listener.names": "CONTROLLER,", "inter.broker.listener.name": "CONTROLLER", "node.id": "2"}
+    facts = configure(build_cluster("3.9"), 2, values)
+    corrected = {"controller.listener.names": "CONTROLLER", "inter.broker.listener.name": None}
+    assert plan(facts).steps[0].restarts[0].properties == corrected
+    assert all(step.is_safe for each in (facts, edit_file(facts, 2, corrected)) for step in plan(each).steps)
 
 
 def test_a_value_that_only_the_operator_can_correct_ends_the_plan():

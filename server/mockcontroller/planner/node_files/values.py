@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import ConfigKey
-from kafkaproto.config.values import ConfigError, ConfigType, parse_value
+from kafkaproto.config.values import ConfigType
 from kafkaproto.protocol.releases import RELEASES
 from mockcontroller.upgrade.unknown import Unknown
 
@@ -19,6 +19,8 @@ TEMPLATE = re.compile(r"\{\{|\{%|<%|%\{")
 
 _VARIABLE = re.compile(r"\$\(|\$[A-Z_]{2}")
 _COMMENT = re.compile(r"(?:^|\s)#")
+_SETTING = re.compile(r"(?:[a-z]\.[a-z][a-z0-9_-]*|KAFKA_[A-Z0-9_]+)\s*=")
+"""The end of a config's name, and its separator. What follows may be a secret."""
 _QUOTES = tuple("\"'`\u2018\u2019\u201c\u201d")
 
 
@@ -32,7 +34,7 @@ def find_definition(name: str) -> ConfigKey | None:
 
 
 def interpret_value(path: Path, name: str, text: str) -> str | Unknown:
-    """The stripped text, or why it is unknown. Ranges and choices are left to the rules, which know the release."""
+    """The stripped text, or why it is unknown. Its validity is left to the rules, which know the release."""
     text = text.strip()
     if PLACEHOLDER in text:
         return Unknown(f"{name} in {path} has a placeholder, which only the node can resolve", inherent=True)
@@ -42,7 +44,7 @@ def interpret_value(path: Path, name: str, text: str) -> str | Unknown:
     # A password or a plugin's config may contain any character.
     if key is None or key.is_sensitive:
         return text
-    problem = _find_foreign_syntax(text, key.type) or _find_type_error(text, key.type)
+    problem = _find_foreign_syntax(text, key.type)
     if problem is not None:
         return Unknown(f"{name} in {path} {problem}")
     return text
@@ -57,16 +59,10 @@ def _find_foreign_syntax(text: str, kind: ConfigType) -> str | None:
         return "has a comment on its line, which Kafka reads as part of the value"
     if kind is ConfigType.LIST and text.startswith("[") and text.endswith("]"):
         return "has brackets, which Kafka reads as part of the value"
+    if _SETTING.search(text):
+        return "has another setting on its line, which Kafka reads as part of the value"
     if "\n" in text:
         return "has a line break"
     if kind is not ConfigType.CLASS and _VARIABLE.search(text):
         return "has a variable that Kafka does not substitute; pass the rendered file"
-    return None
-
-
-def _find_type_error(text: str, kind: ConfigType) -> str | None:
-    try:
-        parse_value("", kind, text)
-    except ConfigError as error:
-        return error.rule
     return None

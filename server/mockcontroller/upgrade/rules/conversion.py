@@ -128,4 +128,6 @@ def _report_mismatch(member: Member, advertised: Address, owner_id: int, listed:
     listener = read_listener_name(member.config.next)
     name = "NAME" if isinstance(listener, Unknown) else listener
     advice = Advice.of(f"before converting, restart it on 3.9 or later with {name}://{listed} in advertised.listeners")
+    if listed.is_wildcard:
+        advice = Advice.of(f"before converting, give it a routable host in {STATIC_VOTERS}")
     return Finding(Severity.HAZARD, text, advice, node_ids=(member.node_id,))

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from kafkaproto.client.node_configs import PROCESS_ROLES, STATIC_VOTERS
 from kafkaproto.config import node_listeners
+from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
 from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.facts import Properties
@@ -31,10 +32,9 @@ _PLACEMENT = (
     node_listeners.LISTENERS,
     node_listeners.OF_CONTROLLERS,
     node_listeners.PROTOCOLS,
-    "inter.broker.listener.name",
-    "security.inter.broker.protocol",
 )
 """The settings that say where a node's data is, and how its peers connect to it."""
+_BROKER_PLACEMENT = (*_PLACEMENT, INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL)
 _EDITED = Unknown("its file differs from what it runs with; apply that change in a restart of its own")
 
 
@@ -152,7 +152,7 @@ def _check_missing_list(situation: Situation, member: Member) -> Iterator[Findin
 def files_keep_directories_and_listeners(situation: Situation) -> Iterator[Finding]:
     """Only a restart shows whether a node finds its data in other directories, and is reached at other listeners."""
     for member in situation.members.values():
-        for name in _PLACEMENT:
+        for name in _PLACEMENT if member.broker is None else _BROKER_PLACEMENT:
             running, written = (read_setting(config, name) for config in (member.config.current, member.config.next))
             if isinstance(running, Unknown) or isinstance(written, Unknown):
                 continue

@@ -123,3 +123,16 @@ def test_what_keeps_a_node_from_starting_is_not_formatted(node, changes, expecte
 def test_a_wildcard_voter_is_formatted_only_for_a_release_that_starts_with_it(node, version, code):
     node.write(controller_quorum_bootstrap_servers=None, controller_quorum_voters="1@0.0.0.0:19093")
     assert run(*node.format("--dry-run", "-r", version))[0] == code
+
+
+def test_a_placeholder_that_formatting_does_not_need_may_be_unresolvable(node):
+    node.write(config_providers="v", config_providers_v_class="com.example.Vault", replica_lag_time_max_ms="${v:a:b}")
+    assert run(*node.format("-s", "--dry-run"))[0] == 0
+
+
+def test_a_resolved_placeholder_is_hidden_in_upper_case_too(node, monkeypatch):
+    monkeypatch.setenv("NAME", CANARY)
+    provider = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+    node.write(config_providers="env", config_providers_env_class=provider, inter_broker_listener_name="${env:NAME}")
+    code, _, err = run(*node.format("-s", "--dry-run"))
+    assert (code, CANARY in err.lower()) == (1, False)
