@@ -123,8 +123,15 @@ class _Output(io.TextIOBase):
                 self._stream.flush()
 
 
+def _escape_unencodable_output() -> None:
+    """Characters that the terminal can't show are escaped, as on stderr. They may come from a server or a file."""
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(errors="backslashreplace")
+
+
 def run_printing(command: Callable[[], int]) -> int:
     """Run one of our own programs. A closed pipe or an interrupt ends it with the shell's usual exit code."""
+    _escape_unencodable_output()
     try:
         code = command()
         sys.stdout.flush()
@@ -147,9 +154,7 @@ def run_tool(tool: str, command: Callable[[], Awaitable[int]], *, changes_cluste
     Errors of the tool and of the client are printed, and the exit code is then ``FAILURE``. If a command that
     ``changes_cluster`` is interrupted, it says whether its request was sent.
     """
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        # Characters that the terminal can't show are escaped, as on stderr. They may come from a server.
-        sys.stdout.reconfigure(errors="backslashreplace")
+    _escape_unencodable_output()
     sent_apis: list[str] = []
     code = INTERRUPTED
     try:

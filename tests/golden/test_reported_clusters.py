@@ -1,7 +1,10 @@
 """``kafka-upgrade`` and ``explain-upgrade`` on the directories of real controllers that operators have reported."""
 
 import json
+import os
 import shutil
+import subprocess
+import sys
 
 import pytest
 
@@ -141,3 +144,12 @@ def test_a_wildcard_voter_must_be_corrected_before_any_restart(clusters, tmp_pat
 def test_a_setting_that_is_joined_to_another_line_is_not_shown(clusters, tmp_path, lines):
     report = plan_with_file(clusters, tmp_path / "server.properties", NODE + lines)
     assert (report["complete"], "canary" in json.dumps(report)) == (False, False)
+
+
+def test_a_value_that_the_terminal_cannot_show_is_escaped(clusters, tmp_path):
+    file = tmp_path / "server.properties"
+    file.write_text(f"{NODE}compression.type=\\u00e9\n")
+    program = "import sys; from mockcontroller.command.kafka_upgrade import main; sys.exit(main())"
+    command = [sys.executable, "-c", program, "check", "--from", clusters / "cluster-3.9", "--server-properties", file]
+    done = subprocess.run(command, env=os.environ | {"PYTHONIOENCODING": "ascii"}, capture_output=True, check=False)
+    assert (done.returncode, done.stderr, rb"compression.type=\xe9" in done.stdout) == (1, b"", True)
