@@ -136,7 +136,7 @@ def check_inter_broker_is_set_once(config: NodeConfig) -> Objections:
 def check_inter_broker_is_no_controller(config: NodeConfig) -> Objections:
     """KAFKA-18305. Earlier releases check it only on brokers, which do not advertise a controller listener."""
     name = read_inter_broker_name(config)
-    if config.is_set(INTER_BROKER_LISTENER) and name in read_controller_names(config):
+    if config.get(ROLES) and config.is_set(INTER_BROKER_LISTENER) and name in read_controller_names(config):
         yield INTER_BROKER_LISTENER, f"must not be {name}, a controller listener"
 
 

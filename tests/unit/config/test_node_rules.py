@@ -70,6 +70,11 @@ def test_every_release_accepts(changes):
     assert [release for release in REGISTERING_RELEASES if validate_node(COMBINED | changes, release).violations] == []
 
 
+def test_a_node_without_roles_may_have_any_inter_broker_listener():
+    values = COMBINED | {"process.roles": "", "inter.broker.listener.name": "CONTROLLER"}
+    assert validate_node(values, "4.0").violations == ()
+
+
 def test_an_unknown_value_is_undecided_only_if_a_rule_needs_it():
     unknown = dict.fromkeys(["listeners", "num.io.threads", "broker.rack", "ssl.key.password", "acme.token"])
     assert validate_node(COMBINED | unknown, "4.4") == ((), {"listeners", "num.io.threads"})
