@@ -23,6 +23,7 @@ from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.static_validation import hide_unknowns, validate_start
 from mockcontroller.upgrade.unknown import Unknown, require
 
+_OLDEST_MEASURED = REGISTERING_RELEASES[0]
 _HANDLER_SUFFIX = ".callback.handler.class"
 """The configs that can name one of the removed classes."""
 
@@ -82,7 +83,11 @@ def _build_static_hazard(
 
     since = _find_first_release(release, is_rejected)
     finding = Finding(owner, True, _explain(violation, since, "fails to start"))
-    return Hazard(finding, fatal=True, fix=repair_node_config(values, violation.config, release), since=since)
+    fix = repair_node_config(values, violation.config, release)
+    if since == _OLDEST_MEASURED and None in fix.values():
+        # No node has run with this value, so nothing shows that the default is what its author meant.
+        fix = {}
+    return Hazard(finding, fatal=True, fix=fix, since=since)
 
 
 def _build_dynamic_hazard(owner: Resource, violation: Violation, release: str) -> Hazard:
@@ -90,7 +95,11 @@ def _build_dynamic_hazard(owner: Resource, violation: Violation, release: str) -
     part, name, text = "topic" if is_topic else "broker", violation.config, violation.value
     since = _find_first_release(release, partial(_is_invalid, part, name, text))
     finding = Finding(owner, False, _explain(violation, since, "fails to start" if is_topic else "ignores it"))
-    return Hazard(finding, fatal=is_topic, fix=repair_value(part, name, text, release), since=since)
+    fix = repair_value(part, name, text, release)
+    if since == _OLDEST_MEASURED and not is_topic:
+        # Brokers have always ignored this value. Correcting it would put it into effect.
+        fix = {}
+    return Hazard(finding, fatal=is_topic, fix=fix, since=since)
 
 
 def _is_invalid(part: str, name: str, text: str, release: str) -> bool:
@@ -109,7 +118,7 @@ def _find_first_release(release: str, is_rejected: Callable[[str], bool]) -> str
 
 
 def _explain(violation: Violation, since: str, effect: str) -> Violation:
-    releases = "Kafka" if since == REGISTERING_RELEASES[0] else f"from {since} on, Kafka"
+    releases = "Kafka" if since == _OLDEST_MEASURED else f"from {since} on, Kafka"
     return replace(violation, rules=(f"{violation.rule}; {releases} {effect} otherwise",))
 
 
@@ -143,7 +152,7 @@ def find_topic_hazards(situation: Situation) -> list[Hazard]:
 
 
 def _is_measured(release: str) -> bool:
-    return is_since(release, REGISTERING_RELEASES[0])
+    return is_since(release, _OLDEST_MEASURED)
 
 
 def find_dynamic_hazards(situation: Situation) -> list[Hazard]:

@@ -4,8 +4,9 @@ from dataclasses import replace
 
 import pytest
 
+from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.planner import Goal, Unknown, check_cluster, render_json
-from mockcontroller.upgrade.facts import StaticConfig
+from mockcontroller.upgrade.facts import DynamicConfigs, StaticConfig
 from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
 from tests.unit.upgrade.clusters import (
     build_cluster,
@@ -52,6 +53,18 @@ def test_a_value_that_only_the_operator_can_correct_ends_the_plan():
     assessment = plan(configure(build_cluster("4.0"), 2, {"group.streams.session.timeout.ms": "1"}))
     assert summarize(assessment) == ["operator"]
     assert "group.streams.min.session.timeout.ms" in assessment.steps[0].about
+
+
+@pytest.mark.parametrize("name", ["log.dirs", "log.retention.ms"])
+def test_an_empty_value_that_no_release_accepts_is_not_replaced_by_the_default(name):
+    assert summarize(plan(read_from_file(CLUSTER, 2, {name: ""}))) == ["operator"]
+
+
+@pytest.mark.parametrize(("name", "is_corrected"), [("num.io.threads", False), ("num.replica.fetchers", True)])
+def test_a_dynamic_value_is_corrected_only_if_it_has_been_in_effect(name, is_corrected):
+    assessment = plan(replace(CLUSTER, dynamic_configs=DynamicConfigs({ALL_BROKERS: {name: "0"}})))
+    assert any(name in warning.text for warning in assessment.warnings)
+    assert any(name in step.command for step in assessment.steps) == is_corrected
 
 
 def test_a_rule_that_a_running_node_violates_counts_only_for_a_file():
