@@ -14,6 +14,8 @@ from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import has_controller_role
 from mockcontroller.upgrade.unknown import Unknown
 
+_EXCERPT = Unknown("its file is only an excerpt; pass the whole file")
+
 
 class StaticValidation(NamedTuple):
     violations: tuple[Violation, ...]
@@ -30,6 +32,8 @@ def validate_start(properties: Properties, release: str, before: Member) -> Stat
     found = validate_node(hide_unknowns(properties), release, is_complete=is_whole_file(properties))
     unknowns = {name: value for name, value in properties.items() if isinstance(value, Unknown)}
     unknowns = {name: unknown for name, unknown in unknowns.items() if name in found.undecided}
+    if before.config.is_from_file and not is_whole_file(properties):
+        unknowns["rules across settings"] = _EXCERPT
     if not found.violations or isinstance(before.release, Unknown):
         return StaticValidation(found.violations, unknowns)
     # A node that runs despite a rule has shown that the rule does not hold for it.
@@ -56,6 +60,6 @@ def _list_rejected(properties: Properties | Unknown, release: str) -> set[tuple[
 
 
 def is_whole_file(properties: Properties) -> bool:
-    """An excerpt of a file lacks what every node needs. The rules about files report that."""
+    """An excerpt of a file lacks what every node needs."""
     needs_listeners = has_controller_role(properties) is True
     return ROLES in properties and OF_CONTROLLERS in properties and (LISTENERS in properties or not needs_listeners)

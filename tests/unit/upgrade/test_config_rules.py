@@ -73,6 +73,13 @@ def test_a_rule_that_a_running_node_violates_counts_only_for_a_file():
     assert check_cluster(read_from_file(CLUSTER, 2, values)).exit_code == 1
 
 
+def test_a_brokers_excerpt_is_not_checked():
+    report = render_json(check_cluster(read_from_file(CLUSTER, 4, {"controller.listener.names": None})))
+    assert report["notChecked"] == [
+        "The rules across settings of node 4: its file is only an excerpt; pass the whole file."
+    ]
+
+
 def test_a_file_without_the_node_id_is_not_checked():
     assert check_cluster(read_from_file(CLUSTER, 2, {})).exit_code == 0
     assert check_cluster(read_from_file(CLUSTER, 2, {"node.id": None})).exit_code == 3
