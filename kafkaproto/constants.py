@@ -126,3 +126,8 @@ class AclPermission(IntEnum):
     ANY = 1
     DENY = 2
     ALLOW = 3
+
+
+PROCESS_ROLES = "process.roles"
+STATIC_VOTERS = "controller.quorum.voters"
+QUORUM_BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"

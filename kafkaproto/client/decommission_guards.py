@@ -23,11 +23,11 @@ from kafkaproto.client.errors import (
     NodeUnreachableError,
     NotReadyError,
 )
-from kafkaproto.client.node_configs import PROCESS_ROLES, STATIC_VOTERS, read_own_setting, read_static_voters
+from kafkaproto.client.node_configs import read_own_setting, read_static_voters
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.quorum_info import QuorumInfo, Replica
 from kafkaproto.client.registrations import Registrations
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.constants import PROCESS_ROLES, STATIC_VOTERS, SecurityProtocol
 from kafkaproto.messages import RegisterBrokerRecord
 from kafkaproto.messages.register_controller_record import ControllerEndpoint
 from kafkaproto.protocol.addresses import Address

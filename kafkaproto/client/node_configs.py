@@ -6,15 +6,12 @@ from collections.abc import Iterable
 
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ClientError, UnsupportedByServerError, WrongNodeError
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.constants import PROCESS_ROLES, STATIC_VOTERS, ConfigResourceType
 from kafkaproto.messages import DescribeConfigsRequest, DescribeConfigsResponse
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.protocol.addresses import Address, parse_voter_list
 from kafkaproto.protocol.error_codes import ErrorCode
-
-STATIC_VOTERS = "controller.quorum.voters"
-PROCESS_ROLES = "process.roles"
 
 
 async def read_own_configs(

@@ -9,8 +9,8 @@ from kafkaproto.config.limits import get_limits
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.node_rules import validate_node
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER
-from kafkaproto.config.node_rules.node_config import ROLES
 from kafkaproto.config.values import ConfigType, whole_number
+from kafkaproto.constants import PROCESS_ROLES
 
 Repair = Mapping[str, str | None]
 """The value to set, or ``None`` to remove the config. It is empty if there is no correction."""
@@ -33,7 +33,7 @@ def repair_node_config(values: Mapping[str, str | None], name: str, release: str
     repair: Repair = {}
     if definitions("broker", release).violations(name, text, None):
         repair = repair_value("broker", name, text, release)
-    elif name == INTER_BROKER_LISTENER and split_list(values.get(ROLES) or "") == ["controller"]:
+    elif name == INTER_BROKER_LISTENER and split_list(values.get(PROCESS_ROLES) or "") == ["controller"]:
         # A controller has no use for it.
         repair = {name: None}
     repaired = {key: value for key, value in values.items() if key != name}

@@ -19,8 +19,8 @@ from kafkaproto.config.node_rules.endpoints import (
     read_protocols,
     uses_default_protocols,
 )
-from kafkaproto.config.node_rules.node_config import ROLES, NodeConfig, NodeRule, Objections
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.config.node_rules.node_config import NodeConfig, NodeRule, Objections
+from kafkaproto.constants import PROCESS_ROLES, SecurityProtocol
 
 _WILDCARD = "0.0.0.0"
 _MECHANISMS = "sasl.enabled.mechanisms"
@@ -83,9 +83,9 @@ def check_listeners_have_protocols(config: NodeConfig) -> Objections:
 
 def check_controller_names(config: NodeConfig) -> Objections:
     names, own_names = read_controller_names(config), read_names(config, LISTENERS)
-    if not config.get(ROLES):
+    if not config.get(PROCESS_ROLES):
         if names and not config.is_since("4.0") and not config.get("zookeeper.metadata.migration.enable"):
-            yield OF_CONTROLLERS, f"must be empty without {ROLES}"
+            yield OF_CONTROLLERS, f"must be empty without {PROCESS_ROLES}"
         return
     if not names:
         yield OF_CONTROLLERS, "must be set"
@@ -93,24 +93,27 @@ def check_controller_names(config: NodeConfig) -> Objections:
         if config.is_controller and name not in own_names:
             yield OF_CONTROLLERS, f"must not have {name}, since {LISTENERS} has no such name"
         if not config.is_controller and name in own_names:
-            yield LISTENERS, f"must not have {name}, a controller listener, since {ROLES} has no controller"
+            yield LISTENERS, f"must not have {name}, a controller listener, since {PROCESS_ROLES} has no controller"
     if not config.is_broker:
         if config.is_since("3.9") and len(set(names)) < len(names):
             yield OF_CONTROLLERS, "must not have a name more than once"
         for name in sorted(own_names.difference(names)):
-            yield LISTENERS, f"must not have {name}, which is not a controller listener, since {ROLES} has no broker"
+            yield (
+                LISTENERS,
+                f"must not have {name}, which is not a controller listener, since {PROCESS_ROLES} has no broker",
+            )
 
 
 def check_controllers_are_not_advertised(config: NodeConfig) -> Objections:
     if config.is_controller and not config.is_broker and config.is_set(ADVERTISED):
-        yield ADVERTISED, f"must not be set, since {ROLES} has no broker"
+        yield ADVERTISED, f"must not be set, since {PROCESS_ROLES} has no broker"
     elif config.is_broker:
         for name in sorted(read_names(config, ADVERTISED).intersection(read_controller_names(config))):
             yield ADVERTISED, f"must not have {name}, a controller listener"
 
 
 def check_advertised_to_clients(config: NodeConfig) -> Objections:
-    is_in_zookeeper_mode = not config.get(ROLES) and not config.is_since("4.0")
+    is_in_zookeeper_mode = not config.get(PROCESS_ROLES) and not config.is_since("4.0")
     if not config.is_broker and not is_in_zookeeper_mode:
         return
     names = {endpoint.name for endpoint in read_advertised_to_clients(config)}
@@ -136,7 +139,7 @@ def check_inter_broker_is_set_once(config: NodeConfig) -> Objections:
 def check_inter_broker_is_no_controller(config: NodeConfig) -> Objections:
     """KAFKA-18305. Earlier releases check it only on brokers, which do not advertise a controller listener."""
     name = read_inter_broker_name(config)
-    if config.get(ROLES) and config.is_set(INTER_BROKER_LISTENER) and name in read_controller_names(config):
+    if config.get(PROCESS_ROLES) and config.is_set(INTER_BROKER_LISTENER) and name in read_controller_names(config):
         yield INTER_BROKER_LISTENER, f"must not be {name}, a controller listener"
 
 
@@ -159,7 +162,7 @@ def check_early_start(config: NodeConfig) -> Objections:
 
 
 def check_no_control_plane(config: NodeConfig) -> Objections:
-    if config.get(ROLES) and config.get("control.plane.listener.name") is not None:
+    if config.get(PROCESS_ROLES) and config.get("control.plane.listener.name") is not None:
         yield "control.plane.listener.name", "must not be set in KRaft mode"
 
 

@@ -9,10 +9,10 @@ from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigKey, ConfigType, Violation
 from kafkaproto.config.node_listeners import LISTENERS, split_list
 from kafkaproto.config.values import text_of
+from kafkaproto.constants import PROCESS_ROLES
 from kafkaproto.protocol.releases import is_since
 from kafkaproto.secrets import HIDDEN
 
-ROLES = "process.roles"
 _ID_SYNONYMS = {"node.id": "broker.id", "broker.id": "node.id"}
 _LISTENER_PREFIX = "listener.name."
 
@@ -71,11 +71,11 @@ class NodeConfig:
 
     @property
     def is_broker(self) -> bool:
-        return "broker" in self.get(ROLES)
+        return "broker" in self.get(PROCESS_ROLES)
 
     @property
     def is_controller(self) -> bool:
-        return "controller" in self.get(ROLES)
+        return "controller" in self.get(PROCESS_ROLES)
 
     def show(self, name: str) -> str:
         """The value for a message."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import NamedTuple
 
+from kafkaproto.config.builtin import synonyms
 from kafkaproto.config.node_rules.node_config import NodeConfig, NodeRule, Objections
 
 _HIGHEST_CODEC = 4
@@ -63,7 +64,7 @@ def check_order(order: Order, config: NodeConfig) -> Objections:
 
 
 def check_retention(config: NodeConfig) -> Objections:
-    name = config.find_first_set("log.retention.ms", "log.retention.minutes", "log.retention.hours")
+    name = config.find_first_set(*synonyms("log.retention.ms"))
     if config.get(name) == 0:
         yield name, "must be at least 1, or -1 to keep records for ever"
 

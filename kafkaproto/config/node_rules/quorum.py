@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import re
 
-from kafkaproto.config.node_rules.node_config import ROLES, NodeConfig, NodeRule, Objections, UndecidedError
+from kafkaproto.config.node_rules.node_config import NodeConfig, NodeRule, Objections, UndecidedError
 from kafkaproto.config.values import whole_number
-
-VOTERS = "controller.quorum.voters"
-BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
+from kafkaproto.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 
 _HOST_AND_PORT = r"\[?(?P<host>[0-9a-zA-Z%._:-]*)\]?:(?P<port>[0-9]+)"
 _ADDRESS = re.compile(rf"(?:[0-9a-zA-Z%._-]*://)?{_HOST_AND_PORT}")
@@ -36,9 +34,9 @@ def _parse_voter(config: NodeConfig, entry: str) -> tuple[int, str] | None:
 
 def _read_voters(config: NodeConfig) -> list[tuple[int, str]]:
     """Each voter's id and host."""
-    voters = [_parse_voter(config, entry) for entry in config.get(VOTERS)]
+    voters = [_parse_voter(config, entry) for entry in config.get(STATIC_VOTERS)]
     if None in voters:
-        raise UndecidedError(VOTERS)
+        raise UndecidedError(STATIC_VOTERS)
     return [voter for voter in voters if voter is not None]
 
 
@@ -48,63 +46,63 @@ def check_required(config: NodeConfig) -> Objections:
 
 
 def check_roles(config: NodeConfig) -> Objections:
-    roles = config.get(ROLES)
+    roles = config.get(PROCESS_ROLES)
     if len(set(roles)) < len(roles):
-        yield ROLES, "must not have a role twice"
+        yield PROCESS_ROLES, "must not have a role twice"
 
 
 def check_kraft_mode(config: NodeConfig) -> Objections:
-    if not config.get(ROLES) and not config.get("zookeeper.connect"):
-        yield ROLES, "must be set, unless zookeeper.connect is"
+    if not config.get(PROCESS_ROLES) and not config.get("zookeeper.connect"):
+        yield PROCESS_ROLES, "must be set, unless zookeeper.connect is"
 
 
 def check_ids(config: NodeConfig) -> Objections:
     if config.get("node.id") != config.get("broker.id"):
         yield "broker.id", "must be the same as node.id, of which it is another name"
-    if config.get(ROLES) and config.get("node.id") < 0:
+    if config.get(PROCESS_ROLES) and config.get("node.id") < 0:
         yield "node.id", "must be set, and at least 0"
 
 
 def check_voter_syntax(config: NodeConfig) -> Objections:
-    if any(_parse_voter(config, entry) is None for entry in config.get(VOTERS)):
-        yield VOTERS, "each entry must be ID@HOST:PORT"
+    if any(_parse_voter(config, entry) is None for entry in config.get(STATIC_VOTERS)):
+        yield STATIC_VOTERS, "each entry must be ID@HOST:PORT"
 
 
 def check_voter_hosts(config: NodeConfig) -> Objections:
     """The other nodes dial that host."""
     if any(host == "0.0.0.0" for _, host in _read_voters(config)):
-        yield VOTERS, "must have a routable host for each voter, not 0.0.0.0"
+        yield STATIC_VOTERS, "must have a routable host for each voter, not 0.0.0.0"
 
 
 def check_bootstrap_syntax(config: NodeConfig) -> Objections:
-    if any(_parse_host(config, entry) is None for entry in config.get(BOOTSTRAP_SERVERS)):
-        yield BOOTSTRAP_SERVERS, "each entry must be HOST:PORT"
+    if any(_parse_host(config, entry) is None for entry in config.get(QUORUM_BOOTSTRAP_SERVERS)):
+        yield QUORUM_BOOTSTRAP_SERVERS, "each entry must be HOST:PORT"
 
 
 def check_quorum_is_named(config: NodeConfig) -> Objections:
-    if not config.get(ROLES) or config.get(VOTERS):
+    if not config.get(PROCESS_ROLES) or config.get(STATIC_VOTERS):
         return
     if not config.is_since("3.9"):
-        yield VOTERS, "must be set"
-    elif not config.get(BOOTSTRAP_SERVERS):
-        yield VOTERS, f"must be set, unless {BOOTSTRAP_SERVERS} is"
+        yield STATIC_VOTERS, "must be set"
+    elif not config.get(QUORUM_BOOTSTRAP_SERVERS):
+        yield STATIC_VOTERS, f"must be set, unless {QUORUM_BOOTSTRAP_SERVERS} is"
 
 
 def check_own_id_in_voters(config: NodeConfig) -> Objections:
     voter_ids = {voter_id for voter_id, _ in _read_voters(config)}
-    if not voter_ids or not config.get(ROLES):
+    if not voter_ids or not config.get(PROCESS_ROLES):
         return
     node_id = config.get("node.id")
     if config.is_controller and node_id not in voter_ids:
-        yield VOTERS, f"must have {node_id}, since {ROLES} of this node has controller"
+        yield STATIC_VOTERS, f"must have {node_id}, since {PROCESS_ROLES} of this node has controller"
     if not config.is_controller and node_id in voter_ids:
-        yield VOTERS, f"must not have {node_id}, since {ROLES} of this node has no controller"
+        yield STATIC_VOTERS, f"must not have {node_id}, since {PROCESS_ROLES} of this node has no controller"
 
 
 def check_auto_join(config: NodeConfig) -> Objections:
     name = "controller.quorum.auto.join.enable"
     if config.get(name) and not config.is_controller:
-        yield name, f"must be false, since {ROLES} has no controller"
+        yield name, f"must be false, since {PROCESS_ROLES} has no controller"
 
 
 RULES = (

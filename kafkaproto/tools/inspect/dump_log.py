@@ -14,7 +14,6 @@ arguments.
 from __future__ import annotations
 
 import argparse
-import io
 import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -92,9 +91,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     paths = [*options.paths, *(Path(name) for names in options.files for name in names.split(",") if name)]
     if not paths:
         parser.error("no file is given")
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        # Characters that the terminal can't show are escaped, as on stderr. They may come from the log.
-        sys.stdout.reconfigure(errors="backslashreplace")
     return run_printing(lambda: _dump_all(paths, options))
 
 

@@ -9,8 +9,8 @@ from itertools import chain
 from kafkaproto.client import ClientConfig
 from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.discovery import Discovery
-from kafkaproto.client.node_configs import STATIC_VOTERS
 from kafkaproto.client.node_probe import Probe, probe_members
+from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address, parse_voter
 
 

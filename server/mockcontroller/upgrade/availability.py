@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 
-from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
-from mockcontroller.metadata.configs import Resource
+from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.upgrade.facts import ClusterFacts
 from mockcontroller.upgrade.findings import Outage, OutageKind
-from mockcontroller.upgrade.node_settings import parse_min_isr, read_min_isr
+from mockcontroller.upgrade.node_settings import read_min_isr
 from mockcontroller.upgrade.partitions import Layout, Partitions
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
@@ -17,10 +16,11 @@ from mockcontroller.upgrade.unknown import Unknown
 _LOWEST_MIN_ISR = 1
 
 
-def find_dynamic_min_isr(facts: ClusterFacts, resource: Resource) -> int | Unknown | None:
+def find_dynamic_min_isr(facts: ClusterFacts, owner_name: str) -> int | Unknown | None:
+    """``owner_name`` is a broker's id, or empty for the cluster-wide value."""
     if isinstance(facts.dynamic_configs, Unknown):
         return facts.dynamic_configs
-    return parse_min_isr(facts.dynamic_configs.get(resource, {}).get(MIN_INSYNC_REPLICAS, ""))
+    return facts.dynamic_configs.broker_min_isrs.get(owner_name)
 
 
 def find_default_min_isr(facts: ClusterFacts, broker_id: int) -> int | Unknown:
@@ -28,10 +28,11 @@ def find_default_min_isr(facts: ClusterFacts, broker_id: int) -> int | Unknown:
     reported = facts.brokers[broker_id].reported_min_isr
     if reported is not None:
         return reported
-    if isinstance(facts.dynamic_configs, Unknown):
-        return facts.dynamic_configs
-    dynamic = facts.dynamic_configs.broker_min_isrs
-    return dynamic.get(str(broker_id)) or dynamic.get("") or read_min_isr(facts.get_static_config(broker_id).current)
+    for owner_name in (str(broker_id), ALL_BROKERS.name):
+        dynamic = find_dynamic_min_isr(facts, owner_name)
+        if dynamic is not None:
+            return dynamic
+    return read_min_isr(facts.get_static_config(broker_id).current)
 
 
 class Availability:

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
-from kafkaproto.client.node_configs import PROCESS_ROLES, STATIC_VOTERS
 from kafkaproto.config import node_listeners
 from kafkaproto.config.values import ConfigError, whole_number
+from kafkaproto.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address, parse_addresses, parse_voter_list
 from mockcontroller.metadata.bootstrap import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
 from mockcontroller.upgrade.unknown import Unknown
@@ -16,7 +16,6 @@ from mockcontroller.upgrade.unknown import Unknown
 if TYPE_CHECKING:
     from mockcontroller.upgrade.facts import Properties
 
-BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
 _LOCAL_HOSTS = ("localhost", "127.0.0.1", "::1")
 
 
@@ -60,7 +59,7 @@ def _parse_voter_list(text: str) -> Mapping[int, Address] | Unknown:
 
 
 def read_bootstrap_servers(properties: Properties | Unknown) -> tuple[Address, ...] | Unknown:
-    text = read_setting(properties, BOOTSTRAP_SERVERS)
+    text = read_setting(properties, QUORUM_BOOTSTRAP_SERVERS)
     if isinstance(text, Unknown):
         return text
     if not node_listeners.split_list(text):
@@ -68,7 +67,7 @@ def read_bootstrap_servers(properties: Properties | Unknown) -> tuple[Address, .
     try:
         return parse_addresses(text)
     except ValueError as error:
-        return Unknown(f"{BOOTSTRAP_SERVERS} is invalid: {error}")
+        return Unknown(f"{QUORUM_BOOTSTRAP_SERVERS} is invalid: {error}")
 
 
 def has_controller_role(properties: Properties | Unknown) -> bool | Unknown:

@@ -4,19 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kafkaproto.client.node_configs import STATIC_VOTERS
+from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.decisions.release_changes import FULL_BROKER_REGISTRATION, LOWEST_PATCHES
 from mockcontroller.metadata.features import PRE_MIGRATION
 from mockcontroller.upgrade.config_hazards import find_static_hazards
 from mockcontroller.upgrade.members import Member
-from mockcontroller.upgrade.node_settings import (
-    BOOTSTRAP_SERVERS,
-    read_bootstrap_servers,
-    read_setting,
-    read_voter_list,
-)
+from mockcontroller.upgrade.node_settings import read_bootstrap_servers, read_setting, read_voter_list
 from mockcontroller.upgrade.rules.conversion import converts_quorum
 from mockcontroller.upgrade.rules.partitions import find_lagging_brokers
 from mockcontroller.upgrade.rules.startup import SNAPSHOT_FILES
@@ -135,7 +130,7 @@ def _replace_empty_list(situation: Situation, member: Member) -> Mapping[str, st
     if not situation.is_dynamic or read_bootstrap_servers(member.config.next) != ():
         return {}
     addresses = [Address(host, port) for voter in situation.voters.values() for _, host, port in voter.endpoints[:1]]
-    return {BOOTSTRAP_SERVERS: ",".join(map(str, addresses))}
+    return {QUORUM_BOOTSTRAP_SERVERS: ",".join(map(str, addresses))}
 
 
 def _name_lowest_patch(release: str) -> str:

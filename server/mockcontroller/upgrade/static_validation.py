@@ -8,7 +8,7 @@ from typing import NamedTuple
 from kafkaproto.config.definitions import Violation
 from kafkaproto.config.node_listeners import LISTENERS, OF_CONTROLLERS
 from kafkaproto.config.node_rules import validate_node
-from kafkaproto.config.node_rules.node_config import ROLES
+from kafkaproto.constants import PROCESS_ROLES
 from mockcontroller.upgrade.facts import Properties
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import has_controller_role
@@ -62,4 +62,8 @@ def _list_rejected(properties: Properties | Unknown, release: str) -> set[tuple[
 def is_whole_file(properties: Properties) -> bool:
     """An excerpt of a file lacks what every node needs."""
     needs_listeners = has_controller_role(properties) is True
-    return ROLES in properties and OF_CONTROLLERS in properties and (LISTENERS in properties or not needs_listeners)
+    return (
+        PROCESS_ROLES in properties
+        and OF_CONTROLLERS in properties
+        and (LISTENERS in properties or not needs_listeners)
+    )

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from types import MappingProxyType
 
-from kafkaproto.client.node_configs import STATIC_VOTERS
 from kafkaproto.config import ServerProperties
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError, whole_number
+from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.properties import Entry, entries
 from kafkaproto.protocol.addresses import parse_voter_list
 from kafkaproto.text_files import read_text_file

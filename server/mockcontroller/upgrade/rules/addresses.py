@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from kafkaproto.client.node_configs import STATIC_VOTERS
 from kafkaproto.config.node_listeners import LISTENERS
+from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
 from mockcontroller.upgrade.advice import Advice
@@ -15,7 +15,6 @@ from mockcontroller.upgrade.facts import Properties, StoredIdentity
 from mockcontroller.upgrade.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import (
-    BOOTSTRAP_SERVERS,
     is_local_only,
     is_same_address,
     read_advertised_address,
@@ -179,7 +178,7 @@ def voter_set_is_reachable(situation: Situation) -> Iterator[Finding]:
     for member in situation.voting_members:
         servers = read_bootstrap_servers(member.config.next)
         if isinstance(servers, Unknown):
-            yield report_unknown_setting(BOOTSTRAP_SERVERS, servers, member)
+            yield report_unknown_setting(QUORUM_BOOTSTRAP_SERVERS, servers, member)
     owners: dict[Address, int] = {}
     for member in situation.voting_members:
         recorded = _find_recorded_address(situation, member)
@@ -208,7 +207,7 @@ def _find_remote_address(situation: Situation, member: Member, recorded: Address
     for other in situation.members.values():
         servers = _list_bootstrap_servers(other.config.next)
         if servers and not any(map(is_local_only, servers)):
-            return f"{BOOTSTRAP_SERVERS} of node {other.node_id} has only other hosts"
+            return f"{QUORUM_BOOTSTRAP_SERVERS} of node {other.node_id} has only other hosts"
     return None
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from kafkaproto.constants import ConfigResourceType
 from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.config_hazards import Hazard, find_static_hazards, find_topic_hazards
 from mockcontroller.upgrade.findings import STATIC_CONFIGS, Finding, Severity, report_unknown, rule
@@ -61,7 +60,7 @@ def _report_topics(situation: Situation, verdicts: BinaryVerdicts) -> Iterator[F
     corrected = {
         (hazard.finding.resource.name, hazard.finding.violation.config)
         for hazard in find_topic_hazards(situation)
-        if hazard.fix and hazard.finding.resource.type == ConfigResourceType.TOPIC
+        if hazard.fix
     }
     for objection in verdicts.topics:
         is_planned = all((topic, objection.subject) in corrected for topic in objection.topics)

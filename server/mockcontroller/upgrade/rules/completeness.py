@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kafkaproto.client.node_configs import STATIC_VOTERS
+from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.releases import METADATA_VERSION, known_metadata_versions
 from mockcontroller.decisions.features.validation import LACKS_IT
 from mockcontroller.upgrade.findings import (

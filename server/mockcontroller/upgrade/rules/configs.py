@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from kafkaproto.client.node_configs import STATIC_VOTERS
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.constants import STATIC_VOTERS, ConfigResourceType
 from kafkaproto.protocol.releases import METADATA_VERSION, is_since
 from mockcontroller.decisions import release_changes as changes
 from mockcontroller.decisions.features.validation import Update

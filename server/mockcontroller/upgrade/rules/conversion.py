@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kafkaproto.client.node_configs import STATIC_VOTERS
+from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
 from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE

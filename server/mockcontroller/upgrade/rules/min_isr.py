@@ -9,10 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
-from mockcontroller.metadata.configs import ALL_BROKERS, Resource
+from mockcontroller.metadata.configs import ALL_BROKERS
 from mockcontroller.upgrade.availability import find_dynamic_min_isr
 from mockcontroller.upgrade.findings import Finding, Severity, rule
 from mockcontroller.upgrade.members import Member
@@ -49,11 +48,11 @@ def compare_min_isr(situation: Situation) -> MinIsr:
         return MinIsr(safe=False, warning=warning)
     if not situation.broker_members:
         return MinIsr()
-    cluster_wide = find_dynamic_min_isr(situation.facts, ALL_BROKERS)
+    cluster_wide = find_dynamic_min_isr(situation.facts, ALL_BROKERS.name)
     brokers_by_value: dict[int | str, list[int]] = {}
     overriding = []
     for member in situation.broker_members:
-        own = find_dynamic_min_isr(situation.facts, Resource(ConfigResourceType.BROKER, str(member.node_id)))
+        own = find_dynamic_min_isr(situation.facts, str(member.node_id))
         if isinstance(own, int):
             overriding.append(member.node_id)
         value = _choose_value(member, cluster_wide if own is None else own)

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kafkaproto.client.node_configs import PROCESS_ROLES, STATIC_VOTERS
 from kafkaproto.config import node_listeners
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
+from kafkaproto.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from mockcontroller.upgrade import remedies
 from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.facts import Properties
 from mockcontroller.upgrade.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import (
-    BOOTSTRAP_SERVERS,
     read_bootstrap_servers,
     read_bound_address,
     read_setting,
@@ -70,7 +69,7 @@ def files_keep_roles(situation: Situation) -> Iterator[Finding]:
 def _list_omitted(member: Member, running: Properties, written: Properties) -> list[str]:
     """What the node runs with and cannot start without, but its file lacks."""
     omitted = [f"the {name}" for name in _ESSENTIAL if _is_set(running, name) and not _is_set(written, name)]
-    ways_to_voters = (STATIC_VOTERS, BOOTSTRAP_SERVERS)
+    ways_to_voters = (STATIC_VOTERS, QUORUM_BOOTSTRAP_SERVERS)
     if any(_is_set(running, name) for name in ways_to_voters) and not any(
         _is_set(written, name) for name in ways_to_voters
     ):
@@ -140,7 +139,9 @@ def files_keep_static_voters(situation: Situation) -> Iterator[Finding]:
 
 def _check_missing_list(situation: Situation, member: Member) -> Iterator[Finding]:
     if read_bootstrap_servers(member.config.next) != ():
-        yield _report_edit(situation, member, f"has {BOOTSTRAP_SERVERS}, but a static quorum needs {STATIC_VOTERS}")
+        yield _report_edit(
+            situation, member, f"has {QUORUM_BOOTSTRAP_SERVERS}, but a static quorum needs {STATIC_VOTERS}"
+        )
     elif member.config.current != member.config.next:
         yield report_unknown(f"the {STATIC_VOTERS}", _OMITTED, member.node_id)
     else:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from kafkaproto.client.node_configs import STATIC_VOTERS
+from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.upgrade import remedies
