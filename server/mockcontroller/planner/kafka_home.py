@@ -38,8 +38,8 @@ def _list_jars(home: str | Path, release: str) -> list[Path]:
     root = Path(home)
     if not home or not root.is_dir():
         raise ToolError(f"{OPTION} {home}: no such directory")
-    # Those of Kafka's archive, of this project's cache, and of Confluent's archive.
-    for directory in (root / "libs", root / "lib", root / "share/java/kafka", root):
+    # Those of Kafka's archive, and of this project's cache.
+    for directory in (root / "libs", root / "lib", root):
         main_jars = sorted(jar.name for jar in directory.glob("kafka-clients-*.jar") if "-test" not in jar.name)
         if len(main_jars) > 1:
             raise ToolError(f"{OPTION} {home}: {directory} mixes releases: {', '.join(main_jars)}")

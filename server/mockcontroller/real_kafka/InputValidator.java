@@ -93,7 +93,7 @@ public final class InputValidator {
                 }
             }
         }
-        // Without an invalid value, the others would be judged beside a default that the node does not have.
+        // An invalid value was left out, and its default could cause a contradiction that the node does not have.
         if (rejections.stream().allMatch(Rejection::missingPlugin)) {
             validateTogether(valid, rejections);
         }

@@ -7,7 +7,7 @@ from mockcontroller.storage.batches import NO_OP
 
 
 class RecordCopy:
-    """The offsets and values of the snapshot's records, and of the log's after it. It is in memory, for its secrets."""
+    """The offsets and values of the snapshot's records, and of the log's after it. They may hold secrets."""
 
     def __init__(self) -> None:
         self.records: list[tuple[int, bytes]] = []

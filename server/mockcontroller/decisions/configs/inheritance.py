@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from kafkaproto.config.builtin import broker_synonym
 from kafkaproto.config.definitions import ConfigKey, Violation
@@ -13,8 +14,13 @@ from mockcontroller.decisions.configs.rules import ConfigRules
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.metadata.image import Image
 
-_Layer = tuple[Resource, bool, Mapping[str, str | None]]
-"""Configs of one owner, and whether they are static."""
+
+class _Layer(NamedTuple):
+    """One source of a broker's configs."""
+
+    owner: Resource
+    configs: Mapping[str, str | None]
+    is_static: bool = False
 
 
 def audit_overrides(topic: Resource, configs: Mapping[str, str], rules: ConfigRules, level: int) -> Iterator[Finding]:
@@ -34,48 +40,52 @@ def audit_inherited(image: Image, topic_names: Collection[str], rules: ConfigRul
         if key.mv_validator_at(level) is None:
             continue
         topics = (Resource(ConfigResourceType.TOPIC, topic_name) for topic_name in sorted(topic_names))
-        heirs = [topic for topic in topics if name not in image.configs.get(topic, {})]
+        inheriting = [topic for topic in topics if name not in image.configs.get(topic, {})]
         synonym = broker_synonym(name)
         if synonym is None:
-            yield from _audit_topic_default(key, heirs, rules, level)
-        elif heirs:
+            yield from _audit_topic_default(key, inheriting, rules, level)
+        elif inheriting:
             for layers in _list_layers(image, rules):
-                yield from _audit_broker_value(name, synonym, layers, heirs, rules, level)
+                yield from _audit_broker_value(name, synonym, layers, inheriting, rules, level)
 
 
-def _audit_topic_default(key: ConfigKey, heirs: Sequence[Resource], rules: ConfigRules, level: int) -> list[Finding]:
+def _audit_topic_default(
+    key: ConfigKey, inheriting: Sequence[Resource], rules: ConfigRules, level: int
+) -> list[Finding]:
     default = key.default_text
     rule = None if default is None else find_broken_constraint(rules.topic, key.name, default, level)
     if default is None or rule is None:
         return []
-    return [Finding(topic, False, Violation(key.name, default, (f"is the default, and {rule}",))) for topic in heirs]
+    return [
+        Finding(topic, False, Violation(key.name, default, (f"is the default, and {rule}",))) for topic in inheriting
+    ]
 
 
 def _list_layers(image: Image, rules: ConfigRules) -> Iterator[list[_Layer]]:
     """Each broker's configs, in the order of precedence. Kafka's defaults stand in for those that it did not report."""
-    cluster_wide: _Layer = ALL_BROKERS, False, image.configs.get(ALL_BROKERS, {})
-    defaults: _Layer = ALL_BROKERS, False, {name: key.default_text for name, key in rules.broker.keys.items()}
+    cluster_wide = _Layer(ALL_BROKERS, image.configs.get(ALL_BROKERS, {}))
+    defaults = _Layer(ALL_BROKERS, {name: key.default_text for name, key in rules.broker.keys.items()})
     if not image.brokers:
         yield [cluster_wide, defaults]
     for broker_id, broker in image.brokers.items():
         owner = Resource(ConfigResourceType.BROKER, str(broker_id))
-        dynamic: _Layer = owner, False, image.configs.get(owner, {})
-        yield [dynamic, cluster_wide, (owner, True, dict(broker.static_configs)), defaults]
+        dynamic = _Layer(owner, image.configs.get(owner, {}))
+        static = _Layer(owner, dict(broker.static_configs), is_static=True)
+        yield [dynamic, cluster_wide, static, defaults]
 
 
 def _audit_broker_value(
-    name: str, synonym: str, layers: Sequence[_Layer], heirs: Sequence[Resource], rules: ConfigRules, level: int
+    name: str, synonym: str, layers: Sequence[_Layer], inheriting: Sequence[Resource], rules: ConfigRules, level: int
 ) -> Iterator[Finding]:
-    merged = {key: text for _, _, configs in reversed(layers) for key, text in configs.items() if text is not None}
+    merged = {key: text for layer in reversed(layers) for key, text in layer.configs.items() if text is not None}
     value = find_effective_value(merged, synonym)
     rule = None if value is None else find_broken_constraint(rules.topic, name, value.text, level)
     if value is None or rule is None:
         return
-    layer = next(layer for layer in layers if layer[2].get(value.source) is not None)
-    owner, is_static, _ = layer
-    others = f" and {len(heirs) - 1} more" if len(heirs) > 1 else ""
-    text = f"is inherited by topic {heirs[0].name}{others} as {name}, which {rule}"
+    layer = next(layer for layer in layers if layer.configs.get(value.source) is not None)
+    others = f" and {len(inheriting) - 1} more" if len(inheriting) > 1 else ""
+    text = f"is inherited by topic {inheriting[0].name}{others} as {name}, which {rule}"
     violation = Violation(value.source, merged[value.source], (text,))
     if layer is layers[-1]:
         violation = Violation(synonym, value.text, (f"is Kafka's default, and {text}",))
-    yield Finding(owner, is_static, violation)
+    yield Finding(layer.owner, layer.is_static, violation)
