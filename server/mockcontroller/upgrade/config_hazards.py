@@ -83,10 +83,7 @@ def _build_static_hazard(
 
     since = _find_first_release(release, is_rejected)
     finding = Finding(owner, True, _explain(violation, since, "fails to start"))
-    fix = repair_node_config(values, violation.config, release)
-    if since == _OLDEST_MEASURED and None in fix.values():
-        # No node has run with this value, so nothing shows that the default is what its author meant.
-        fix = {}
+    fix = repair_node_config(values, violation.config, release) if _has_been_accepted(since) else {}
     return Hazard(finding, fatal=True, fix=fix, since=since)
 
 
@@ -95,11 +92,16 @@ def _build_dynamic_hazard(owner: Resource, violation: Violation, release: str) -
     part, name, text = "topic" if is_topic else "broker", violation.config, violation.value
     since = _find_first_release(release, partial(_is_invalid, part, name, text))
     finding = Finding(owner, False, _explain(violation, since, "fails to start" if is_topic else "ignores it"))
-    fix = repair_value(part, name, text, release)
-    if since == _OLDEST_MEASURED and not is_topic:
-        # Brokers have always ignored this value. Correcting it would put it into effect.
-        fix = {}
+    fix = repair_value(part, name, text, release) if _has_been_accepted(since) else {}
     return Hazard(finding, fatal=is_topic, fix=fix, since=since)
+
+
+def _has_been_accepted(rejected_since: str) -> bool:
+    """Whether an earlier release accepts the value, so that a correction can keep its effect.
+
+    Otherwise only its author knows the intent: a retention of -1 may mean "forever", but its default deletes data.
+    """
+    return rejected_since != _OLDEST_MEASURED
 
 
 def _is_invalid(part: str, name: str, text: str, release: str) -> bool:

@@ -55,9 +55,18 @@ def test_a_value_that_only_the_operator_can_correct_ends_the_plan():
     assert "group.streams.min.session.timeout.ms" in assessment.steps[0].about
 
 
-@pytest.mark.parametrize("name", ["log.dirs", "log.retention.ms"])
-def test_an_empty_value_that_no_release_accepts_is_not_replaced_by_the_default(name):
-    assert summarize(plan(read_from_file(CLUSTER, 2, {name: ""}))) == ["operator"]
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("log.dirs", ""),
+        ("log.retention.ms", ""),
+        ("offsets.retention.minutes", "-1"),
+        ("offsets.retention.minutes", "0"),
+        ("min.insync.replicas", "-1"),
+    ],
+)
+def test_a_value_that_no_release_accepts_is_left_to_the_operator(name, value):
+    assert summarize(plan(read_from_file(CLUSTER, 2, {name: value}))) == ["operator"]
 
 
 @pytest.mark.parametrize(("name", "is_corrected"), [("num.io.threads", False), ("num.replica.fetchers", True)])
@@ -85,9 +94,16 @@ def test_a_file_without_the_node_id_is_not_checked():
     assert check_cluster(read_from_file(CLUSTER, 2, {"node.id": None})).exit_code == 3
 
 
-@pytest.mark.parametrize(("value", "steps"), [("compact,", ["--alter", [2, 3, 1, 4]]), ("forever", ["operator"])])
-def test_a_rejected_topic_config_is_corrected_if_its_intent_is_clear(value, steps):
-    assessment = plan(with_topic_configs(CLUSTER, orders={"cleanup.policy": value}))
+@pytest.mark.parametrize(
+    ("values", "steps"),
+    [
+        ({"segment.bytes": "1000"}, ["--alter", [2, 3, 1, 4]]),
+        ({"cleanup.policy": "forever"}, ["operator"]),
+        ({"delete.retention.ms": "-1"}, ["operator"]),
+    ],
+)
+def test_a_rejected_topic_config_is_corrected_if_its_intent_is_clear(values, steps):
+    assessment = plan(with_topic_configs(CLUSTER, orders=values))
     kinds = [
         "--alter" if "--alter" in step.command else [each.node_id for each in step.restarts] or step.kind
         for step in assessment.steps

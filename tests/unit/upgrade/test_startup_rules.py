@@ -62,7 +62,7 @@ def test_a_config_at_its_minimum_is_accepted(value, is_fatal):
 
 
 def test_an_invalid_file_of_a_running_node_blocks_its_next_start():
-    facts = configure(HEALTHY, 4, {"log.segment.bytes": "1"}, only_in_file=True)
+    facts = configure(HEALTHY, 4, {"log.segment.bytes": "1000"}, only_in_file=True)
     assessment = plan(facts, None)
     assert list_failed_rules(assessment) == {"static_configs_are_accepted"}
     assert assessment.steps[0].restarts[0].properties == {"log.segment.bytes": "1048576"}
