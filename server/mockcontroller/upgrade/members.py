@@ -44,6 +44,11 @@ class Member:
     def has_down_role(self) -> bool:
         return any(role.running is False for role in self.roles)
 
+    @property
+    def runs_as_controller(self) -> bool:
+        """If so, ``--gone`` is rejected for it, whatever the state of its broker."""
+        return self.controller is not None and self.controller.running is True
+
     @cached_property
     def release(self) -> str | Unknown:
         """The oldest release that one of its roles shows. The roles share their binaries, so one is enough."""

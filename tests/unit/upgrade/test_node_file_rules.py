@@ -89,6 +89,15 @@ def test_the_registration_of_a_retired_broker_role_must_go_before_an_upgrade():
     assert (assessment.exit_code, "unregister" in assessment.warnings[0].advice.commands[0]) == (0, True)
 
 
+@pytest.mark.parametrize("roles", ["controller", "broker,controller"])
+def test_a_running_controller_with_a_fenced_broker_is_not_suggested_as_gone(roles):
+    facts = configure(build_cluster(brokers=(2,)), 2, {"process.roles": roles})
+    facts = facts.with_brokers(replace(facts.brokers[2], fenced=True, running=False))
+    report = render_text(plan(facts))
+    assert "Running as a controller, but not as a broker: node 2." in report
+    assert "--gone" not in report
+
+
 @pytest.mark.parametrize("dynamic", [False, True])
 @pytest.mark.parametrize(
     ("values", "exit_code"),

@@ -204,7 +204,7 @@ def _advise_on_nodes(situation: Situation, blocker: Blocker, node_ids: Sequence[
         text = "it is not a voter: remove it from that setting on every node"
     elif member is None or (blocker.found.cause is not Cause.BROKER and member.controller is None):
         text = "declared gone: see the plan for its removal"
-    elif member.has_down_role or (
+    elif (member.has_down_role and not member.runs_as_controller) or (
         len(situation.voter_ids) > 1 and not any(role.running is True for role in member.roles)
     ):
         text = f"start with {release} or, if permanently gone, pass --gone {','.join(map(str, node_ids))}"

@@ -202,10 +202,15 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
     """Each node that is down or lags leaves less room for a restart or a failure."""
     if situation.facts.quorum.has_leader is False:
         return
-    down = tuple(member.node_id for member in situation.members.values() if member.has_down_role)
+    impaired = [member for member in situation.members.values() if member.has_down_role]
+    down = tuple(member.node_id for member in impaired if not member.runs_as_controller)
     if down:
         advice = Advice.of("start each, or pass --gone ID if it is permanently gone")
         yield Finding(Severity.WARNING, f"Down: {format_names('node', down)}.", advice, node_ids=down)
+    without_broker = tuple(member.node_id for member in impaired if member.runs_as_controller)
+    if without_broker:
+        text = f"Running as a controller, but not as a broker: {format_names('node', without_broker)}."
+        yield Finding(Severity.WARNING, text, node_ids=without_broker)
     lagging = []
     for member in situation.voting_members:
         controller = member.controller
