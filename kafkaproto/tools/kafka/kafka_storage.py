@@ -120,21 +120,16 @@ def _format(arguments: argparse.Namespace) -> int:
 def _format_node(arguments: argparse.Namespace, properties: NodeProperties) -> int:
     import random
 
-    from kafkaproto.config.providers import ResolvedProperties
-    from kafkaproto.secrets import HIDDEN
     from kafkaproto.tools.kafka.property_conflicts import find_conflicts
-    from kafkaproto.tools.kafka.storage_configs import definitions, violations
+    from kafkaproto.tools.kafka.storage_configs import definitions, describe_violation, violations
     from kafkaproto.tools.kafka.storage_format import chosen_levels, plan, write
 
     version, _ = chosen_levels(arguments, properties)
-    broken = violations(properties, definitions(arguments.config_constraints), version.level)
+    configs = definitions(arguments.config_constraints)
+    broken = violations(properties, configs, version.level)
     if broken:
-        raw = ResolvedProperties(properties.texts).raw
         for violation in broken:
-            name = violation.config
-            # A resolved value may be a secret, whichever config it is in.
-            value = violation.value if raw.get(name) == properties.texts.get(name) else HIDDEN
-            print_error(TOOL, f"{name}={value}{'' if name in raw else ' (the default)'}: {violation.rule}")
+            print_error(TOOL, describe_violation(violation, properties, configs))
         count = "1 config" if len(broken) == 1 else f"{len(broken)} configs"
         raise ToolError(
             f"{arguments.config}: {count} invalid at metadata.version {version.version} ({version.level}); "

@@ -55,3 +55,20 @@ def violations(properties: NodeProperties, configs: ConfigDef, metadata_version:
     if properties.is_broker:
         found += find_synonym_violations(texts, configs, metadata_version)
     return found
+
+
+def describe_violation(violation: Violation, properties: NodeProperties, configs: ConfigDef) -> str:
+    """One line, without a value that may include a secret."""
+    from kafkaproto.config.joined_lines import holds_another_setting
+    from kafkaproto.config.providers import ResolvedProperties
+    from kafkaproto.secrets import HIDDEN
+
+    name = violation.config
+    raw = ResolvedProperties(properties.texts).raw
+    key = configs.key_of(name)
+    # A resolved value may be a secret, whichever config it is in.
+    is_resolved = raw.get(name) != properties.texts.get(name)
+    is_joined = key is not None and holds_another_setting(violation.value, key.type)
+    value = HIDDEN if is_resolved or is_joined else violation.value
+    origin = "" if name in raw else " (the default)"
+    return f"{name}={value}{origin}: {violation.rule}"

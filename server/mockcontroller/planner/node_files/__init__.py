@@ -8,8 +8,9 @@ from pathlib import Path
 from types import MappingProxyType
 
 from kafkaproto.config import ServerProperties
+from kafkaproto.config.joined_lines import holds_another_setting
 from kafkaproto.config.providers import ResolvedProperties
-from kafkaproto.config.values import ConfigError, whole_number
+from kafkaproto.config.values import ConfigError, ConfigType, whole_number
 from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.properties import Entry, entries
 from kafkaproto.protocol.addresses import parse_voter_list
@@ -153,7 +154,7 @@ def _require_id(node_id: int | None, configs: Mapping[str, str | Unknown] | Unkn
 
 def _check_voters(values: Mapping[str, str]) -> None:
     voters = values.get(STATIC_VOTERS, "")
-    if PLACEHOLDER in voters:
+    if PLACEHOLDER in voters or holds_another_setting(voters, ConfigType.LIST):
         return
     try:
         parse_voter_list(voters)

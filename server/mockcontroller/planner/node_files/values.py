@@ -7,6 +7,7 @@ from pathlib import Path
 
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import ConfigKey
+from kafkaproto.config.joined_lines import holds_another_setting
 from kafkaproto.config.values import ConfigType
 from kafkaproto.protocol.releases import RELEASES
 from mockcontroller.upgrade.unknown import Unknown
@@ -19,8 +20,6 @@ TEMPLATE = re.compile(r"\{\{|\{%|<%|%\{")
 
 _VARIABLE = re.compile(r"\$\(|\$[A-Z_]{2}")
 _COMMENT = re.compile(r"(?:^|\s)#")
-_SETTING = re.compile(r"(?:[a-z]\.[a-z][a-z0-9_-]*|KAFKA_[A-Z0-9_]+)\s*=")
-"""The end of a config's name, and its separator. What follows may be a secret."""
 _QUOTES = tuple("\"'`\u2018\u2019\u201c\u201d")
 
 
@@ -59,7 +58,7 @@ def _find_foreign_syntax(text: str, kind: ConfigType) -> str | None:
         return "has a comment on its line, which Kafka reads as part of the value"
     if kind is ConfigType.LIST and text.startswith("[") and text.endswith("]"):
         return "has brackets, which Kafka reads as part of the value"
-    if _SETTING.search(text):
+    if holds_another_setting(text, kind):
         return "has another setting on its line, which Kafka reads as part of the value"
     if "\n" in text:
         return "has a line break"

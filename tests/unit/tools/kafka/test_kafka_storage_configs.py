@@ -37,6 +37,12 @@ def test_c6_a_violation_leaves_everything_untouched(node: Node, dry: tuple[str, 
     assert CANARY not in err + out
 
 
+def test_a_value_that_absorbed_another_line_is_hidden(node: Node) -> None:
+    node.write(num_io_threads=f"8 ssl.key.password={CANARY}")
+    code, out, err = run(*node.format("-s"))
+    assert (code, "num.io.threads=[hidden]" in err, CANARY in out + err) == (1, True, False)
+
+
 def test_c6_a_value_that_breaks_two_rules_has_one_line(node: Node) -> None:
     """Kafka's own rule and the one of the level."""
     node.write(num_io_threads="0")
