@@ -138,6 +138,20 @@ def test_a_rejection_that_may_follow_from_an_unknown_value_is_not_checked(ask_ab
     assert any("without the unknown config advertised.listeners" in text for text in report["notChecked"])
 
 
+def test_an_unknown_override_of_a_listener_with_dots_is_not_checked(ask_about_file):
+    override = "listener.name.a.b.sasl.enabled.mechanisms"
+    lines = (
+        "listeners=CONTROLLER://127.0.0.1:22120,A.B://127.0.0.1:22121",
+        "listener.security.protocol.map=A.B:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+        "inter.broker.listener.name=A.B",
+        "sasl.mechanism.inter.broker.protocol=PLAIN",
+        f"{override}=${{env:MECHANISMS}}",
+    )
+    rejections, report = ask_about_file("\n".join(lines))
+    assert rejections == []
+    assert any(f"without the unknown config {override}" in text for text in report["notChecked"])
+
+
 def test_an_excerpt_is_not_checked(ask, clusters, tmp_path):
     (tmp_path / "excerpt").write_text("node.id=1\nnum.io.threads=8\n")
     rejections, report = ask(clusters / "cluster-3.9", f"--server-properties {tmp_path / 'excerpt'}")

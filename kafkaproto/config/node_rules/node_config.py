@@ -64,7 +64,7 @@ class NodeConfig:
         text = self._values[source]
         if text is None:
             self.undecided.add(source)
-        key = self._find_key(name)
+        key = self.find_key(name)
         if text is None or key is None or self._definitions.violations(key.name, text, None):
             raise UndecidedError(name)
         return self._definitions.parse(key.name, text)
@@ -88,7 +88,7 @@ class NodeConfig:
     def find_invalid_values(self) -> Iterator[Violation]:
         """The values that their definitions reject."""
         for name in sorted(self._values):
-            key = self._find_key(name)
+            key = self.find_key(name)
             if key is None or key.is_sensitive:
                 continue
             text = self._values[name]
@@ -104,7 +104,7 @@ class NodeConfig:
         required = (name for name, key in self._definitions.keys.items() if key.default_value is NO_DEFAULT)
         return [name for name in required if not self.is_set(name) and not self.is_set(_ID_SYNONYMS.get(name, name))]
 
-    def _find_key(self, name: str) -> ConfigKey | None:
+    def find_key(self, name: str) -> ConfigKey | None:
         """A node parses the overrides of its own listeners only, with or without the name of a SASL mechanism."""
         keys = self._definitions.keys
         if not name.startswith(_LISTENER_PREFIX):

@@ -67,10 +67,12 @@ class BinaryValidation:
 
     def _validate_node(self, properties: Properties) -> tuple[Objection, ...]:
         configs = definitions("broker", self._validator.release)
+        node_config = NodeConfig(hide_unknowns(properties), self._validator.release)
         known: dict[str, str] = {}
         unknowns: dict[str, Unknown] = {}
         for name, value in properties.items():
-            key = configs.key_of(name)
+            # Only the node's own listeners show where a listener name with dots ends.
+            key = configs.key_of(name) or node_config.find_key(name)
             if not isinstance(value, Unknown):
                 known[name] = value
             elif key is not None and key.is_sensitive:
