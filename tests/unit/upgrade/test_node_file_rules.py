@@ -1,5 +1,6 @@
 """Files that differ from what their nodes run with."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -96,6 +97,12 @@ def test_a_running_controller_with_a_fenced_broker_is_not_suggested_as_gone(role
     report = render_text(plan(facts))
     assert "Running as a controller, but not as a broker: node 2." in report
     assert "--gone" not in report
+
+
+def test_only_the_node_that_is_down_is_suggested_as_gone_among_fenced_brokers():
+    facts = stop(build_cluster(voters=(1, 2, 3, 4, 5), brokers=(1, 2, 3)), 2)
+    facts = facts.with_brokers(replace(facts.brokers[3], fenced=True, running=False))
+    assert set(re.findall(r"--gone ([\d,]+)", render_text(plan(facts)))) == {"2"}
 
 
 @pytest.mark.parametrize("dynamic", [False, True])

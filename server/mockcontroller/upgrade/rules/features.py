@@ -143,6 +143,7 @@ def _group_blockers(situation: Situation, report: Report) -> Iterable[list[Block
                     is_gone,
                     blocker.node_id in situation.members,
                     _is_marked(situation, blocker),
+                    _may_be_gone(situation, blocker.node_id),
                 )
             groups.setdefault(key, []).append(blocker)
     return groups.values()
@@ -154,6 +155,15 @@ def _is_marked(situation: Situation, blocker: Blocker) -> bool:
         return False
     controller = situation.members[blocker.node_id].controller
     return blocker.found.cause is not Cause.BROKER and controller is not None and controller.decommissioned
+
+
+def _may_be_gone(situation: Situation, node_id: int | None) -> bool:
+    """Whether to suggest ``--gone``, which is rejected for a node that runs."""
+    member = None if node_id is None else situation.members.get(node_id)
+    if member is None or member.runs_as_controller:
+        return False
+    is_running = any(role.running is True for role in member.roles)
+    return member.has_down_role or (len(situation.voter_ids) > 1 and not is_running)
 
 
 def _report_group(situation: Situation, group: Sequence[Blocker]) -> Finding:
@@ -204,9 +214,7 @@ def _advise_on_nodes(situation: Situation, blocker: Blocker, node_ids: Sequence[
         text = "it is not a voter: remove it from that setting on every node"
     elif member is None or (blocker.found.cause is not Cause.BROKER and member.controller is None):
         text = "declared gone: see the plan for its removal"
-    elif (member.has_down_role and not member.runs_as_controller) or (
-        len(situation.voter_ids) > 1 and not any(role.running is True for role in member.roles)
-    ):
+    elif _may_be_gone(situation, member.node_id):
         text = f"start with {release} or, if permanently gone, pass --gone {','.join(map(str, node_ids))}"
     elif blocker.found.cause is Cause.BROKER and blocker.update.feature != METADATA_VERSION:
         text = "a broker registers it only at a controller of 3.9 or later: restart after the controllers"
