@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.limits import get_limits
-from kafkaproto.config.node_listeners import split_list
+from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, split_list
 from kafkaproto.config.node_rules import validate_node
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER
 from kafkaproto.config.values import ConfigType, whole_number
@@ -30,10 +30,15 @@ def repair_node_config(values: Mapping[str, str | None], name: str, release: str
     text = values.get(name)
     if text is None:
         return {}
+    is_only_controller = split_list(values.get(PROCESS_ROLES) or "") == ["controller"]
+    needs_addresses = name == LISTENERS or (name == ADVERTISED and not is_only_controller)
+    if needs_addresses and not split_list(text):
+        # No release starts with this, and the default would be an address that nobody chose.
+        return {}
     repair: Repair = {}
     if definitions("broker", release).violations(name, text, None):
         repair = repair_value("broker", name, text, release)
-    elif name == INTER_BROKER_LISTENER and split_list(values.get(PROCESS_ROLES) or "") == ["controller"]:
+    elif name == INTER_BROKER_LISTENER and is_only_controller:
         # A controller has no use for it.
         repair = {name: None}
     repaired = {key: value for key, value in values.items() if key != name}

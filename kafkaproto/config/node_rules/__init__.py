@@ -17,6 +17,7 @@ from kafkaproto.config.node_rules import listeners, lists, numbers, quorum
 from kafkaproto.config.node_rules.node_config import NodeConfig, NodeRule, UndecidedError
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, is_since
 
+OLDEST_MEASURED = REGISTERING_RELEASES[0]
 RULES: tuple[NodeRule, ...] = (*quorum.RULES, *listeners.RULES, *lists.RULES, *numbers.RULES)
 
 
@@ -31,7 +32,7 @@ def validate_node(values: Mapping[str, str | None], release: str, *, is_complete
 
     Releases before 3.7 were not measured, and reject nothing here.
     """
-    if not is_since(release, REGISTERING_RELEASES[0]):
+    if not is_since(release, OLDEST_MEASURED):
         return NodeValidation((), frozenset())
     config = NodeConfig(values, release)
     violations = list(config.find_invalid_values())

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
 
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import Violation
-from kafkaproto.config.node_rules import validate_node
+from kafkaproto.config.node_listeners import split_list
+from kafkaproto.config.node_rules import OLDEST_MEASURED, validate_node
 from kafkaproto.config.repairs import repair_node_config, repair_value
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import ConfigResourceType
@@ -23,7 +24,6 @@ from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.static_validation import hide_unknowns, validate_start
 from mockcontroller.upgrade.unknown import Unknown, require
 
-_OLDEST_MEASURED = REGISTERING_RELEASES[0]
 _HANDLER_SUFFIX = ".callback.handler.class"
 """The configs that can name one of the removed classes."""
 
@@ -78,21 +78,33 @@ def _find_rejected_settings(owner: Resource, properties: Properties, release: st
 def _build_static_hazard(
     owner: Resource, values: Mapping[str, str | None], violation: Violation, release: str
 ) -> Hazard:
-    def is_rejected(other_release: str) -> bool:
-        return any(each.config == violation.config for each in validate_node(values, other_release).violations)
-
-    since = _find_first_release(release, is_rejected)
+    since = _find_first_release(release, partial(_rejects_setting, values, violation.config))
     finding = Finding(owner, True, _explain(violation, since, "fails to start"))
     fix = repair_node_config(values, violation.config, release) if _has_been_accepted(since) else {}
     return Hazard(finding, fatal=True, fix=fix, since=since)
 
 
-def _build_dynamic_hazard(owner: Resource, violation: Violation, release: str) -> Hazard:
+def _rejects_setting(values: Mapping[str, str | None], name: str, release: str) -> bool:
+    def list_rejected(configs: Mapping[str, str | None]) -> set[str]:
+        return {violation.config for violation in validate_node(configs, release).violations}
+
+    rejected = list_rejected(values)
+    text = values.get(name)
+    if name in rejected or text is None or split_list(text):
+        return name in rejected
+    # Before lists were validated, an empty one failed the rule of another config that needs its entries.
+    without_it = {key: value for key, value in values.items() if key != name}
+    return not rejected <= list_rejected(without_it)
+
+
+def _build_dynamic_hazard(situation: Situation, owner: Resource, violation: Violation, release: str) -> Hazard:
     is_topic = owner.type == ConfigResourceType.TOPIC
     part, name, text = "topic" if is_topic else "broker", violation.config, violation.value
     since = _find_first_release(release, partial(_is_invalid, part, name, text))
     finding = Finding(owner, False, _explain(violation, since, "fails to start" if is_topic else "ignores it"))
-    fix = repair_value(part, name, text, release) if _has_been_accepted(since) else {}
+    # A topic's value must change in any case, since it stops the brokers.
+    is_correctable = _has_been_accepted(since) and (is_topic or _is_in_effect(situation, owner, since))
+    fix = repair_value(part, name, text, release) if is_correctable else {}
     return Hazard(finding, fatal=is_topic, fix=fix, since=since)
 
 
@@ -101,7 +113,15 @@ def _has_been_accepted(rejected_since: str) -> bool:
 
     Otherwise only its author knows the intent: a retention of -1 may mean "forever", but its default deletes data.
     """
-    return rejected_since != _OLDEST_MEASURED
+    return rejected_since != OLDEST_MEASURED
+
+
+def _is_in_effect(situation: Situation, owner: Resource, ignored_since: str) -> bool:
+    """Whether a node still applies the owner's value. If all ignore it, a correction would change what they do."""
+    readers: Iterable[Member] = situation.broker_members
+    if owner.type == ConfigResourceType.BROKER and owner.name:
+        readers = [member for member in situation.members.values() if str(member.node_id) == owner.name]
+    return any(isinstance(member.release, str) and member.predates(ignored_since) for member in readers)
 
 
 def _is_invalid(part: str, name: str, text: str, release: str) -> bool:
@@ -120,7 +140,7 @@ def _find_first_release(release: str, is_rejected: Callable[[str], bool]) -> str
 
 
 def _explain(violation: Violation, since: str, effect: str) -> Violation:
-    releases = "Kafka" if since == _OLDEST_MEASURED else f"from {since} on, Kafka"
+    releases = "Kafka" if since == OLDEST_MEASURED else f"from {since} on, Kafka"
     return replace(violation, rules=(f"{violation.rule}; {releases} {effect} otherwise",))
 
 
@@ -148,13 +168,13 @@ def find_topic_hazards(situation: Situation) -> list[Hazard]:
     for release in filter(_is_measured, releases):
         for topic, violation in configs.find_invalid_topic_values(release):
             if (topic, violation.config) not in hazards:
-                hazard = _build_dynamic_hazard(topic, violation, release)
+                hazard = _build_dynamic_hazard(situation, topic, violation, release)
                 hazards[topic, violation.config] = replace(hazard, fatal=release in broker_releases)
     return list(hazards.values())
 
 
 def _is_measured(release: str) -> bool:
-    return is_since(release, _OLDEST_MEASURED)
+    return is_since(release, OLDEST_MEASURED)
 
 
 def find_dynamic_hazards(situation: Situation) -> list[Hazard]:
@@ -176,7 +196,7 @@ def find_dynamic_hazards(situation: Situation) -> list[Hazard]:
         hazards += _check_broker_configs(situation, owner, values, release, static=False)
         for name, text in sorted(values.items()) if _is_measured(release) else ():
             violations = definitions("broker", release).violations(name, text, None)
-            hazards += [_build_dynamic_hazard(owner, violation, release) for violation in violations]
+            hazards += [_build_dynamic_hazard(situation, owner, violation, release) for violation in violations]
     return hazards
 
 
@@ -234,7 +254,7 @@ def _check_removed(
         text += f"; use {' and '.join(successors)}"
         # Dynamic configs are changed before the restarts, when the old binaries must know the successors.
         is_known = static or not situation.crosses(changes.TIMESTAMP_BOUNDS)
-        if is_known and whole_number(value, 64) is not None:
+        if is_known and whole_number(value, 64) is not None and _is_in_effect(situation, owner, removal.release):
             fix = {**dict.fromkeys(successors, value), name: None}
     return Hazard(Finding(owner, static, Violation(name, value, (text,))), fatal=False, fix=fix)
 

@@ -7,14 +7,16 @@ from typing import NamedTuple
 
 from kafkaproto.config.definitions import Violation
 from kafkaproto.config.node_listeners import LISTENERS, OF_CONTROLLERS
-from kafkaproto.config.node_rules import validate_node
+from kafkaproto.config.node_rules import OLDEST_MEASURED, validate_node
 from kafkaproto.constants import PROCESS_ROLES
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.upgrade.facts import Properties
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import has_controller_role
 from mockcontroller.upgrade.unknown import Unknown
 
 _EXCERPT = Unknown("its file is only an excerpt; pass the whole file")
+_UNMEASURED = Unknown(f"Kafka {OLDEST_MEASURED} rejects its value, and earlier releases were not measured")
 
 
 class StaticValidation(NamedTuple):
@@ -34,6 +36,8 @@ def validate_start(properties: Properties, release: str, before: Member) -> Stat
     unknowns = {name: unknown for name, unknown in unknowns.items() if name in found.undecided}
     if before.config.is_from_file and not is_whole_file(properties):
         unknowns["rules across settings"] = _EXCERPT
+    if not is_since(release, OLDEST_MEASURED):
+        unknowns |= dict.fromkeys(_list_doubtful(properties, before), _UNMEASURED)
     if not found.violations or isinstance(before.release, Unknown):
         return StaticValidation(found.violations, unknowns)
     # A node that runs despite a rule has shown that the rule does not hold for it.
@@ -51,6 +55,14 @@ def validate_start(properties: Properties, release: str, before: Member) -> Stat
     return StaticValidation(tuple(violations), unknowns)
 
 
+def _list_doubtful(properties: Properties, before: Member) -> list[str]:
+    """The configs that the oldest measured release rejects, unless the node has shown that it runs with them."""
+    violations = validate_node(hide_unknowns(properties), OLDEST_MEASURED, is_complete=False).violations
+    proven = set() if before.config.is_from_file else _list_rejected(before.config.current, OLDEST_MEASURED)
+    names = (violation.config for violation in violations)
+    return [name for name in names if (name, properties.get(name)) not in proven]
+
+
 def _list_rejected(properties: Properties | Unknown, release: str) -> set[tuple[str, object]]:
     """Each name with its value. Releases may reject the same setting by different rules."""
     if isinstance(properties, Unknown):
@@ -61,9 +73,8 @@ def _list_rejected(properties: Properties | Unknown, release: str) -> set[tuple[
 
 def is_whole_file(properties: Properties) -> bool:
     """An excerpt of a file lacks what every node needs."""
+    if PROCESS_ROLES not in properties:
+        # A broker in ZooKeeper mode has no roles.
+        return "zookeeper.connect" in properties and LISTENERS in properties
     needs_listeners = has_controller_role(properties) is True
-    return (
-        PROCESS_ROLES in properties
-        and OF_CONTROLLERS in properties
-        and (LISTENERS in properties or not needs_listeners)
-    )
+    return OF_CONTROLLERS in properties and (LISTENERS in properties or not needs_listeners)

@@ -59,6 +59,9 @@ def test_a_value_that_only_the_operator_can_correct_ends_the_plan():
     ("name", "value"),
     [
         ("log.dirs", ""),
+        ("log.dirs", ","),
+        ("log.dir", ""),
+        ("listeners", ""),
         ("log.retention.ms", ""),
         ("offsets.retention.minutes", "-1"),
         ("offsets.retention.minutes", "0"),
@@ -74,6 +77,48 @@ def test_a_dynamic_value_is_corrected_only_if_it_has_been_in_effect(name, is_cor
     assessment = plan(replace(CLUSTER, dynamic_configs=DynamicConfigs({ALL_BROKERS: {name: "0"}})))
     assert any(name in warning.text for warning in assessment.warnings)
     assert any(name in step.command for step in assessment.steps) == is_corrected
+
+
+@pytest.mark.parametrize(
+    ("name", "value"), [("log.segment.bytes", "1000"), ("log.message.timestamp.difference.max.ms", "5")]
+)
+@pytest.mark.parametrize(("release", "is_in_effect"), [("3.9", True), ("4.1", False)])
+def test_a_dynamic_value_that_the_brokers_already_ignore_is_not_put_into_effect(name, value, release, is_in_effect):
+    facts = replace(build_cluster(release, brokers=(4,)), dynamic_configs=DynamicConfigs({ALL_BROKERS: {name: value}}))
+    assessment = plan(facts, "4.3")
+    assert any(name in warning.text for warning in assessment.warnings)
+    assert any("--add-config" in step.command for step in assessment.steps) == is_in_effect
+
+
+@pytest.mark.parametrize(("node_id", "is_removed"), [(2, True), (4, False)])
+def test_empty_advertised_listeners_are_removed_only_from_a_controller(node_id, is_removed):
+    steps = plan(configure(CLUSTER, node_id, {"advertised.listeners": ""})).steps
+    edits = [restart.properties for step in steps for restart in step.restarts]
+    assert ({"advertised.listeners": None} in edits) == is_removed
+
+
+def test_an_empty_list_that_fails_another_configs_rule_is_not_blamed_on_a_new_release():
+    assessment = plan(configure(CLUSTER, 4, {"listeners": "PLAINTEXT://c4:9092", "advertised.listeners": ""}))
+    assert "; Kafka fails to start" in assessment.blockers[0].text
+
+
+def test_a_value_that_the_oldest_measured_release_rejects_is_not_checked_for_an_earlier_one():
+    facts = build_cluster("3.6", brokers=(4,), dynamic=False)
+    exit_codes = [
+        check_cluster(read_from_file(facts, 2, {"num.io.threads": value})).exit_code for value in ("8", "many")
+    ]
+    assert exit_codes == [0, 3]
+
+
+def test_the_file_of_a_broker_in_zookeeper_mode_is_no_excerpt():
+    values = {
+        "process.roles": None,
+        "listeners": "PLAINTEXT://c4:9092",
+        "zookeeper.connect": "z:2181",
+        "zookeeper.metadata.migration.enable": "true",
+    }
+    facts = build_cluster("3.9", brokers=(4,), dynamic=False)
+    assert check_cluster(read_from_file(facts, 4, values)).exit_code == 0
 
 
 def test_a_rule_that_a_running_node_violates_counts_only_for_a_file():
