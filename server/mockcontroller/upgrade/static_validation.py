@@ -73,8 +73,9 @@ def _list_rejected(properties: Properties | Unknown, release: str) -> set[tuple[
 
 def is_whole_file(properties: Properties) -> bool:
     """An excerpt of a file lacks what every node needs."""
-    if PROCESS_ROLES not in properties:
-        # A broker in ZooKeeper mode has no roles.
-        return "zookeeper.connect" in properties and LISTENERS in properties
     needs_listeners = has_controller_role(properties) is True
-    return OF_CONTROLLERS in properties and (LISTENERS in properties or not needs_listeners)
+    return (
+        PROCESS_ROLES in properties
+        and OF_CONTROLLERS in properties
+        and (LISTENERS in properties or not needs_listeners)
+    )

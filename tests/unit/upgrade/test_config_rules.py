@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.metadata.configs import ALL_BROKERS
+from mockcontroller.metadata.features import MIGRATION
 from mockcontroller.planner import Goal, Unknown, check_cluster, render_json
 from mockcontroller.upgrade.facts import DynamicConfigs, StaticConfig
 from mockcontroller.upgrade.verdicts import BinaryVerdicts, Objection
@@ -12,6 +13,7 @@ from tests.unit.upgrade.clusters import (
     build_cluster,
     configure,
     edit_file,
+    format_voter_list,
     list_failed_rules,
     plan,
     summarize,
@@ -110,15 +112,20 @@ def test_a_value_that_the_oldest_measured_release_rejects_is_not_checked_for_an_
     assert exit_codes == [0, 3]
 
 
-def test_the_file_of_a_broker_in_zookeeper_mode_is_no_excerpt():
-    values = {
-        "process.roles": None,
+def test_a_broker_in_zookeeper_mode_is_migrated_before_its_config_is_judged():
+    facts = build_cluster("3.9", brokers=(4,), dynamic=False)
+    running = {
+        "broker.id": "4",
         "listeners": "PLAINTEXT://c4:9092",
+        "controller.listener.names": "CONTROLLER",
+        "controller.quorum.voters": format_voter_list((1, 2, 3)),
         "zookeeper.connect": "z:2181",
         "zookeeper.metadata.migration.enable": "true",
     }
-    facts = build_cluster("3.9", brokers=(4,), dynamic=False)
-    assert check_cluster(read_from_file(facts, 4, values)).exit_code == 0
+    facts = facts.with_static_configs({4: StaticConfig(running, running)})
+    facts = facts.with_brokers(replace(facts.brokers[4], ranges={"metadata.version": (21, 21)}))
+    (step,) = plan(replace(facts, log=replace(facts.log, migration_state=MIGRATION))).steps
+    assert "move broker 4 to KRaft mode" in step.about
 
 
 def test_a_rule_that_a_running_node_violates_counts_only_for_a_file():
