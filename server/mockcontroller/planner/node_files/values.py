@@ -32,6 +32,15 @@ def find_definition(name: str) -> ConfigKey | None:
     return None
 
 
+def _find_overridden_definition(name: str) -> ConfigKey | None:
+    """A listener's name may have dots, so the longest defined end of an override's name counts."""
+    if not name.startswith("listener.name."):
+        return None
+    words = name.split(".")
+    suffixes = (".".join(words[start:]) for start in range(len(words)))
+    return next(filter(None, map(find_definition, suffixes)), None)
+
+
 def interpret_value(path: Path, name: str, text: str) -> str | Unknown:
     """The stripped text, or why it is unknown. Its validity is left to the rules, which know the release."""
     text = text.strip()
@@ -39,7 +48,7 @@ def interpret_value(path: Path, name: str, text: str) -> str | Unknown:
         return Unknown(f"{name} in {path} has a placeholder, which only the node can resolve", inherent=True)
     if TEMPLATE.search(text):
         return Unknown(f"{name} in {path} is a template; pass the rendered file")
-    key = find_definition(name)
+    key = find_definition(name) or _find_overridden_definition(name)
     # A password or a plugin's config may contain any character.
     if key is None or key.is_sensitive:
         return text
