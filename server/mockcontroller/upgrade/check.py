@@ -129,8 +129,7 @@ def validate_goal(situation: Situation) -> None:
     if facts.quorum.has_leader is True or situation.is_copy:
         for node_id in sorted(goal.gone):
             _validate_gone(situation, node_id)
-    voter_ids = situation.voter_ids
-    if situation.is_copy and goal.gone & voter_ids and len(voter_ids - goal.gone) < quorum.count_majority(voter_ids):
+    if quorum.are_indispensable(situation, goal.gone):
         raise GoalError("--gone: the remaining voters are not a majority, so the quorum cannot elect a leader")
     if goal.downgrade and goal.level is None:
         raise GoalError("--downgrade needs --release-version")

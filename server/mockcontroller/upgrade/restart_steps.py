@@ -14,6 +14,7 @@ from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import read_bootstrap_servers, read_setting, read_voter_list
 from mockcontroller.upgrade.rules.conversion import converts_quorum
 from mockcontroller.upgrade.rules.partitions import find_lagging_brokers
+from mockcontroller.upgrade.rules.quorum import may_be_declared_gone
 from mockcontroller.upgrade.rules.startup import SNAPSHOT_FILES
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.steps import Phase, Restart, Step
@@ -217,7 +218,7 @@ def _list_cautions(situation: Situation, restarts: Sequence[Restart]) -> list[st
             f"Under Strimzi, set spec.kafka.version to {_name_lowest_patch(release)} or later in the Kafka resource, "
             "and keep spec.kafka.metadataVersion at the present level; the operator then restarts the nodes."
         )
-    if any(member.is_down for member in members):
+    if any(member.is_down and may_be_declared_gone(situation, member) for member in members):
         cautions.append("If a node that is down is permanently gone, plan again with --gone ID.")
     unknown = [member.node_id for member in members if isinstance(member.release, Unknown)]
     if unknown and release is not None:

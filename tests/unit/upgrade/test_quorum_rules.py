@@ -1,5 +1,6 @@
 """The voters during a plan: the majority, their lists, and the conversion of a static quorum."""
 
+import re
 import uuid
 from dataclasses import replace
 
@@ -231,3 +232,27 @@ def test_the_leader_of_a_growing_static_quorum_can_restart_last():
     facts = configure(facts, 1, {VOTERS: format_voter_list((1, 2, 3))})
     facts = replace(facts, quorum=replace(facts.quorum, voters=facts.quorum.voters[:3]))
     assert check_stop(facts, 1).exit_code == 0
+
+
+def build_copy(voters, *, dynamic):
+    """Combined nodes whose brokers are fenced, in files that cannot show which controllers run."""
+    unseen = Unknown("not in a copy", inherent=True)
+    facts = stop(build_cluster(voters=voters, brokers=voters, dynamic=dynamic), *voters)
+    for node_id in voters:
+        facts = change_controller(facts, node_id, running=unseen, caught_up=unseen)
+    return replace(facts, quorum=replace(facts.quorum, has_leader=unseen))
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+@pytest.mark.parametrize("voters", [(1,), (1, 2)])
+def test_a_copy_does_not_suggest_gone_for_voters_that_the_majority_needs(voters, dynamic):
+    facts = build_copy(voters, dynamic=dynamic)
+    assert "--gone" not in render_text(plan(facts))
+    with pytest.raises(GoalError, match="not a majority"):
+        plan(facts, gone=frozenset({1}))
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+def test_a_copy_does_not_suggest_all_voters_as_gone_at_once(dynamic):
+    report = render_text(plan(build_copy((1, 2, 3), dynamic=dynamic)))
+    assert set(re.findall(r"--gone (\w[\w,]*)", report)) == {"ID"}

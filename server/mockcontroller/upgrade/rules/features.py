@@ -21,6 +21,7 @@ from mockcontroller.upgrade.finalization import (
     validate_under_each_voter,
 )
 from mockcontroller.upgrade.findings import Finding, Severity, report_unknown, rule
+from mockcontroller.upgrade.rules.quorum import are_indispensable, may_be_declared_gone
 from mockcontroller.upgrade.rules.startup import needs_migration
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown, require
@@ -160,7 +161,7 @@ def _is_marked(situation: Situation, blocker: Blocker) -> bool:
 def _may_be_gone(situation: Situation, node_id: int | None) -> bool:
     """Whether to suggest ``--gone``, which is rejected for a node that runs."""
     member = None if node_id is None else situation.members.get(node_id)
-    if member is None or member.runs_as_controller:
+    if member is None or not may_be_declared_gone(situation, member):
         return False
     is_running = any(role.running is True for role in member.roles)
     return member.has_down_role or (len(situation.voter_ids) > 1 and not is_running)
@@ -215,7 +216,8 @@ def _advise_on_nodes(situation: Situation, blocker: Blocker, node_ids: Sequence[
     elif member is None or (blocker.found.cause is not Cause.BROKER and member.controller is None):
         text = "declared gone: see the plan for its removal"
     elif _may_be_gone(situation, member.node_id):
-        text = f"start with {release} or, if permanently gone, pass --gone {','.join(map(str, node_ids))}"
+        gone_ids = "ID" if are_indispensable(situation, node_ids) else ",".join(map(str, node_ids))
+        text = f"start with {release} or, if permanently gone, pass --gone {gone_ids}"
     elif blocker.found.cause is Cause.BROKER and blocker.update.feature != METADATA_VERSION:
         text = "a broker registers it only at a controller of 3.9 or later: restart after the controllers"
     else:

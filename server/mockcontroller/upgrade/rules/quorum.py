@@ -19,6 +19,7 @@ from mockcontroller.upgrade.findings import (
     report_unknown_setting,
     rule,
 )
+from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import read_voter_list
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
@@ -28,6 +29,20 @@ from mockcontroller.upgrade.wording import capitalize, format_names
 def count_majority(voter_ids: Collection[int]) -> int:
     """Voters that are down or gone count towards the majority until they are removed."""
     return len(voter_ids) // 2 + 1
+
+
+def are_indispensable(situation: Situation, node_ids: Collection[int]) -> bool:
+    """Whether ``--gone`` is rejected for these nodes of a copy, because the other voters could not elect a leader."""
+    voter_ids = situation.voter_ids
+    if not situation.is_copy or voter_ids.isdisjoint(node_ids):
+        return False
+    remaining = voter_ids.difference(situation.goal.gone, node_ids)
+    return len(remaining) < count_majority(voter_ids)
+
+
+def may_be_declared_gone(situation: Situation, member: Member) -> bool:
+    """Whether ``--gone`` would be accepted for a node that shows no sign of life."""
+    return not member.runs_as_controller and not are_indispensable(situation, [member.node_id])
 
 
 def is_voting(controller: Controller | None) -> bool | Unknown:
@@ -205,7 +220,9 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
     impaired = [member for member in situation.members.values() if member.has_down_role]
     down = tuple(member.node_id for member in impaired if not member.runs_as_controller)
     if down:
-        advice = Advice.of("start each, or pass --gone ID if it is permanently gone")
+        advice = Advice.of("start each")
+        if any(may_be_declared_gone(situation, member) for member in impaired):
+            advice = Advice.of("start each, or pass --gone ID if it is permanently gone")
         yield Finding(Severity.WARNING, f"Down: {format_names('node', down)}.", advice, node_ids=down)
     without_broker = tuple(member.node_id for member in impaired if member.runs_as_controller)
     if without_broker:
