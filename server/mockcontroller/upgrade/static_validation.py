@@ -40,13 +40,12 @@ def validate_start(properties: Properties, release: str, before: Member) -> Stat
         unknowns |= dict.fromkeys(_list_doubtful(properties, before), _UNMEASURED)
     if not found.violations or isinstance(before.release, Unknown):
         return StaticValidation(found.violations, unknowns)
-    # A node that runs despite a rule has shown that the rule does not hold for it.
-    disproved = set() if before.config.is_from_file else _list_rejected(before.config.current, before.release)
+    tolerated = _list_tolerated(before, before.release)
     lasting = _list_rejected(properties, before.release)
     violations = []
     for violation in found.violations:
         setting = violation.config, properties.get(violation.config)
-        if setting in disproved:
+        if setting in tolerated:
             continue
         if setting in lasting and violation.config not in properties:
             unknowns[violation.config] = Unknown(f"it is not in the file, but {violation.rule}; pass the whole file")
@@ -58,9 +57,17 @@ def validate_start(properties: Properties, release: str, before: Member) -> Stat
 def _list_doubtful(properties: Properties, before: Member) -> list[str]:
     """The configs that the oldest measured release rejects, unless the node has shown that it runs with them."""
     violations = validate_node(hide_unknowns(properties), OLDEST_MEASURED, is_complete=False).violations
-    proven = set() if before.config.is_from_file else _list_rejected(before.config.current, OLDEST_MEASURED)
+    tolerated = _list_tolerated(before, OLDEST_MEASURED)
     names = (violation.config for violation in violations)
-    return [name for name in names if (name, properties.get(name)) not in proven]
+    return [name for name in names if (name, properties.get(name)) not in tolerated]
+
+
+def _list_tolerated(member: Member, release: str) -> set[tuple[str, object]]:
+    """The settings that a node runs with despite the release's rules, which therefore do not hold for it."""
+    if member.config.is_from_file:
+        # The file may have been edited since the node started.
+        return set()
+    return _list_rejected(member.config.current, release)
 
 
 def _list_rejected(properties: Properties | Unknown, release: str) -> set[tuple[str, object]]:
