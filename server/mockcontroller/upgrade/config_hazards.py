@@ -118,10 +118,10 @@ def _has_been_accepted(rejected_since: str) -> bool:
 
 def _is_in_effect(situation: Situation, owner: Resource, ignored_since: str) -> bool:
     """Whether a node still applies the owner's value. If all ignore it, a correction would change what they do."""
-    readers: Iterable[Member] = situation.broker_members
+    releases: Iterable[str | Unknown] = situation.broker_releases
     if owner.type == ConfigResourceType.BROKER and owner.name:
-        readers = [member for member in situation.members.values() if str(member.node_id) == owner.name]
-    return any(isinstance(member.release, str) and member.predates(ignored_since) for member in readers)
+        releases = [member.release for member in situation.members.values() if str(member.node_id) == owner.name]
+    return any(isinstance(release, str) and not is_since(release, ignored_since) for release in releases)
 
 
 def _is_invalid(part: str, name: str, text: str, release: str) -> bool:

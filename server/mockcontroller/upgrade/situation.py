@@ -182,6 +182,11 @@ class Situation:
     def broker_members(self) -> tuple[Member, ...]:
         return tuple(member for member in self.members.values() if member.broker is not None)
 
+    @cached_property
+    def broker_releases(self) -> frozenset[str | Unknown]:
+        """Each release once, since rules ask about them for every topic."""
+        return frozenset(member.release for member in self.broker_members)
+
     @property
     def is_strimzi(self) -> bool:
         """Strimzi gives every controller a listener of this name."""
@@ -242,7 +247,12 @@ class Situation:
             return self.started.predates(release) and not self.members[self.started.node_id].predates(release)
         if self.goal.release is None or not is_since(self.goal.release, release):
             return False
-        return any(member.predates(release) for member in self.outdated)
+        return any(member.predates(release) for member in self._outdated_by_release.values())
+
+    @cached_property
+    def _outdated_by_release(self) -> Mapping[str | Unknown, Member]:
+        """One node of each release, since rules ask about them for every topic."""
+        return {member.release: member for member in self.outdated}
 
     @property
     def connection(self) -> Connection:
