@@ -131,3 +131,5 @@ class AclPermission(IntEnum):
 PROCESS_ROLES = "process.roles"
 STATIC_VOTERS = "controller.quorum.voters"
 QUORUM_BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
+LISTENER_PREFIX = "listener.name."
+"""The start of a config that applies to one listener."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.constants import LISTENER_PREFIX, SecurityProtocol
 from kafkaproto.protocol.addresses import Address
 
 LISTENERS = "listeners"
@@ -20,6 +20,11 @@ PROTOCOLS = "listener.security.protocol.map"
 def split_list(text: str) -> list[str]:
     """The entries of a comma-separated value."""
     return [entry.strip() for entry in text.split(",") if entry.strip()]
+
+
+def build_config_prefix(listener: str) -> str:
+    """The start of the configs that apply to this listener alone."""
+    return f"{LISTENER_PREFIX}{listener.lower()}."
 
 
 def addresses(properties: Mapping[str, str], setting: str) -> dict[str, Address]:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.schema.directories import data_directory
 
 RELEASE = "4.4.0"
@@ -38,8 +38,6 @@ def config_facts(part: str) -> Mapping[str, Mapping[str, Any]]:
     return {config["name"]: config for config in _facts()[part]}
 
 
-_LISTENER_PREFIX = "listener.name."
-
 _MECHANISM_CONFIGS = (
     "sasl.jaas.config",
     "sasl.login.callback.handler.class",
@@ -55,7 +53,7 @@ def listener_suffix(name: str) -> str:
 
     Such names begin with ``listener.name.<listener>.`` or ``listener.name.<listener>.<mechanism>.``.
     """
-    if not name.startswith(_LISTENER_PREFIX):
+    if not name.startswith(LISTENER_PREFIX):
         return ""
-    rest = name.removeprefix(_LISTENER_PREFIX).partition(".")[2]
+    rest = name.removeprefix(LISTENER_PREFIX).partition(".")[2]
     return next((suffix for suffix in _MECHANISM_CONFIGS if rest.endswith("." + suffix)), rest)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ipaddress
 from collections import Counter
 
-from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, OF_CONTROLLERS, PROTOCOLS
+from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, OF_CONTROLLERS, PROTOCOLS, build_config_prefix
 from kafkaproto.config.node_rules.endpoints import (
     INTER_BROKER_LISTENER,
     INTER_BROKER_PROTOCOL,
@@ -148,7 +148,7 @@ def check_inter_broker_mechanism(config: NodeConfig) -> Objections:
     protocol = name if config.get(INTER_BROKER_LISTENER) is None else read_protocols(config).get(name, "")
     if not protocol.startswith("SASL_"):
         return
-    override = f"listener.name.{name.lower()}.{_MECHANISMS}"
+    override = build_config_prefix(name) + _MECHANISMS
     setting = override if config.is_set(override) else _MECHANISMS
     if config.get(_INTER_BROKER_MECHANISM) not in config.get(setting):
         yield _INTER_BROKER_MECHANISM, f"must be among {setting}"

@@ -7,14 +7,13 @@ from typing import Any, NamedTuple
 
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigKey, ConfigType, Violation
-from kafkaproto.config.node_listeners import LISTENERS, split_list
+from kafkaproto.config.node_listeners import LISTENERS, build_config_prefix, split_list
 from kafkaproto.config.values import text_of
-from kafkaproto.constants import PROCESS_ROLES
+from kafkaproto.constants import LISTENER_PREFIX, PROCESS_ROLES
 from kafkaproto.protocol.releases import is_since
 from kafkaproto.secrets import HIDDEN
 
 _ID_SYNONYMS = {"node.id": "broker.id", "broker.id": "node.id"}
-_LISTENER_PREFIX = "listener.name."
 
 
 class UndecidedError(Exception):
@@ -107,10 +106,10 @@ class NodeConfig:
     def find_key(self, name: str) -> ConfigKey | None:
         """A node parses the overrides of its own listeners only, with or without the name of a SASL mechanism."""
         keys = self._definitions.keys
-        if not name.startswith(_LISTENER_PREFIX):
+        if not name.startswith(LISTENER_PREFIX):
             return keys.get(name)
         for entry in split_list(self._values.get(LISTENERS, "PLAINTEXT") or ""):
-            prefix = f"{_LISTENER_PREFIX}{entry.partition(':')[0].lower()}."
+            prefix = build_config_prefix(entry.partition(":")[0])
             if name.startswith(prefix):
                 rest = name.removeprefix(prefix)
                 return keys.get(rest) or keys.get(rest.partition(".")[2])

@@ -14,6 +14,7 @@ from itertools import count, islice
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from kafkaproto.config.node_listeners import build_config_prefix
 from kafkaproto.protocol.levels import SCRAM_LEVEL
 from kafkaproto.protocol.scram import MECHANISMS
 from kafkaproto.security.jaas import SETTING as JAAS
@@ -194,4 +195,4 @@ def _copy_settings(plan: Plan, listener: ListenerConfig) -> dict[str, str]:
 
 
 def _prefix(listener: str, settings: Mapping[str, str]) -> dict[str, str]:
-    return {f"listener.name.{listener.lower()}.{name}": value for name, value in settings.items()}
+    return {build_config_prefix(listener) + name: value for name, value in settings.items()}

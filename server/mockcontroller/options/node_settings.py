@@ -18,6 +18,7 @@ from kafkaproto.config.node_listeners import (
     LISTENERS,
     PROTOCOLS,
     addresses,
+    build_config_prefix,
     controller_listeners,
     protocols,
 )
@@ -159,7 +160,7 @@ class NodeSettings:
 
     def _own(self, listener: str) -> Mapping[str, str]:
         """The full names of that listener's own settings, by their names without the prefix."""
-        prefix, found = f"listener.name.{listener.lower()}.", {}
+        prefix, found = build_config_prefix(listener), {}
         for name in self._settings:
             suffix = listener_suffix(name)
             if name.startswith(prefix) and suffix not in config_facts("broker"):

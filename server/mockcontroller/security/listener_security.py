@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING
 
+from kafkaproto.config.node_listeners import build_config_prefix
 from kafkaproto.config.values import ConfigError
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
 from kafkaproto.schema.config_facts import config_facts
@@ -135,7 +136,7 @@ class ListenerSecurity:
         return {key.removeprefix("user_"): value for key, value in options.items() if key.startswith("user_")}
 
     def _jaas_name(self, mechanism: str) -> str:
-        return f"listener.name.{self._listener.lower()}.{mechanism.lower()}.{JAAS}"
+        return f"{build_config_prefix(self._listener)}{mechanism.lower()}.{JAAS}"
 
     def _keys_of(self, in_log: KeysInLog, passwords: Mapping[str, str], mechanism: int, user: str) -> ScramKeys | None:
         """Credentials in the log take precedence, since clients can change them."""

@@ -12,7 +12,7 @@ from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.node_rules import OLDEST_MEASURED, validate_node
 from kafkaproto.config.repairs import repair_node_config, repair_value
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, is_since, release_number
 from kafkaproto.secrets import HIDDEN
 from mockcontroller.decisions import release_changes as changes
@@ -284,7 +284,7 @@ def list_prefixes(configs: Properties, name: str) -> list[str]:
     """The listener prefixes under which the config is set. The empty prefix stands for all listeners."""
     prefixes = []
     for key, value in configs.items():
-        is_for_listener = key.startswith("listener.name.") and key.endswith(f".{name}")
+        is_for_listener = key.startswith(LISTENER_PREFIX) and key.endswith(f".{name}")
         if value != "" and (key == name or is_for_listener):
             prefixes.append(key.removesuffix(name))
     return prefixes

@@ -9,6 +9,7 @@ from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import ConfigKey
 from kafkaproto.config.joined_lines import holds_another_setting
 from kafkaproto.config.values import ConfigType
+from kafkaproto.constants import LISTENER_PREFIX
 from kafkaproto.protocol.releases import RELEASES
 from mockcontroller.upgrade.unknown import Unknown
 
@@ -34,7 +35,7 @@ def find_definition(name: str) -> ConfigKey | None:
 
 def _find_overridden_definition(name: str) -> ConfigKey | None:
     """A listener's name may have dots, so the longest defined end of an override's name counts."""
-    if not name.startswith("listener.name."):
+    if not name.startswith(LISTENER_PREFIX):
         return None
     words = name.split(".")
     suffixes = (".".join(words[start:]) for start in range(len(words)))
