@@ -21,6 +21,10 @@ _PLACEHOLDER = re.compile(r"\$\{([^}]*+)(\})?")
 """An unclosed one matches too, which keeps the search linear."""
 
 
+def remove_placeholders(text: str) -> str:
+    return _PLACEHOLDER.sub(lambda match: "" if match[2] else match[0], text)
+
+
 class ResolvedProperties(Mapping[str, str]):
     """Properties whose placeholders are resolved on lookup, so that unused values need not be resolvable.
 

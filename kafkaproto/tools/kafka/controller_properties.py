@@ -79,12 +79,21 @@ class NewController:
 
 @contextmanager
 def reporting_errors(path: str, properties: Mapping[str, str]) -> Iterator[None]:
-    """Raise errors about a properties file as ``ToolError``, without the values that config providers resolved."""
+    """Raise errors about a properties file as ``ToolError``, without resolved or absorbed values."""
     try:
         yield
     except (ConfigError, ToolError) as error:
         text = f"{path}: {error}" if isinstance(error, ConfigError) else str(error)
-        raise ToolError(properties.redact(text) if isinstance(properties, ResolvedProperties) else text) from None
+        raise ToolError(_hide_secrets(text, properties)) from None
+
+
+def _hide_secrets(text: str, properties: Mapping[str, str]) -> str:
+    """Remove the values that config providers resolved, and those on a line that was joined to another."""
+    from kafkaproto.config.joined_lines import hide_absorbed_values
+
+    if isinstance(properties, ResolvedProperties):
+        return hide_absorbed_values(properties.redact(text), properties.raw)
+    return hide_absorbed_values(text, properties)
 
 
 def require(properties: Mapping[str, str], name: str, path: str) -> None:

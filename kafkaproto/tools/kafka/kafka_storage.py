@@ -102,8 +102,9 @@ def _info(arguments: argparse.Namespace) -> int:
     from kafkaproto.tools.kafka.node_properties import NodeProperties
     from kafkaproto.tools.kafka.storage_info import info
 
-    lines, good = info(NodeProperties.from_file(arguments.config))
-    for line in lines:
+    properties = NodeProperties.from_file(arguments.config)
+    lines, good = info(properties)
+    for line in map(properties.hide_absorbed_values, lines):
         print(one_line(line) if not line.startswith("  ") else f"  {one_line(line)}")
     return SUCCESS if good else FAILURE
 
@@ -141,14 +142,15 @@ def _format_node(arguments: argparse.Namespace, properties: NodeProperties) -> i
     if contradiction is not None:
         raise ToolError(f"{arguments.config}: {contradiction}; nothing was formatted")
     for reason in planned.skipped:
-        print(f"Skipping an unreadable log directory: {one_line(reason)}")
+        print(f"Skipping an unreadable log directory: {one_line(properties.hide_absorbed_values(reason))}")
     if not planned.folders:
         print("All of the log directories are already formatted.")
         return SUCCESS
     print(planned.bootstrap_line())
     doing = "Would format" if arguments.dry_run else "Formatting"
     for folder in planned.folders:
-        print(f"{doing} {planned.kind(folder)} {one_line(str(folder))} with metadata.version {version.version}.")
+        path = one_line(properties.hide_absorbed_values(str(folder)))
+        print(f"{doing} {planned.kind(folder)} {path} with metadata.version {version.version}.")
     if not arguments.dry_run:
         write(planned, source)
     return SUCCESS

@@ -61,6 +61,12 @@ class NodeProperties:
                 values[name] = self.texts[name]
         return values
 
+    def hide_absorbed_values(self, line: str) -> str:
+        """A directory's name may include the next line of the file, which may be a secret."""
+        from kafkaproto.config.joined_lines import hide_absorbed_values
+
+        return hide_absorbed_values(line, ResolvedProperties(self.texts).raw)
+
     @property
     def folders(self) -> tuple[Path, ...]:
         """All directories to format."""

@@ -142,3 +142,16 @@ def test_a_resolved_placeholder_is_hidden_in_upper_case_too(node, monkeypatch):
     node.write(config_providers="env", config_providers_env_class=provider, inter_broker_listener_name="${env:NAME}")
     code, _, err = run(*node.format("-s", "--dry-run"))
     assert (code, CANARY in err.lower()) == (1, False)
+
+
+@pytest.mark.parametrize("command", ["format", "info"])
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [("controller_listener_names", "CONTROLLER"), ("inter_broker_listener_name", "PLAINTEXT"), ("log_dirs", "a,")],
+)
+def test_an_absorbed_value_is_hidden_in_all_output(node, command, name, value):
+    node.write(**{name: f"{value}\\\nssl.key.password={CANARY}"})
+    arguments = node.format("-s", "--dry-run") if command == "format" else ("info", "--config", node.file)
+    _, out, err = run(*arguments)
+    assert out or err
+    assert "canary" not in (out + err).lower()
