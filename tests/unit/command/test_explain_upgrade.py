@@ -82,7 +82,7 @@ def test_every_node_that_blocks(tmp_path: Path, capsys: Capture) -> None:
     lines = capsys.readouterr().out.splitlines()
     for facts in (
         ("Broker 5", "metadata.version 7 (3.3-IV3) to 25 (4.0-IV3)", "--gone 5"),
-        ("Controller 3001", "--gone 3001"),
+        ("Controller 3001", "Restart with Kafka 4.2"),
         ("decommission-controller --bootstrap-controller", "--controller-id 9990 --reregister"),
         ("9992  non-voter  decommissioned",),
     ):

@@ -256,3 +256,10 @@ def test_a_copy_does_not_suggest_gone_for_voters_that_the_majority_needs(voters,
 def test_a_copy_does_not_suggest_all_voters_as_gone_at_once(dynamic):
     report = render_text(plan(build_copy((1, 2, 3), dynamic=dynamic)))
     assert set(re.findall(r"--gone (\w[\w,]*)", report)) == {"ID"}
+
+
+def test_a_copy_does_not_suggest_gone_for_the_only_voter_whose_file_lists_others():
+    facts = configure(build_copy((1,), dynamic=False), 1, {VOTERS: format_voter_list((1, 2, 3))})
+    assert "--gone 1" not in render_text(plan(facts))
+    with pytest.raises(GoalError, match="not a majority"):
+        plan(facts, gone=frozenset({1}))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from dataclasses import replace
 
 from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
@@ -33,11 +34,12 @@ def count_majority(voter_ids: Collection[int]) -> int:
 
 def are_indispensable(situation: Situation, node_ids: Collection[int]) -> bool:
     """Whether ``--gone`` is rejected for these nodes of a copy, because the other voters could not elect a leader."""
-    voter_ids = situation.voter_ids
-    if not situation.is_copy or voter_ids.isdisjoint(node_ids):
+    if not situation.is_copy or situation.voter_ids.isdisjoint(node_ids):
         return False
-    remaining = voter_ids.difference(situation.goal.gone, node_ids)
-    return len(remaining) < count_majority(voter_ids)
+    gone = frozenset((*situation.goal.gone, *node_ids))
+    # The ids that only a gone voter's controller.quorum.voters lists no longer count.
+    voter_ids = Situation(situation.facts, replace(situation.goal, gone=gone)).voter_ids
+    return len(voter_ids - gone) < count_majority(voter_ids)
 
 
 def may_be_declared_gone(situation: Situation, member: Member) -> bool:
