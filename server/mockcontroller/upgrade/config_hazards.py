@@ -11,7 +11,6 @@ from kafkaproto.config.definitions import Violation
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.node_rules import OLDEST_MEASURED, validate_node
 from kafkaproto.config.repairs import repair_node_config, repair_value
-from kafkaproto.config.values import whole_number
 from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, is_since, release_number
 from kafkaproto.secrets import HIDDEN
@@ -22,6 +21,7 @@ from mockcontroller.upgrade.facts import DynamicConfigs, Properties
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.static_validation import hide_unknowns, validate_start
+from mockcontroller.upgrade.successors import is_valid_for_successors, may_shadow_broker, may_shadow_topics
 from mockcontroller.upgrade.unknown import Unknown, require
 
 _HANDLER_SUFFIX = ".callback.handler.class"
@@ -80,7 +80,8 @@ def _build_static_hazard(
 ) -> Hazard:
     since = _find_first_release(release, partial(_rejects_setting, values, violation.config))
     finding = Finding(owner, True, _explain(violation, since, "fails to start"))
-    fix = repair_node_config(values, violation.config, release) if _has_been_accepted(since) else {}
+    is_correctable = _has_been_applied("broker", violation.config, since)
+    fix = repair_node_config(values, violation.config, release) if is_correctable else {}
     return Hazard(finding, fatal=True, fix=fix, since=since)
 
 
@@ -103,25 +104,36 @@ def _build_dynamic_hazard(situation: Situation, owner: Resource, violation: Viol
     since = _find_first_release(release, partial(_is_invalid, part, name, text))
     finding = Finding(owner, False, _explain(violation, since, "fails to start" if is_topic else "ignores it"))
     # A topic's value must change in any case, since it stops the brokers.
-    is_correctable = _has_been_accepted(since) and (is_topic or _is_in_effect(situation, owner, since))
+    is_correctable = _has_been_applied(part, name, since) and (is_topic or _is_in_effect(situation, owner, since))
     fix = repair_value(part, name, text, release) if is_correctable else {}
     return Hazard(finding, fatal=is_topic, fix=fix, since=since)
 
 
-def _has_been_accepted(rejected_since: str) -> bool:
-    """Whether an earlier release accepts the value, so that a correction can keep its effect.
+def _has_been_applied(part: str, name: str, rejected_since: str) -> bool:
+    """Whether an earlier release has the config and accepts the value, so that a correction can keep its effect.
 
     Otherwise only its author knows the intent: a retention of -1 may mean "forever", but its default deletes data.
     """
-    return rejected_since != OLDEST_MEASURED
+    earlier = [release for release in REGISTERING_RELEASES if not is_since(release, rejected_since)]
+    return bool(earlier) and definitions(part, earlier[-1]).key_of(name) is not None
 
 
 def _is_in_effect(situation: Situation, owner: Resource, ignored_since: str) -> bool:
     """Whether a node still applies the owner's value. If all ignore it, a correction would change what they do."""
-    releases: Iterable[str | Unknown] = situation.broker_releases
-    if owner.type == ConfigResourceType.BROKER and owner.name:
-        releases = [member.release for member in situation.members.values() if str(member.node_id) == owner.name]
+    releases = _list_reader_releases(situation, owner)
     return any(isinstance(release, str) and not is_since(release, ignored_since) for release in releases)
+
+
+def _may_be_in_effect(situation: Situation, owner: Resource, ignored_since: str) -> bool:
+    releases = _list_reader_releases(situation, owner)
+    return any(isinstance(release, Unknown) or not is_since(release, ignored_since) for release in releases)
+
+
+def _list_reader_releases(situation: Situation, owner: Resource) -> Iterable[str | Unknown]:
+    """The releases of the nodes that read the owner's configs."""
+    if owner.type == ConfigResourceType.BROKER and owner.name:
+        return [member.release for member in situation.members.values() if str(member.node_id) == owner.name]
+    return situation.broker_releases
 
 
 def _is_invalid(part: str, name: str, text: str, release: str) -> bool:
@@ -186,9 +198,12 @@ def find_dynamic_hazards(situation: Situation) -> list[Hazard]:
     hazards: list[Hazard] = []
     for name, removal in sorted(changes.REMOVED_TOPIC_CONFIGS.items()):
         if is_since(release, removal.release):
-            topics = _list_topics(configs, name)
+            may_be_shadowed = may_shadow_topics(configs, situation.broker_members, name, removal)
             hazards += [
-                _check_removed(situation, topic, configs[topic], name, removal, static=False) for topic in topics
+                _check_removed(
+                    situation, topic, configs[topic], name, removal, static=False, may_be_shadowed=may_be_shadowed
+                )
+                for topic in _list_topics(configs, name)
             ]
     for owner_name in ("", *map(str, situation.members)):
         owner = Resource(ConfigResourceType.BROKER, owner_name)
@@ -224,7 +239,12 @@ def _check_broker_configs(
     for name, value in sorted(configs.items()):
         removal = changes.REMOVED_BROKER_CONFIGS.get(name)
         if removal is not None and is_since(release, removal.release):
-            yield _check_removed(situation, owner, configs, name, removal, static=static)
+            may_be_shadowed = not static and may_shadow_broker(
+                _get_dynamic_configs(situation), situation.broker_members, owner, removal
+            )
+            yield _check_removed(
+                situation, owner, configs, name, removal, static=static, may_be_shadowed=may_be_shadowed
+            )
         elif not isinstance(value, Unknown):
             yield from _check_class(owner, name, value.strip(), release, static=static)
 
@@ -238,7 +258,14 @@ def _check_class(owner: Resource, name: str, value: str, release: str, *, static
 
 
 def _check_removed(
-    situation: Situation, owner: Resource, configs: Properties, name: str, removal: changes.Removal, *, static: bool
+    situation: Situation,
+    owner: Resource,
+    configs: Properties,
+    name: str,
+    removal: changes.Removal,
+    *,
+    static: bool,
+    may_be_shadowed: bool,
 ) -> Hazard:
     raw = configs[name]
     # Some of the removed configs hold secrets.
@@ -252,10 +279,15 @@ def _check_removed(
     successors = [successor for successor in removal.successors if successor not in configs]
     if successors:
         text += f"; use {' and '.join(successors)}"
+        if may_be_shadowed:
+            text += ", unless the inherited values are to apply"
+    if successors and _may_be_in_effect(situation, owner, removal.release):
         # Dynamic configs are changed before the restarts, when the old binaries must know the successors.
         is_known = static or not situation.crosses(changes.TIMESTAMP_BOUNDS)
-        if is_known and whole_number(value, 64) is not None and _is_in_effect(situation, owner, removal.release):
-            fix = {**dict.fromkeys(successors, value), name: None}
+        is_applied = _is_in_effect(situation, owner, removal.release) and not may_be_shadowed
+        can_move = is_known and is_applied and is_valid_for_successors(owner, value, removal)
+        # A value that cannot move is not deleted either, since it would be lost.
+        fix = {**dict.fromkeys(successors, value), name: None} if can_move else {}
     return Hazard(Finding(owner, static, Violation(name, value, (text,))), fatal=False, fix=fix)
 
 

@@ -56,10 +56,8 @@ def validate_start(properties: Properties, release: str, before: Member) -> Stat
 
 def _list_doubtful(properties: Properties, before: Member) -> list[str]:
     """The configs that the oldest measured release rejects, unless the node has shown that it runs with them."""
-    violations = validate_node(hide_unknowns(properties), OLDEST_MEASURED, is_complete=False).violations
-    tolerated = _list_tolerated(before, OLDEST_MEASURED)
-    names = (violation.config for violation in violations)
-    return [name for name in names if (name, properties.get(name)) not in tolerated]
+    doubtful = _list_rejected(properties, OLDEST_MEASURED) - _list_tolerated(before, OLDEST_MEASURED)
+    return sorted(name for name, _ in doubtful)
 
 
 def _list_tolerated(member: Member, release: str) -> set[tuple[str, object]]:

@@ -104,12 +104,24 @@ def test_an_empty_list_that_fails_another_configs_rule_is_not_blamed_on_a_new_re
     assert "; Kafka fails to start" in assessment.blockers[0].text
 
 
-def test_a_value_that_the_oldest_measured_release_rejects_is_not_checked_for_an_earlier_one():
+@pytest.mark.parametrize(
+    ("values", "exit_code"),
+    [
+        ({"num.io.threads": "8"}, 0),
+        ({"num.io.threads": "many"}, 3),
+        ({"log.dirs": ""}, 3),
+        ({"broker.id": "7"}, 3),
+        ({"controller.listener.names": "OTHER"}, 3),
+    ],
+)
+def test_a_file_that_the_oldest_measured_release_rejects_is_not_checked_for_an_earlier_one(values, exit_code):
     facts = build_cluster("3.6", brokers=(4,), dynamic=False)
-    exit_codes = [
-        check_cluster(read_from_file(facts, 2, {"num.io.threads": value})).exit_code for value in ("8", "many")
-    ]
-    assert exit_codes == [0, 3]
+    assert check_cluster(read_from_file(facts, 2, values)).exit_code == exit_code
+
+
+def test_a_value_of_a_config_that_earlier_releases_lack_is_left_to_the_operator():
+    facts = configure(build_cluster("3.9"), 2, {"group.streams.max.size": "0"})
+    assert summarize(plan(facts, "4.4")) == ["operator"]
 
 
 def test_a_broker_in_zookeeper_mode_is_migrated_before_its_config_is_judged():
