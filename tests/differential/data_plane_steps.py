@@ -130,6 +130,14 @@ def delete_topics(*names):
     return constant(5, messages.DeleteTopicsRequest(topic_names=list(names), timeout_ms=30_000))
 
 
+def await_followers():
+    """Deletes nothing, but a leader responds only after each follower has reported its log start offset."""
+    structs = messages.DeleteRecordsRequest.STRUCTS
+    partitions = [structs["DeleteRecordsPartition"](partition_index=index, offset=0) for index in (0, 1)]
+    topics = [structs["DeleteRecordsTopic"](name=name, partitions=partitions) for name in TOPICS]
+    return constant(2, messages.DeleteRecordsRequest(topics=topics, timeout_ms=10_000))
+
+
 def _remove_follower(name):
     """This increments the leader epoch of partition 0."""
     structs = messages.AlterPartitionReassignmentsRequest.STRUCTS

@@ -9,6 +9,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from kafkaproto import messages
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.interop.real_kafka import wait_until
 from tests.interop.three_brokers import mock_brokers, real_brokers
 from tests.property.random_messages import ROUNDS
@@ -54,6 +55,11 @@ class Cluster:
             wait_until(lambda: all("marker" in broker.topics() for broker in self.brokers), "the marker exists")
             self.brokers[0].ask(steps.delete_topics("marker"))
             wait_until(lambda: all("marker" not in broker.topics() for broker in self.brokers), "the marker is gone")
+        # Until its followers have fetched, a new leader lets a DeleteRecords request with a short timeout expire.
+        for broker in self.brokers:
+            topics = broker.ask(steps.await_followers())["topics"]
+            errors = {partition["errorCode"] for topic in topics for partition in topic["partitions"]}
+            assert ErrorCode.REQUEST_TIMED_OUT not in errors
 
 
 def compare(real, mock, phases, rounds):
