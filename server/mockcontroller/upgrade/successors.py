@@ -11,6 +11,7 @@ from mockcontroller.decisions.release_changes import Removal
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.upgrade.facts import DynamicConfigs, Properties
 from mockcontroller.upgrade.members import Member
+from mockcontroller.upgrade.static_validation import is_whole_file
 from mockcontroller.upgrade.unknown import Unknown
 
 _LAST_WITH_BOTH = "3.9"
@@ -32,23 +33,27 @@ def may_shadow_topics(configs: DynamicConfigs, brokers: Collection[Member], name
     """
     if not removal.successors:
         return False
-    levels = [configs.get(ALL_BROKERS, {}), *_list_static_levels(brokers)]
-    levels += [configs.get(Resource(ConfigResourceType.BROKER, str(broker.node_id)), {}) for broker in brokers]
-    names = [broker_synonym(each, release=_LAST_WITH_BOTH) for each in (name, *removal.successors)]
-    return _sets_any(levels, filter(None, names))
+    owners = [ALL_BROKERS, *(Resource(ConfigResourceType.BROKER, str(broker.node_id)) for broker in brokers)]
+    levels = [configs.get(owner, {}) for owner in owners]
+    synonyms = [broker_synonym(each, release=_LAST_WITH_BOTH) for each in (name, *removal.successors)]
+    return _may_set_any(levels, brokers, list(filter(None, synonyms)))
 
 
 def may_shadow_broker(configs: DynamicConfigs, brokers: Collection[Member], owner: Resource, removal: Removal) -> bool:
     """Whether a successor that the owner inherits may take precedence over its removed dynamic config."""
     if owner == ALL_BROKERS:
-        return _sets_any(_list_static_levels(brokers), removal.successors)
+        return _may_set_any([], brokers, removal.successors)
     own = [broker for broker in brokers if str(broker.node_id) == owner.name]
-    return _sets_any([configs.get(ALL_BROKERS, {}), *_list_static_levels(own)], removal.successors)
+    return _may_set_any([configs.get(ALL_BROKERS, {})], own, removal.successors)
 
 
-def _list_static_levels(brokers: Iterable[Member]) -> list[Properties]:
-    return [broker.config.current for broker in brokers if not isinstance(broker.config.current, Unknown)]
-
-
-def _sets_any(levels: Collection[Properties], names: Iterable[str]) -> bool:
+def _may_set_any(dynamic_levels: Iterable[Properties], brokers: Iterable[Member], names: Collection[str]) -> bool:
+    """Whether one of the names may be among these dynamic configs, or the brokers' static ones."""
+    levels = list(dynamic_levels)
+    for broker in brokers:
+        static = broker.config.current
+        if isinstance(static, Unknown) or (broker.config.is_from_file and not is_whole_file(static)):
+            # The part that was not read may set it.
+            return bool(names)
+        levels.append(static)
     return any(name in level for name in names for level in levels)

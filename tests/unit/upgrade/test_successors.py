@@ -7,7 +7,7 @@ import pytest
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
 from mockcontroller.planner import Unknown
-from mockcontroller.upgrade.facts import DynamicConfigs
+from mockcontroller.upgrade.facts import DynamicConfigs, StaticConfig
 from tests.unit.upgrade.clusters import build_cluster, configure, plan
 
 CLUSTER = build_cluster("3.9", brokers=(4,))
@@ -72,3 +72,11 @@ def test_a_value_that_the_successors_reject_does_not_move(levels):
 )
 def test_a_value_that_may_be_in_effect_but_cannot_move_is_not_deleted(facts):
     assert TOPIC.name not in describe_changes(set_configs(facts, {TOPIC: {REMOVED: "5000"}}))
+
+
+@pytest.mark.parametrize("static", [Unknown("hidden"), {"num.io.threads": "8"}], ids=["unknown", "excerpt"])
+@pytest.mark.parametrize(("owner", "prefix"), [(TOPIC, ""), (ALL_BROKERS, "log."), (BROKER, "log.")])
+def test_a_dynamic_value_does_not_move_unless_the_brokers_static_configs_are_known(static, owner, prefix):
+    facts = set_configs(CLUSTER, {owner: {prefix + REMOVED: "5000"}})
+    facts = facts.with_static_configs({4: StaticConfig(static, static, is_from_file=True)})
+    assert REMOVED not in describe_changes(facts)
