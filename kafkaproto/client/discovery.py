@@ -39,6 +39,7 @@ from kafkaproto.client.pool import ConnectionPool
 from kafkaproto.client.quorum_info import read_quorum
 from kafkaproto.client.views import ClusterDescription
 from kafkaproto.protocol.addresses import Address, AddressMap
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.sets import SchemaSet
 
 T = TypeVar("T")
@@ -122,9 +123,13 @@ class Discovery:
         kind = BROKERS if self.book.role == BROKER else CONTROLLERS
         try:
             cluster = await read_description(connection, kind, deadline, include_fenced_brokers=include_fenced_brokers)
-        except (AdminError, UnsupportedByServerError):
+        except (AdminError, UnsupportedByServerError) as error:
             # Another cluster's rejection must not be reported as this one's.
             await self.identity.verify(connection, deadline)
+            if _is_startup_rejection(error, connection):
+                # The next attempt must not be judged by the same handshake.
+                await connection.handshake(deadline)
+                raise NotReadyError(address, "the metadata is not loaded yet") from error
             raise
         await self.identity.verify(connection, deadline, cluster.cluster_id)
         return connection, cluster
@@ -295,6 +300,12 @@ class Discovery:
         if address is None or not self.book.is_dialable(address):
             return None
         return address
+
+
+def _is_startup_rejection(error: ClientError, connection: Connection) -> bool:
+    """Until a controller has loaded the metadata, it rejects DescribeCluster as if metadata.version were too low."""
+    is_unsupported = isinstance(error, AdminError) and error.code == ErrorCode.UNSUPPORTED_VERSION
+    return is_unsupported and not is_broker(connection) and not connection.versions.has_loaded_metadata
 
 
 def _failed_to_connect(error: ClientError) -> bool:

@@ -61,6 +61,11 @@ class NodeApiVersions:
     finalized_features: Mapping[str, int]
     finalized_features_epoch: int
 
+    @property
+    def has_loaded_metadata(self) -> bool:
+        """Whether the finalized levels are the cluster's. A starting node reports placeholders with the epoch -1."""
+        return self.finalized_features_epoch >= 0
+
     @classmethod
     def of(cls, response: ApiVersionsResponse) -> NodeApiVersions:
         """Convert a successful response."""

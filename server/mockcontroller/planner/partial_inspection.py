@@ -275,8 +275,7 @@ def _convert_quorum(quorum: QuorumInfo) -> Quorum:
 
 
 def _add_levels(facts: ClusterFacts, versions: NodeApiVersions) -> ClusterFacts:
-    """A node that has not loaded the metadata yet reports none, or a placeholder with the epoch -1."""
-    if METADATA_VERSION not in versions.finalized_features or versions.finalized_features_epoch < 0:
+    if not versions.has_loaded_metadata or METADATA_VERSION not in versions.finalized_features:
         return facts
     levels = {name: level for name, level in versions.finalized_features.items() if name != KRAFT_VERSION}
     return replace(facts, levels=levels)

@@ -9,6 +9,7 @@ import trustme
 from kafkaproto.client import (
     Address,
     AdminClient,
+    AdminError,
     AuthenticationError,
     ClientConfig,
     ClusterIdError,
@@ -19,6 +20,7 @@ from kafkaproto.client import (
 )
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.messages import (
+    ApiVersionsResponse,
     DescribeClusterResponse,
     DescribeConfigsResponse,
     DescribeQuorumResponse,
@@ -39,6 +41,7 @@ from tests.unit.client.scripted import (
     Network,
     Raw,
     ScriptedNode,
+    api_list,
     cluster,
     retired,
 )
@@ -113,6 +116,38 @@ async def test_the_voter_list_is_used_if_all_nodes_advertise_localhost(nursery, 
         Network(nursery, {localhost: make_controller(1, [localhost] * 2, f"2@{LEADER}"), LEADER: leader}), localhost
     )
     assert leader.keys()[-1] == 94
+
+
+def make_starting_controller(*features_epochs):
+    """Rejects DescribeCluster. Its handshakes report these epochs in turn."""
+    node = make_controller(2)
+    apis = api_list(node.apis)
+    node.handlers[18] = [ApiVersionsResponse(api_keys=apis, finalized_features_epoch=each) for each in features_epochs]
+    node.handlers[60] = DescribeClusterResponse(error_code=35)
+    return node
+
+
+async def test_a_controller_that_is_loading_the_metadata_is_passed_over(nursery, autojump_clock):
+    leader = make_controller(2)
+    await unregister(Network(nursery, {FOLLOWER: make_starting_controller(-1), LEADER: leader}), FOLLOWER, LEADER)
+    assert leader.keys()[-1] == 94
+
+
+async def test_a_sole_controller_is_awaited_until_it_has_loaded_the_metadata(nursery, autojump_clock):
+    leader = make_starting_controller(-1, -1, 7)
+    leader.handlers[60] = [leader.handlers[60]] * 2 + [cluster(2, (2, LEADER))]
+    errors = []
+    await unregister(Network(nursery, {LEADER: leader}), LEADER, on_retry=errors.append)
+    assert [str(error) for error in errors] == ["the metadata is not loaded yet, says leader:9090"] * 2
+    assert leader.keys()[-1] == 94
+
+
+@pytest.mark.parametrize("features_epochs", [(7,), (-1, 7)])
+async def test_a_low_metadata_version_is_final_once_the_metadata_is_loaded(nursery, autojump_clock, features_epochs):
+    leader = make_starting_controller(*features_epochs)
+    with pytest.raises(AdminError, match="UNSUPPORTED_VERSION"):
+        await unregister(Network(nursery, {LEADER: leader}), LEADER)
+    assert leader.keys().count(60) == len(features_epochs)
 
 
 async def test_an_unreachable_leader_is_named_at_once_and_retried(nursery, autojump_clock):
