@@ -18,6 +18,19 @@ _QUICK_RECOVERY = {
 }
 
 
+def _try_to_create(admin, topic):
+    """librdkafka fails a request to a broker that its next metadata omits, as that of a new cluster may."""
+    try:
+        admin.create_topics([topic])[topic.topic].result()
+    except confluent_kafka.KafkaException as failure:
+        error_name = failure.args[0].name()
+        if error_name == "_DESTROY_BROKER":
+            return False
+        if error_name != "TOPIC_ALREADY_EXISTS":
+            raise
+    return True
+
+
 class Topics:
     """``acknowledged`` has the values that each topic must keep, and ``security`` the clients' credentials."""
 
@@ -44,7 +57,8 @@ class Topics:
         replicas = replicas or [node.node_id for node in self._cluster.running(BROKER)]
         admin = self.make_admin()
         eventually(lambda: admin.list_topics(timeout=TIMEOUT_S).brokers.keys() >= set(replicas), "they are unfenced")
-        admin.create_topics([NewTopic(name, 1, replica_assignment=[replicas], config=dict(config))])[name].result()
+        topic = NewTopic(name, 1, replica_assignment=[replicas], config=dict(config))
+        eventually(lambda: _try_to_create(admin, topic), f"topic {name} exists")
         producer = confluent_kafka.Producer(self.make_client_config())
         values = [f"record {number}".encode() for number in range(_FIRST_RECORDS)]
         errors = []
