@@ -51,6 +51,8 @@ class Executor:
             self._cluster.start(node)
 
     def _run_command(self, step):
+        if step["dryRun"] is not None:
+            eventually(lambda: self._cluster.shell(step["dryRun"]).returncode == 0, "the dry run succeeds")
         result = self._cluster.shell(step["command"])
         assert result.returncode == 0, result.stdout + result.stderr
         if step["feature"] == "metadata.version" and step["to"] > step["from"]:

@@ -78,6 +78,7 @@ class _Planner:
         self._is_manual = not commands_only
         self._at = situation.connection
         self._marked_ids: list[int] = []
+        self._has_restarted = False
 
     @property
     def _now(self) -> Situation:
@@ -245,6 +246,7 @@ class _Planner:
 
     def _restart(self, step: Step | None) -> Iterator[Step]:
         if step is not None:
+            self._has_restarted = True
             yield self._simulation.restart(step)
 
     def _forget_dropped_voters(self) -> None:
@@ -321,6 +323,9 @@ class _Planner:
         yield self._change_levels(feature_steps.plan_finalization(self._now, updates))
 
     def _change_levels(self, step: Step) -> Step:
+        # The leader judges a restarted node by its old registration until the node has loaded the metadata.
+        if self._has_restarted and not step.obstacles:
+            step = replace(step, dry_run=remedies.as_dry_run(step.command))
         outcome = self._now.facts if step.obstacles else transitions.finalize(self._now, step.updates)
         return self._simulation.take(step, outcome)
 

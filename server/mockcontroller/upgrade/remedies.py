@@ -101,6 +101,10 @@ def upgrade_release(version: str, at: Connection) -> str:
     return shlex.join(["kafka-features", *at.options, "upgrade", "--release-version", version])
 
 
+def as_dry_run(features_command: str) -> str:
+    return f"{features_command} --dry-run"
+
+
 def remove_voter(quorum: QuorumState, voter_id: int | None, at: Connection = _NONE) -> str:
     """For a voter of a dynamic quorum."""
     return remove_controller(next(voter for voter in quorum.recorded_voters if voter.voter_id == voter_id), at)

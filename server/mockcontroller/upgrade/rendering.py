@@ -192,6 +192,9 @@ def _build_step_item(step: Step) -> Item:
     if step.is_safe is None:
         text += ' NOT VERIFIED: see "Not checked".'
     commands = [step.command] if step.command else [*step.instructions, *gates]
+    if step.dry_run is not None:
+        text += " First repeat the dry run until it succeeds: the restarted nodes must have registered again."
+        commands.insert(0, step.dry_run)
     return Item(text, commands, [*step.effects, *_list_consequences(step)])
 
 

@@ -111,6 +111,8 @@ class Step:
     """Whether the plan cannot go on until the operator has resolved something."""
     pause_s: int = 0
     """How long to wait after it, for something that no request shows."""
+    dry_run: str | None = None
+    """A command that changes nothing, to repeat until it succeeds before ``command`` is run."""
 
     @property
     def kind(self) -> str:
@@ -141,6 +143,7 @@ class Step:
             "phase": str(self.phase),
             "kind": self.kind,
             "command": self.command or None,
+            "dryRun": self.dry_run,
             "about": self.about or None,
             "feature": None if update is None else update.feature,
             "from": self.before,

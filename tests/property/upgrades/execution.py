@@ -111,6 +111,9 @@ class PlanExecution:
                 await cluster.elect(node_id)
                 await self._validate_updates(step["updates"])
         await cluster.elect(self._source.choice(candidates))
+        if step["dryRun"] is not None:
+            code, output = await run_command(step["dryRun"])
+            assert code == 0, f"the dry run failed under leader {cluster.raft.leader_id}: {output}"
         code, output = await run_command(command)
         assert code == 0, f"the command failed under leader {cluster.raft.leader_id}: {output}"
 

@@ -270,6 +270,15 @@ def test_a_gate_gets_the_files_that_replace_a_permission(tmp_path):
         assert run_line(report["plan"][0]["restarts"][0]["okToStop"].replace("--wait 600", ""))[0] == 0
 
 
+def test_the_dry_run_fails_while_a_node_has_its_old_registration():
+    with running_cluster(nodes="1=4.4,2=4.4,3=4.2", metadata_version="4.2") as cluster:
+        _, report = ask(f"plan -C {cluster.bootstrap} --release-version 4.4")
+        code, out, _ = run_line(report["plan"][-1]["dryRun"])
+        assert code == 1
+        assert "controller 3 supports only" in out
+        assert [request.body.validate_only for request in list_updates(cluster)] == [True]
+
+
 def test_static_voters_cannot_override_the_leader_for_a_stop():
     with running_cluster(nodes=NODES, quorum="static") as cluster:
         cluster.kill(3)

@@ -150,6 +150,20 @@ def test_a_static_quorum_is_converted_only_on_request():
     assert list_features(plan(facts, None, dynamic_quorum=True)) == {"kraft.version"}
 
 
+def test_a_finalization_after_restarts_waits_for_its_dry_run():
+    assessment = plan(build_cluster())
+    restart, finalization = (step.as_json() for step in assessment.steps)
+    assert restart["dryRun"] is None
+    assert finalization["dryRun"] == f"{finalization['command']} --dry-run"
+    lines = [line.strip() for line in render_text(assessment).splitlines()]
+    assert lines.index(finalization["dryRun"]) + 1 == lines.index(finalization["command"])
+
+
+def test_a_finalization_without_restarts_has_no_dry_run():
+    (finalization,) = plan(build_cluster("4.2", level="4.1")).steps
+    assert finalization.dry_run is None
+
+
 def test_restarted_voters_get_time_to_report_only_before_a_conversion():
     facts = build_cluster(dynamic=False)
     assert [step.as_json()["pauseSeconds"] for step in plan(facts, dynamic_quorum=True).steps] == [10, 0]
