@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kafkaproto.client.connection import Connection, check
-from kafkaproto.client.errors import AdminError, UnsupportedByServerError
+from kafkaproto.client.errors import AdminError, NotReadyError, UnsupportedByServerError
 from kafkaproto.client.views import ClusterDescription, Node
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse
 from kafkaproto.protocol.api_keys import ApiKey
@@ -25,6 +25,20 @@ def require_broker(connection: Connection) -> None:
         raise UnsupportedByServerError(
             connection.address, "Metadata", "it is a controller, not a broker; give it as a bootstrap controller"
         )
+
+
+async def raise_if_starting(connection: Connection, deadline: float) -> None:
+    """After a rejection, raise ``NotReadyError`` if the controller had not loaded the metadata at its handshake.
+
+    Until it has, it rejects DescribeCluster as if metadata.version were too low, and its authorizer fails requests.
+    """
+    versions = connection.versions
+    # A controller before 3.7, which lacks DescribeCluster, may never report the features.
+    reports_features = not is_broker(connection) and ApiKey.DESCRIBE_CLUSTER in versions.apis
+    if reports_features and not versions.has_loaded_metadata:
+        # The next attempt must not be judged by the same handshake.
+        await connection.handshake(deadline)
+        raise NotReadyError(connection.address, "the metadata is not loaded yet")
 
 
 async def read_description(

@@ -19,7 +19,14 @@ from typing import TypeVar
 import trio
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER, AddressBook
-from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, is_broker, read_description, try_description
+from kafkaproto.client.cluster_description import (
+    BROKERS,
+    CONTROLLERS,
+    is_broker,
+    raise_if_starting,
+    read_description,
+    try_description,
+)
 from kafkaproto.client.config import ClientConfig
 from kafkaproto.client.connect import Connector, open_stream
 from kafkaproto.client.connection import Connection
@@ -126,10 +133,8 @@ class Discovery:
         except (AdminError, UnsupportedByServerError) as error:
             # Another cluster's rejection must not be reported as this one's.
             await self.identity.verify(connection, deadline)
-            if _is_startup_rejection(error, connection):
-                # The next attempt must not be judged by the same handshake.
-                await connection.handshake(deadline)
-                raise NotReadyError(address, "the metadata is not loaded yet") from error
+            if isinstance(error, AdminError) and error.code == ErrorCode.UNSUPPORTED_VERSION:
+                await raise_if_starting(connection, deadline)
             raise
         await self.identity.verify(connection, deadline, cluster.cluster_id)
         return connection, cluster
@@ -300,12 +305,6 @@ class Discovery:
         if address is None or not self.book.is_dialable(address):
             return None
         return address
-
-
-def _is_startup_rejection(error: ClientError, connection: Connection) -> bool:
-    """Until a controller has loaded the metadata, it rejects DescribeCluster as if metadata.version were too low."""
-    is_unsupported = isinstance(error, AdminError) and error.code == ErrorCode.UNSUPPORTED_VERSION
-    return is_unsupported and not is_broker(connection) and not connection.versions.has_loaded_metadata
 
 
 def _failed_to_connect(error: ClientError) -> bool:

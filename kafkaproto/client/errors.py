@@ -113,7 +113,7 @@ class AuthenticationError(ClientError):
 
 
 class NotReadyError(ClientError):
-    """``address`` reports no active controller, or does not list the node that is needed."""
+    """``address`` is still starting, reports no active controller, or does not list the node that is needed."""
 
     def __init__(self, address: Address, reason: str) -> None:
         self.address, self.reason = address, reason

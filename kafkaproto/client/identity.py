@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from weakref import WeakSet
 
-from kafkaproto.client.cluster_description import is_broker, try_description
+from kafkaproto.client.cluster_description import is_broker, raise_if_starting, try_description
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import ClusterIdError, ConnectionLostError, NodeUnreachableError
 from kafkaproto.client.pool import ConnectionPool
@@ -57,6 +57,7 @@ class ClusterIdentity:
     async def _verify_by_fetch(self, connection: Connection, cluster_id: str, deadline: float) -> None:
         matches = await _confirm(connection, cluster_id, deadline)
         if matches is None:
+            await raise_if_starting(connection, deadline)
             reason = "rejects DescribeCluster (ALTER) and Fetch (CLUSTER_ACTION), so it can't be verified as part of"
             raise self._reject(connection, reason)
         if not matches:

@@ -11,7 +11,7 @@ from contextlib import suppress
 import trio
 
 from kafkaproto.client.address_book import CONTROLLER
-from kafkaproto.client.cluster_description import is_broker
+from kafkaproto.client.cluster_description import is_broker, raise_if_starting
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, ConnectionLostError, UnsupportedByServerError
@@ -66,7 +66,12 @@ class LeaderFinder:
         if is_broker(connection):
             reason = "it is a broker, not a controller; give it as a bootstrap server"
             raise UnsupportedByServerError(connection.address, "Fetch of the metadata log", reason)
-        leader = await read_leader(connection, deadline)
+        try:
+            leader = await read_leader(connection, deadline)
+        except AdminError as error:
+            if error.code == ErrorCode.UNKNOWN_SERVER_ERROR:
+                await raise_if_starting(connection, deadline)
+            raise
         self._book.record_leader(leader.node_id, leader.address)
         if connection.address not in self._book.find_addresses(leader.node_id):
             await self._discovery.learn_from(connection, deadline)

@@ -36,6 +36,7 @@ from tests.forwarding import forwarding
 from tests.unit.client.scripted import (
     BROKER_APIS,
     CLOSE,
+    CLUSTER_ID,
     CONTROLLER_APIS,
     SILENCE,
     Network,
@@ -119,18 +120,29 @@ async def test_the_voter_list_is_used_if_all_nodes_advertise_localhost(nursery, 
 
 
 def make_starting_controller(*features_epochs):
-    """Rejects DescribeCluster. Its handshakes report these epochs in turn."""
+    """Rejects DescribeCluster, and fails Fetch like its authorizer. Its handshakes report these epochs in turn."""
     node = make_controller(2)
+    node.apis[1] = (4, 17)
+    node.handlers[1] = FetchResponse(error_code=-1)
     apis = api_list(node.apis)
     node.handlers[18] = [ApiVersionsResponse(api_keys=apis, finalized_features_epoch=each) for each in features_epochs]
     node.handlers[60] = DescribeClusterResponse(error_code=35)
     return node
 
 
-async def test_a_controller_that_is_loading_the_metadata_is_passed_over(nursery, autojump_clock):
+@pytest.mark.parametrize("expected_id", [None, CLUSTER_ID])
+async def test_a_controller_that_is_loading_the_metadata_is_passed_over(nursery, autojump_clock, expected_id):
     leader = make_controller(2)
-    await unregister(Network(nursery, {FOLLOWER: make_starting_controller(-1), LEADER: leader}), FOLLOWER, LEADER)
+    network = Network(nursery, {FOLLOWER: make_starting_controller(-1), LEADER: leader})
+    await unregister(network, FOLLOWER, LEADER, config=ClientConfig(expect_cluster_id=expected_id))
     assert leader.keys()[-1] == 94
+
+
+async def test_a_reader_of_the_log_waits_for_a_starting_controllers_authorizer(nursery, autojump_clock):
+    network = Network(nursery, {LEADER: make_starting_controller(-1)})
+    async with MetadataObserver([str(LEADER)], connect=network.connect) as observer:
+        with pytest.raises(DeadlineError, match="the metadata is not loaded yet"):
+            await observer.cluster_id()
 
 
 async def test_a_sole_controller_is_awaited_until_it_has_loaded_the_metadata(nursery, autojump_clock):
