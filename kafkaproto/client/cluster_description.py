@@ -33,9 +33,9 @@ async def raise_if_starting(connection: Connection, deadline: float) -> None:
     Until it has, it rejects DescribeCluster as if metadata.version were too low, and its authorizer fails requests.
     """
     versions = connection.versions
-    # A controller before 3.7, which lacks DescribeCluster, may never report the features.
-    reports_features = not is_broker(connection) and ApiKey.DESCRIBE_CLUSTER in versions.apis
-    if reports_features and not versions.has_loaded_metadata:
+    # The epoch may stay -1 for good before Kafka 3.7, and does in a handshake that has no features at all.
+    serves_clients = not is_broker(connection) and ApiKey.DESCRIBE_CLUSTER in versions.apis
+    if serves_clients and versions.supported_features and not versions.has_loaded_metadata:
         # The next attempt must not be judged by the same handshake.
         await connection.handshake(deadline)
         raise NotReadyError(connection.address, "the metadata is not loaded yet")

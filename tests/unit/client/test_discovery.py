@@ -28,6 +28,7 @@ from kafkaproto.messages import (
     UnregisterBrokerRequest,
     UnregisterBrokerResponse,
 )
+from kafkaproto.messages.api_versions_response import SupportedFeatureKey
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsResult
 from kafkaproto.messages.describe_quorum_response import Listener, Node, PartitionData, ReplicaState, TopicData
 from mockcontroller import running, running_cluster
@@ -124,8 +125,11 @@ def make_starting_controller(*features_epochs):
     node = make_controller(2)
     node.apis[1] = (4, 17)
     node.handlers[1] = FetchResponse(error_code=-1)
-    apis = api_list(node.apis)
-    node.handlers[18] = [ApiVersionsResponse(api_keys=apis, finalized_features_epoch=each) for each in features_epochs]
+    features = [SupportedFeatureKey(name="metadata.version", min_version=1, max_version=21)]
+    node.handlers[18] = [
+        ApiVersionsResponse(api_keys=api_list(node.apis), supported_features=features, finalized_features_epoch=epoch)
+        for epoch in features_epochs
+    ]
     node.handlers[60] = DescribeClusterResponse(error_code=35)
     return node
 
