@@ -142,16 +142,13 @@ def _order(situation: Situation, members: Iterable[Member]) -> list[Member]:
     """Nodes that are down, then standby controllers, the active controller, and brokers. So the leader changes once."""
     lagging_ids = find_lagging_brokers(situation).keys()
 
-    def rank(member: Member) -> tuple[bool, ...]:
-        # A static voter that counts a departed one cannot win an election, so the others must outlast it.
-        counts_departed = (
-            member.is_voter and situation.facts.quorum.is_dynamic is False and _lists_leaving(situation, member)
-        )
+    def rank(member: Member) -> tuple[int, ...]:
         return (
             not member.is_down,
             not member.has_down_role,
             member.controller is None,
-            not counts_departed,
+            # Each departed voter raises the majority that a candidate needs. The best candidate must outlast the rest.
+            -_count_departed_voters(situation, member),
             member.node_id == situation.facts.quorum.leader_id,
             # Stopping a broker that is out of sync costs nothing, and may be what it needs.
             member.node_id not in lagging_ids,
@@ -160,8 +157,12 @@ def _order(situation: Situation, members: Iterable[Member]) -> list[Member]:
     return sorted(members, key=rank)
 
 
-def _lists_leaving(situation: Situation, member: Member) -> bool:
-    return any(_is_leaving(situation, node_id) for node_id in situation.list_configured_voters(member.node_id))
+def _count_departed_voters(situation: Situation, member: Member) -> int:
+    """How many leaving ids a voter counts in an election. Only in a static quorum does it go by its own list."""
+    if not member.is_voter or situation.facts.quorum.is_dynamic is not False:
+        return 0
+    listed_ids = situation.list_configured_voters(member.node_id)
+    return sum(_is_leaving(situation, node_id) for node_id in listed_ids)
 
 
 def _build_step(situation: Situation, restarts: Sequence[Restart], phase: Phase, reason: str = "") -> Step | None:
