@@ -193,7 +193,10 @@ def _build_step_item(step: Step) -> Item:
         text += ' NOT VERIFIED: see "Not checked".'
     commands = [step.command] if step.command else [*step.instructions, *gates]
     if step.dry_run is not None:
-        text += " First repeat the dry run until it succeeds: the restarted nodes must have registered again."
+        text += (
+            " First repeat the dry run until it succeeds: the restarted nodes must have registered again."
+            " If it keeps failing, make a new plan."
+        )
         commands.insert(0, step.dry_run)
     return Item(text, commands, [*step.effects, *_list_consequences(step)])
 
