@@ -54,6 +54,7 @@ class Topics:
 
     def create(self, name, config=(), replicas=None):
         """Create a topic on these brokers, or on all, and produce some records."""
+        assert name not in self.acknowledged, "a retried creation would take the existing topic for its own"
         replicas = replicas or [node.node_id for node in self._cluster.running(BROKER)]
         admin = self.make_admin()
         eventually(lambda: admin.list_topics(timeout=TIMEOUT_S).brokers.keys() >= set(replicas), "they are unfenced")
