@@ -95,7 +95,7 @@ def _report_missing_broker(situation: Situation, member: Member) -> Finding:
         f"Node {member.node_id} runs without the role broker, but is still registered as one. No restart changes that."
     )
     command = remedies.unregister_broker(member.node_id, situation.connection)
-    advice = Advice.of("if that broker is retired, reassign its replicas, unregister it, and make a new plan", command)
+    advice = Advice.of("if that broker is retired, reassign its replicas and unregister it", command)
     # The plan ends at this finding, so none of an upgrade's steps would be checked.
     is_upgrade = any(situation.raises(update.feature) for update in situation.goal.updates)
     severity = Severity.HAZARD if is_upgrade else Severity.WARNING
