@@ -89,6 +89,20 @@ def old_level_in_the_log(cluster):
     assert cluster.run_features("upgrade --feature metadata.version=21").returncode == 0
 
 
+@case("4.0", [*OLD_NODES, "level-floor"], [KRAFT], avoidable_outage=True)
+def gone_voter_and_old_level(cluster):
+    """3.9, just raised from 3.3-IV2, four static voters, one gone for good"""
+    cluster.boot("3.9", (*THREE_VOTERS, CONTROLLER), level="3.3-IV2")
+    assert cluster.run_features("upgrade --feature metadata.version=21").returncode == 0
+    declare_gone(cluster, 4)
+
+    def check(report):
+        outages = [outage for step in report["plan"] for outage in step["outages"]]
+        assert sum(outage["kind"] == "quorum" for outage in outages) == 1, "only the first stop counts the gone voter"
+
+    return check
+
+
 @case("4.4", ["controller"])
 def old_unregistered_controller(cluster):
     """a 4.2 controller at 3.6-IV2, a 4.4 broker"""

@@ -1,19 +1,20 @@
-"""Chooses the restarts of a plan: which nodes, in which order, and with which changes."""
+"""Chooses the restarts of a plan: which nodes, and with which changes."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import METADATA_VERSION
-from mockcontroller.decisions.release_changes import FULL_BROKER_REGISTRATION, LOWEST_PATCHES
+from mockcontroller.decisions.release_changes import FULL_BROKER_REGISTRATION, LOWEST_PATCHES, STATIC_VOTER_EDITS
 from mockcontroller.metadata.features import PRE_MIGRATION
 from mockcontroller.upgrade.config_hazards import find_static_hazards
 from mockcontroller.upgrade.members import Member
 from mockcontroller.upgrade.node_settings import read_bootstrap_servers, read_setting, read_voter_list
+from mockcontroller.upgrade.restart_order import order_restarts
 from mockcontroller.upgrade.rules.conversion import converts_quorum
-from mockcontroller.upgrade.rules.partitions import find_lagging_brokers
 from mockcontroller.upgrade.rules.quorum import may_be_declared_gone
 from mockcontroller.upgrade.rules.startup import SNAPSHOT_FILES
 from mockcontroller.upgrade.situation import Situation
@@ -50,16 +51,18 @@ def _is_in_zookeeper_mode(member: Member) -> bool:
 def plan_migration_restarts(situation: Situation) -> Step:
     controllers = [member for member in situation.members.values() if member.controller is not None]
     removed = dict.fromkeys(_MIGRATION_CONFIGS)
-    restarts = [Restart(member.node_id, properties=removed) for member in _order(situation, controllers)]
+    restarts = [replace(_plan_early_restart(situation, member), properties=removed) for member in controllers]
+    restarts = order_restarts(situation, restarts)
     about = "Finalize the ZooKeeper migration, after which there is no return to ZooKeeper."
     return Step("", f"{about} {_describe(situation, restarts)}", has_way_back=False, restarts=tuple(restarts))
 
 
 def plan_snapshot_restarts(situation: Situation) -> Step:
     """Make each node write a snapshot, so that it never replays the old metadata.version again."""
-    members = _order(situation, situation.outdated)
     properties = {_SNAPSHOT_BYTES: "1024"}
-    restarts = [Restart(member.node_id, properties=properties, awaits_snapshot=True) for member in members]
+    restarts = [_plan_early_restart(situation, member) for member in situation.outdated]
+    restarts = [replace(restart, properties=properties, awaits_snapshot=True) for restart in restarts]
+    restarts = order_restarts(situation, restarts)
     about = (
         f"Each node needs a metadata snapshot ({SNAPSHOT_FILES}) that was written after metadata.version was raised. "
         f"Wait until it has one, or force one: {_describe(situation, restarts)}"
@@ -78,14 +81,14 @@ def list_snapshot_settings(situation: Situation) -> Edits:
 
 def plan_starts(situation: Situation) -> Step | None:
     """Start the nodes that are down with their present binaries, which is what the preparation needs."""
-    members = [member for member in _order(situation, situation.members.values()) if member.has_down_role]
-    return _build_step(situation, [Restart(member.node_id) for member in members], Phase.PREPARE)
+    members = [member for member in situation.members.values() if member.has_down_role]
+    return _build_step(situation, [_plan_early_restart(situation, member) for member in members], Phase.PREPARE)
 
 
 def plan_rolling_restart(situation: Situation, edits: Edits, *, only_down: bool = False) -> Step | None:
     """Restart each node at most once, with all the changes that it needs. Nodes that are down are always started."""
     restarts = []
-    for member in _order(situation, situation.members.values()):
+    for member in situation.members.values():
         restart = _plan_restart(situation, member, edits.get(member.node_id, {}))
         is_needed = restart.changes_node or situation.is_outdated(member) or member.node_id in edits
         if member.has_down_role or (is_needed and not only_down):
@@ -99,7 +102,7 @@ def plan_second_restart(situation: Situation) -> Step | None:
     reason = (
         f"A broker that started under a controller before {FULL_BROKER_REGISTRATION} must register its features again."
     )
-    restarts = [Restart(member.node_id) for member in _order(situation, members)]
+    restarts = [Restart(member.node_id) for member in members]
     return _build_step(situation, restarts, Phase.RESTART, reason)
 
 
@@ -107,18 +110,31 @@ def _plan_restart(situation: Situation, member: Member, edits: Mapping[str, str 
     properties = dict(edits)
     for hazard in find_static_hazards(situation, member):
         properties.update(hazard.fix)
-    next_ids = list_next_voters(situation, member)
-    # An id that only the running node still has needs the restart too.
-    listed = next_ids | situation.list_configured_voters(member.node_id)
-    if isinstance(read_voter_list(member.config.next), Unknown):
-        # It may list what any other voter does, and removing an id that it lacks is harmless.
-        listed |= situation.listed_ids
-    dropped = sorted(node_id for node_id in listed if _is_leaving(situation, node_id))
-    if dropped and next_ids.issubset(dropped):
+    dropped = _list_dropped_voters(situation, member)
+    if dropped and list_next_voters(situation, member).issubset(dropped):
         properties.update(_replace_empty_list(situation, member))
     release = situation.goal.release if situation.needs_new_binaries(member) else None
     version = None if release is None else _name_lowest_patch(release)
-    return Restart(member.node_id, release, properties, tuple(dropped), version)
+    return Restart(member.node_id, release, properties, dropped, version)
+
+
+def _plan_early_restart(situation: Situation, member: Member) -> Restart:
+    """A restart on the present binaries, before the rolling restart."""
+    # Until a static voter drops the gone ones, they count in its elections, and so in each later restart.
+    counts_gone_voters = situation.facts.quorum.is_dynamic is False and member.is_voter
+    # A downgrade has no rolling restart in which the other voters would follow.
+    may_drop = not situation.is_downgrade and not member.predates(STATIC_VOTER_EDITS)
+    dropped = _list_dropped_voters(situation, member) if counts_gone_voters and may_drop else ()
+    return Restart(member.node_id, drop_voters=dropped)
+
+
+def _list_dropped_voters(situation: Situation, member: Member) -> tuple[int, ...]:
+    # An id that only the running node still has needs the restart too.
+    listed = list_next_voters(situation, member) | situation.list_configured_voters(member.node_id)
+    if isinstance(read_voter_list(member.config.next), Unknown):
+        # It may list what any other voter does, and removing an id that it lacks is harmless.
+        listed |= situation.listed_ids
+    return tuple(sorted(node_id for node_id in listed if _is_leaving(situation, node_id)))
 
 
 def _is_leaving(situation: Situation, controller_id: int) -> bool:
@@ -138,36 +154,10 @@ def _name_lowest_patch(release: str) -> str:
     return LOWEST_PATCHES[release].version if release in LOWEST_PATCHES else f"{release}.0"
 
 
-def _order(situation: Situation, members: Iterable[Member]) -> list[Member]:
-    """Nodes that are down, then standby controllers, the active controller, and brokers. So the leader changes once."""
-    lagging_ids = find_lagging_brokers(situation).keys()
-
-    def rank(member: Member) -> tuple[int, ...]:
-        return (
-            not member.is_down,
-            not member.has_down_role,
-            member.controller is None,
-            # Each departed voter raises the majority that a candidate needs. The best candidate must outlast the rest.
-            -_count_departed_voters(situation, member),
-            member.node_id == situation.facts.quorum.leader_id,
-            # Stopping a broker that is out of sync costs nothing, and may be what it needs.
-            member.node_id not in lagging_ids,
-        )
-
-    return sorted(members, key=rank)
-
-
-def _count_departed_voters(situation: Situation, member: Member) -> int:
-    """How many leaving ids a voter counts in an election. Only in a static quorum does it go by its own list."""
-    if not member.is_voter or situation.facts.quorum.is_dynamic is not False:
-        return 0
-    listed_ids = situation.list_configured_voters(member.node_id)
-    return sum(_is_leaving(situation, node_id) for node_id in listed_ids)
-
-
 def _build_step(situation: Situation, restarts: Sequence[Restart], phase: Phase, reason: str = "") -> Step | None:
     if not restarts:
         return None
+    restarts = order_restarts(situation, restarts)
     sentences = [reason, _describe(situation, restarts), *_list_cautions(situation, restarts)]
     pause_s = 0
     if converts_quorum(situation) and len(situation.voter_ids) > 1:

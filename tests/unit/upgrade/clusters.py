@@ -67,6 +67,17 @@ def build_cluster(release="4.1", *, voters=(1, 2, 3), brokers=(), dynamic=True, 
     )
 
 
+def build_static_cluster(lists, release="4.1", *, leader_id=1, brokers=()):
+    """``lists`` has the ids that each running voter lists. The other ids in them have been down for a while."""
+    listed_ids = set().union(*lists.values())
+    facts = build_cluster(release, voters=sorted(listed_ids), brokers=brokers, dynamic=False)
+    voters = tuple(map(Voter, sorted(lists[leader_id])))
+    facts = replace(facts, quorum=replace(facts.quorum, leader_id=leader_id, voters=voters))
+    for node_id, voter_ids in lists.items():
+        facts = configure(facts, node_id, {VOTERS: format_voter_list(sorted(voter_ids))})
+    return stop(facts, *(listed_ids - lists.keys()))
+
+
 def build_controller(node_id, release, listener="CONTROLLER"):
     ranges = find_release_ranges(release)
     endpoints = (Endpoint(listener, f"c{node_id}", 9093),)

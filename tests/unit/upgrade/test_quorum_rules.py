@@ -226,24 +226,6 @@ def test_a_voter_whose_list_is_unknown_drops_what_the_others_do():
     assert plan(facts).steps[-1].is_safe is None
 
 
-def test_static_voters_that_count_a_gone_one_restart_first():
-    facts = stop(build_cluster(dynamic=False).with_controllers(build_controller(9, "4.1")), 9)
-    for node_id in (1, 3):
-        facts = configure(facts, node_id, {VOTERS: format_voter_list((1, 2, 3, 9))})
-    assessment = plan(facts, gone={9})
-    assert (summarize(assessment)[0], list_outages(assessment)) == ([3, 1, 2], set())
-
-
-@pytest.mark.parametrize("last_id", [1, 3, 4, 5])
-def test_the_static_voter_that_counts_the_fewest_gone_ones_restarts_last(last_id):
-    facts = build_cluster(voters=(1, 2, 3, 4, 5), dynamic=False).with_controllers(build_controller(9, "4.1"))
-    facts = stop(facts, 2, 9)
-    for node_id in {1, 3, 4, 5} - {last_id}:
-        facts = configure(facts, node_id, {VOTERS: format_voter_list((1, 2, 3, 4, 5, 9))})
-    assessment = plan(facts, gone={2, 9})
-    assert (summarize(assessment)[0][-1], list_outages(assessment)) == (last_id, set())
-
-
 @pytest.mark.parametrize(("roles", "is_decommissioned"), [("broker,controller", False), ("broker", True)])
 def test_the_controller_of_a_combined_observer_that_is_down_is_not_stale(roles, is_decommissioned):
     facts = stop(build_cluster(brokers=(7,)).with_controllers(build_controller(7, "4.1")), 7)

@@ -1,0 +1,59 @@
+"""The restart order of static quorums whose lists differ in any way, against a search of all orders."""
+
+import random
+from dataclasses import replace
+from itertools import permutations
+
+from mockcontroller.upgrade.transitions import change_log
+from tests.unit.upgrade.clusters import build_static_cluster, plan
+
+CLUSTERS = 100
+GONE_IDS = (7, 8, 9)
+
+
+def generate_lists(source):
+    """A follower's list may omit running voters. The leader, node 1, lists them all and has a majority."""
+    running_ids = set(range(1, source.randint(3, 5) + 1))
+    lists = {}
+    for node_id in running_ids:
+        listed_running = {other for other in running_ids if node_id in (1, other) or source.random() < 0.85}
+        most_gone = min(len(GONE_IDS), len(running_ids) - 1)
+        lists[node_id] = listed_running.union(source.sample(GONE_IDS, source.randint(0, most_gone)))
+    return lists
+
+
+def list_losses(lists, stops):
+    """The stops during which no voter can win by its own list. Each stop is a node id and the ids that it drops."""
+    lists = dict(lists)
+    losses = []
+    for node_id, dropped_ids in stops:
+        running_ids = lists.keys() - {node_id}
+        if not any(2 * len(lists[other] & running_ids) > len(lists[other]) for other in running_ids):
+            losses.append(node_id)
+        lists[node_id] = lists[node_id].difference(dropped_ids)
+    return losses
+
+
+def test_a_plan_keeps_the_majority_if_any_order_does(seed):
+    order_dependent = 0
+    for number in range(CLUSTERS):
+        source = random.Random(f"{seed}/{number}")
+        lists = generate_lists(source)
+        facts = build_static_cluster(lists, "3.9", brokers=tuple(lists))
+        complication = source.choice([None, "snapshot round", "fenced broker"])
+        # Not both: before a snapshot round, the fenced broker restarts in a step of its own, which has no other order.
+        if complication == "snapshot round":
+            facts = change_log(facts, has_legacy_level=True)
+        elif complication == "fenced broker":
+            fenced = facts.brokers[source.choice(sorted(lists))]
+            facts = facts.with_brokers(replace(fenced, running=False, fenced=True))
+        steps = plan(facts, gone=facts.controllers.keys() - lists.keys()).steps
+        stops = [(restart.node_id, restart.drop_voters) for step in steps for restart in step.restarts]
+        losses = list_losses(lists, stops)
+        announced_ids = {outage.node_id for step in steps for outage in step.outages}
+        assert set(losses) == announced_ids, f"cluster {number}: {lists}"
+        orders = ([(node_id, GONE_IDS) for node_id in order] for order in permutations(lists))
+        outcomes = {bool(list_losses(lists, order)) for order in orders}
+        assert not losses or outcomes == {True}, f"cluster {number}: {lists}, {stops}"
+        order_dependent += len(outcomes) > 1
+    assert order_dependent > 0, "no cluster tested the order"
