@@ -5,8 +5,17 @@ from dataclasses import replace
 import pytest
 
 from mockcontroller.metadata.features import MIGRATION
+from mockcontroller.planner import Unknown
 from mockcontroller.upgrade.transitions import change_log
-from tests.unit.upgrade.clusters import build_static_cluster, list_outages, plan, stop, summarize
+from tests.unit.upgrade.clusters import (
+    build_static_cluster,
+    change_controller,
+    list_outages,
+    plan,
+    stop,
+    summarize,
+    with_topics,
+)
 
 ONLY_2_CAN_WIN = {1: {1, 2, 3, 9}, 2: {1, 2, 3}, 3: {1, 2, 3, 9}}
 ALL_LIST_9 = {node_id: {1, 2, 3, 9} for node_id in (1, 2, 3)}
@@ -15,6 +24,18 @@ EARLY_RESTARTS = [{"has_legacy_level": True}, {"migration_state": MIGRATION}]
 
 def list_drops(step):
     return {restart.node_id: restart.drop_voters for restart in step.restarts}
+
+
+def fence_broker(facts, node_id):
+    return facts.with_brokers(replace(facts.brokers[node_id], running=False, fenced=True))
+
+
+def hide_activity(facts):
+    """As in a copy of the files, which cannot show what runs."""
+    unseen = Unknown("not in a copy", inherent=True)
+    for node_id in facts.controllers:
+        facts = change_controller(facts, node_id, running=unseen, caught_up=unseen)
+    return replace(facts, quorum=replace(facts.quorum, has_leader=unseen))
 
 
 def test_the_only_voter_that_can_win_outlasts_the_first_restart():
@@ -40,10 +61,33 @@ def test_the_leader_restarts_last_if_every_order_keeps_the_majority():
 
 
 def test_a_combined_node_whose_broker_is_down_waits_while_the_majority_needs_it():
-    facts = build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3))
-    facts = facts.with_brokers(replace(facts.brokers[2], running=False, fenced=True))
+    facts = fence_broker(build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3)), 2)
     assessment = plan(facts, gone={9})
     assert (summarize(assessment)[0], list_outages(assessment)) == ([3, 2, 1], set())
+
+
+def test_the_voter_that_restarts_instead_is_one_that_no_partition_needs():
+    facts = fence_broker(build_static_cluster(ONLY_2_CAN_WIN, brokers=(1, 2, 3)), 2)
+    assessment = plan(with_topics(facts, orders=((2, 3), 1)), gone={9})
+    assert (summarize(assessment)[0], list_outages(assessment)) == ([1, 2, 3], set())
+
+
+def test_a_doubt_about_a_voter_does_not_postpone_a_broker_that_is_down():
+    facts = build_static_cluster({node_id: {1, 2, 3} for node_id in (1, 2, 3)}, brokers=(1, 2, 3))
+    facts = change_controller(fence_broker(facts, 2), 3, caught_up=Unknown("hidden"))
+    assessment = plan(with_topics(facts, orders=((1, 2, 3), 2)))
+    assert (summarize(assessment)[0], list_outages(assessment)) == ([2, 3, 1], set())
+
+
+def test_a_copy_does_not_count_on_the_vote_of_a_gone_voter():
+    assert summarize(plan(hide_activity(build_static_cluster(ONLY_2_CAN_WIN)), gone={9}))[0] == [3, 2, 1]
+    assert list_outages(plan(hide_activity(build_static_cluster(ALL_LIST_9)), gone={9})) == {(2, "quorum", False)}
+
+
+def test_the_lists_decide_the_order_if_the_voter_set_is_unknown():
+    facts = build_static_cluster(ONLY_2_CAN_WIN)
+    facts = replace(facts, quorum=replace(facts.quorum, voters=Unknown("hidden")))
+    assert summarize(plan(facts, gone={9}))[0] == [3, 2, 1]
 
 
 @pytest.mark.parametrize("log", EARLY_RESTARTS)

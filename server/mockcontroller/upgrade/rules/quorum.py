@@ -149,7 +149,11 @@ def majority_is_caught_up(situation: Situation) -> Iterator[Finding]:
 
 
 def _will_vote(situation: Situation, node_id: int, candidate_id: int | None) -> bool | Unknown:
-    state = is_voting(situation.facts.controllers.get(node_id))
+    controller = situation.facts.controllers.get(node_id)
+    # The operator's word settles a state that the facts leave open.
+    if controller is not None and situation.is_gone(controller):
+        return False
+    state = is_voting(controller)
     if state is not True or candidate_id is None or node_id in situation.voters:
         return state
     if _runs_with_voter(situation, candidate_id, node_id) and _runs_with_voter(situation, node_id, node_id):
