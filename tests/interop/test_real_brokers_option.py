@@ -5,6 +5,10 @@ import trio
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from kafkaproto.client import ClientConfig, Connection
+from kafkaproto.client.connect import open_connection, open_stream
+from kafkaproto.config.static import read_properties
+from kafkaproto.messages import FindCoordinatorRequest, FindCoordinatorResponse
 from mockcontroller import arunning
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
@@ -78,3 +82,33 @@ async def test_oldest_release_with_client_certificates(kafka_tools):
         log = trio.Path(mock.cluster.ready_facts["broker_logs"]["1"])
         assert "Kafka version: 3.9." in await log.read_text()
     assert not await log.parent.exists()
+
+
+SECURITY = {
+    "plaintext": {},
+    "sasl": {"tls": "auto", "sasl_user": "alice=wonderland", "authorizer": "standard", "super_users": "User:alice"},
+    "client certificates": {"tls": "auto", "override": "ssl.client.auth=required"},
+}
+
+
+@pytest.mark.parametrize("security", SECURITY)
+async def test_the_fixed_address_finds_coordinators(kafka_tools, security):
+    kafka_tools("4.4.0")
+    async with arunning(real_brokers=1, broker_listen="127.0.0.1:0", **SECURITY[security]) as mock:
+        config = ClientConfig.from_properties(read_properties(mock.client_properties) if SECURITY[security] else {})
+        (address,) = mock.cluster.addresses("broker").values()
+        connection = await open_connection(
+            open_stream, address, config, lambda stream: Connection(stream, address, config)
+        )
+
+        async def find_coordinator(key_type):
+            request = FindCoordinatorRequest(key_type=key_type, coordinator_keys=["key"])
+            (coordinator,) = (await connection.request(request, FindCoordinatorResponse)).coordinators
+            return coordinator
+
+        for key_type, topic in enumerate(["__consumer_offsets", "__transaction_state"]):
+            assert (await find_coordinator(key_type)).error_code == 15
+            await mock.wait_for(lambda topic=topic: mock.cluster.state.committed.topics.find(topic))
+            coordinator = await find_coordinator(key_type)
+            assert f"{coordinator.host}:{coordinator.port}" == mock.bootstrap_server
+        await connection.aclose()

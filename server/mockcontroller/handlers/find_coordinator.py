@@ -6,7 +6,8 @@
 2. An authorization error without DESCRIBE on the group or transactional id, or CLUSTER_ACTION for a share partition.
 3. COORDINATOR_NOT_AVAILABLE (15) if the coordinator is unreachable.
 
-The mock never creates the internal topics, so that real brokers can create them with their own settings.
+The mock never creates the internal topics, so that real brokers can create them with their own settings. It asks
+those of ``--real-brokers`` to do so.
 """
 
 from __future__ import annotations
@@ -58,6 +59,8 @@ def _coordinator(node: NodeState, context: RequestContext, view: MetadataCache, 
         return _build_error(key, code, "the principal may not describe this key")
     leader = find_coordinator_id(node, key, key_type)
     if leader not in view.alive:
+        if node.committed.topics.find(TOPICS[key_type]) is None:
+            node.raft.on_missing_internal_topic(key_type, key)
         return _build_error(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, "no broker coordinates this key yet")
     host, port = view.alive[leader].host, view.alive[leader].port
     return Coordinator(key=key, node_id=leader, host=host, port=port)

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from itertools import count, islice
 from pathlib import Path
+from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.config.node_listeners import build_config_prefix
@@ -44,12 +45,16 @@ USER = "real-broker"
 
 
 class RealBrokerConfig(NamedTuple):
-    """All brokers have the same ``properties``. ``scram_passwords`` are by mechanism and user."""
+    """All brokers have the same ``properties``. ``scram_passwords`` are by mechanism and user.
+
+    ``client_properties`` connect to the inter-broker listener, as a broker does.
+    """
 
     version: str
     node_ids: tuple[int, ...]
     properties: Settings
     scram_passwords: Mapping[int, Settings]
+    client_properties: Mapping[str, str] = MappingProxyType({})
 
 
 def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str]) -> Plan:
@@ -111,7 +116,20 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str]) -> P
     taken |= {registration.node_id for registration in node.registrations}
     node_ids = tuple(islice((node_id for node_id in count(first_id) if node_id not in taken), number))
     version = min((member.facts.full for member in plan.nodes), key=parse_version)
-    return plan._replace(real_brokers=RealBrokerConfig(version, node_ids, properties, scram_passwords))
+    client_properties = _build_client_properties(controller.protocol, properties)
+    return plan._replace(
+        real_brokers=RealBrokerConfig(version, node_ids, properties, scram_passwords, client_properties)
+    )
+
+
+def _build_client_properties(protocol: str, broker_properties: Mapping[str, str]) -> Settings:
+    prefix = build_config_prefix(INTER_BROKER)
+    own = {name.removeprefix(prefix): value for name, value in broker_properties.items() if name.startswith(prefix)}
+    properties = Settings({name: value for name, value in own.items() if name.startswith("ssl.")})
+    properties["security.protocol"] = protocol
+    if protocol.startswith("SASL_"):
+        properties |= {"sasl.mechanism": PLAIN, JAAS: own[f"plain.{JAAS}"]}
+    return properties
 
 
 def _parse_property(entry: str) -> tuple[str, str]:

@@ -12,6 +12,7 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.scram import ScramKeys
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.node.cluster import Cluster, RealBrokerError
+from mockcontroller.node.internal_topics import InternalTopicRequester
 from mockcontroller.options.table import MAX_REAL_BROKERS
 from mockcontroller.real_kafka.process import READY_TIMEOUT_S, running_nodes
 from mockcontroller.real_kafka.quorum_member import Quorum
@@ -57,7 +58,7 @@ class RealBrokers:
                 if trio.current_time() > deadline:
                     raise RealBrokerError(_describe_failure(broker, f"is not ready after {timeout:.0f} s"))
                 await trio.sleep(_POLL_S)
-        nursery.start_soon(self._watch)
+        nursery.start_soon(self._run)
 
     async def stop(self) -> None:
         """Kill the brokers and delete their data, even if the caller is cancelled."""
@@ -123,15 +124,22 @@ class RealBrokers:
         session = None if leader is None else leader.controller.state.sessions.of(registration, state.raft.epoch)
         return session is not None and session.offset >= self._ready_offset
 
+    async def _run(self) -> None:
+        requester = InternalTopicRequester(self._cluster, self._config)
+        self._cluster.raft.on_missing_internal_topic = requester.request
+        with self._watching:
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(requester.run)
+                await self._watch()
+
     async def _watch(self) -> None:
         running = list(self.brokers)
-        with self._watching:
-            while running:
-                await trio.sleep(_WATCH_S)
-                for broker in [broker for broker in running if not broker.alive and not self._watching.cancel_called]:
-                    running.remove(broker)
-                    broker.kill()
-                    _log.error("real broker %d exited; its log is %s", broker.node_id, broker.log_file)
+        while running:
+            await trio.sleep(_WATCH_S)
+            for broker in [broker for broker in running if not broker.alive and not self._watching.cancel_called]:
+                running.remove(broker)
+                broker.kill()
+                _log.error("real broker %d exited; its log is %s", broker.node_id, broker.log_file)
 
 
 def _describe_failure(broker: SupervisedBroker, event: str) -> str:

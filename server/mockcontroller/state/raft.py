@@ -173,6 +173,8 @@ class Raft:
         """Called when they change, so that they are known after a restart."""
         self.on_change: Callable[[], None] = lambda: None
         """Called when something was committed, or when another node leads, or none."""
+        self.on_missing_internal_topic: Callable[[int, str], None] = lambda key_type, key: None
+        """Called when a client looks for a coordinator whose topic does not exist."""
         self._voted_for = voted_for
         """The candidate elsewhere that has the vote in this epoch."""
         self._members: dict[int, Member] = {}
