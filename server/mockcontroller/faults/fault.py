@@ -60,8 +60,10 @@ class Fault:
 
     def count(self, request: ReceivedRequest) -> bool:
         """Count the request if it matches, and return whether the fault is due to trigger."""
-        if not self._fits(request):
-            return False
+        return self.matches(request) and self.count_match()
+
+    def count_match(self) -> bool:
+        """Count a matching request, and return whether the fault is due to trigger."""
         self._fitted += 1
         return self._fitted > self["skip"] and (self["times"] is None or self.hits < self["times"])
 
@@ -84,7 +86,8 @@ class Fault:
         self.release()
         self.on_end()
 
-    def _fits(self, request: ReceivedRequest) -> bool:
+    def matches(self, request: ReceivedRequest) -> bool:
+        """Whether the parameters that select requests accept this one."""
         wanted = self.words
         return (
             (self._api_key is None or request.api_key == self._api_key)

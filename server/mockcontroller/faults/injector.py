@@ -1,4 +1,4 @@
-"""Injects the active faults into matching requests.
+"""Finds the fault that a request triggers, and applies it.
 
 A request is recorded in ``received`` before any fault applies, and the log names the fault.
 """
@@ -8,157 +8,63 @@ from __future__ import annotations
 import logging
 from collections.abc import Awaitable
 from dataclasses import replace
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
-import trio
-
-from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.exchange.requests import Reply, RequestContext
-from mockcontroller.faults.item_errors import ItemErrors
-from mockcontroller.faults.response_edits import edit_response
-from mockcontroller.faults.response_faults import apply_response_fault
+from mockcontroller.faults.actions import FaultActions, Quorum, Responder
+from mockcontroller.faults.envelopes import wrap_response
+from mockcontroller.handlers.envelope import find_forwarded
 
 if TYPE_CHECKING:
-    from kafkaproto.sets import SchemaSet
+    from mockcontroller.controller.controller import Controller
+    from mockcontroller.decisions.results import ForwardedRequest
     from mockcontroller.faults.fault import Fault
     from mockcontroller.faults.registry import FaultRegistry
-    from mockcontroller.state.committer import HeldCommitter
-    from mockcontroller.state.node import NodeState
 
 logger = logging.getLogger("mockcontroller.faults")
 
 
-_MESSAGE = "error injected by the mock"
-
-
-class Quorum(Protocol):
-    """The interface by which a fault changes the leader."""
-
-    @property
-    def active_id(self) -> int: ...
-    @property
-    def state(self) -> NodeState: ...
-    async def elect(self, node_id: int) -> None: ...
-    async def resign(self) -> int: ...
-    async def kill(self, node_id: int) -> int: ...
-    def committer_of(self, node_id: int) -> HeldCommitter: ...
-
-
-class Responder(Protocol):
-    """The interface by which a fault reaches a node's controller."""
-
-    @property
-    def node_id(self) -> int: ...
-    @property
-    def schema_set(self) -> SchemaSet: ...
-    def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]: ...
-
-
 class FaultInjector:
-    """Wraps the controller of one node."""
+    """Wraps the controller of one node.
 
-    def __init__(self, controller: Responder, faults: FaultRegistry, quorum: Quorum) -> None:
+    ``envelope_reader`` handles the requests inside Envelopes, to which no ``--overlay`` applies. Without it, faults see
+    only the Envelope.
+    """
+
+    def __init__(
+        self, controller: Responder, faults: FaultRegistry, quorum: Quorum, envelope_reader: Controller | None = None
+    ) -> None:
         self._controller = controller
         self._faults = faults
         self._quorum = quorum
+        self._envelope_reader = envelope_reader
 
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
         """Pass the request to the controller, unless it triggers a fault."""
-        request = ReceivedRequest.of(context.request, context.client, self._controller.node_id)
+        request = self._describe(context)
         if lag := self._faults.whose_turn(request, lag=True):
             if lag.image is None:
                 lag.image = self._quorum.state.committed.clone()
             context = replace(context, stale_image=lag.image)
             lag.hit()
-        fault = self._faults.whose_turn(request)
-        if fault is None:
+        reader = self._envelope_reader
+        forwarded = None if reader is None else find_forwarded(reader.state, context)
+        layers = [request] if forwarded is None else [request, self._describe(forwarded.context)]
+        trigger = self._faults.find_trigger(layers)
+        if trigger is None:
             return self._controller.answer(context)
+        fault, matched = trigger
         fault.hit()
-        logger.info("%s: %s v%d triggers a fault: %s", request.peer, request.api, request.api_version, fault)
-        return self._meet(fault, context)
+        logger.info("%s: %s v%d triggers a fault: %s", matched.peer, matched.api, matched.api_version, fault)
+        if forwarded is None or matched is request:
+            return FaultActions(self._controller, self._quorum).apply(fault, context)
+        return self._apply_inside_envelope(fault, context, forwarded)
 
-    async def _meet(self, fault: Fault, context: RequestContext) -> Reply:
-        if fault["delay"]:
-            await trio.sleep(fault["delay"])
-        if fault["hold"]:
-            await fault.until_released()
-        await self._change_leader(fault)
-        if fault["error"] is not None:
-            reply = await self._inject_error(fault, context)
-        elif fault["drop"] == "before":
-            # This is the error by which clients know that they were cut off. It is only for the log.
-            reply = self._reject(context, ErrorCode.NETWORK_EXCEPTION)
-        elif fault["commit"] is not None:
-            reply = await self._interfere_with_commit(fault, context)
-        else:
-            reply = await self._respond(context)
-        if fault["edit"] is not None:
-            reply = self._edit(fault, context, reply)
-        return apply_response_fault(reply, fault)
+    def _describe(self, context: RequestContext) -> ReceivedRequest:
+        return ReceivedRequest.of(context.request, context.client, self._controller.node_id)
 
-    async def _inject_error(self, fault: Fault, context: RequestContext) -> Reply:
-        code, message = ErrorCode[fault["error"]], fault.words.get("message", _MESSAGE)
-        if (context.request.api_key, code) == (ApiKey.API_VERSIONS, ErrorCode.UNSUPPORTED_VERSION):
-            # KIP-511 requires version 0 and the supported range, which the handler knows.
-            return await self._respond(replace(context, unsupported_version=True))
-        if fault["item"] is not None:
-            errors = ItemErrors(self._controller.schema_set, context.request, fault["item"], code, message)
-            if errors.results:
-                reply = await self._respond(replace(context, request=errors.remainder))
-                return replace(reply, body=errors.merge(reply.body))
-        return self._reject(context, code, message)
-
-    def _edit(self, fault: Fault, context: RequestContext, reply: Reply) -> Reply:
-        try:
-            body = edit_response(self._controller.schema_set, reply.body, reply.version, fault["edit"])
-        except Exception as error:
-            message = f"the fault's edit failed: {type(error).__name__}: {error}"
-            logger.exception("%s: %s", fault, message)
-            return self._reject(context, ErrorCode.UNKNOWN_SERVER_ERROR, message[:1000])
-        return replace(reply, body=body)
-
-    async def _respond(self, context: RequestContext) -> Reply:
-        response = self._controller.answer(context)
-        return response if isinstance(response, Reply) else await response
-
-    async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
-        """Hold or fail the next commit, if one precedes the response."""
-        committer = self._quorum.committer_of(self._controller.node_id)
-        holding = committer.holding
-
-        async def interfere() -> None:
-            await committer.held()
-            if fault["commit"] == "fail":
-                committer.fail(keep_holding=holding)
-            else:
-                await fault.until_released()
-                committer.release(keep_holding=holding)
-
-        committer.hold()
-        try:
-            async with trio.open_nursery() as nursery:
-                nursery.start_soon(interfere)
-                reply = await self._respond(context)
-                nursery.cancel_scope.cancel()
-        finally:
-            committer.release(keep_holding=holding)
-        return reply
-
-    async def _change_leader(self, fault: Fault) -> None:
-        quorum, elected, killed = self._quorum, fault["elect"], fault["kill"]
-        try:
-            if elected is True:
-                await quorum.resign()
-            elif elected is not None:
-                await quorum.elect(elected)
-            if killed is not None:
-                await quorum.kill(quorum.active_id if killed is True else killed)
-        except ValueError as error:
-            logger.warning("the fault %s changed nothing: %s", fault, error)
-
-    def _reject(self, context: RequestContext, code: ErrorCode, message: str = _MESSAGE) -> Reply:
-        body = error_response(self._controller.schema_set, context.request, code, message)
-        return Reply(body, 0 if context.unsupported_version else context.request.api_version)
+    async def _apply_inside_envelope(self, fault: Fault, context: RequestContext, forwarded: ForwardedRequest) -> Reply:
+        assert self._envelope_reader is not None
+        inner = await FaultActions(self._envelope_reader, self._quorum).apply(fault, forwarded.context)
+        return wrap_response(forwarded, inner, context.request.api_version)

@@ -5,11 +5,19 @@ Every matching fault counts a request, and the oldest one that is due triggers.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from typing import NamedTuple
 
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.faults.fault import Fault
 from mockcontroller.options.faults import check_nodes
+
+
+class Trigger(NamedTuple):
+    """A fault that is due, and the request that it matched."""
+
+    fault: Fault
+    request: ReceivedRequest
 
 
 class FaultRegistry(Mapping[int, Fault]):
@@ -57,7 +65,16 @@ class FaultRegistry(Mapping[int, Fault]):
 
     def whose_turn(self, request: ReceivedRequest, *, lag: bool = False) -> Fault | None:
         """The fault that this request triggers, if any. Faults with ``lag`` apply in addition to the others."""
-        due = [fault for fault in self._by_id.values() if fault["lag"] == lag and fault.count(request)]
+        trigger = self.find_trigger([request], lag=lag)
+        return None if trigger is None else trigger.fault
+
+    def find_trigger(self, layers: Sequence[ReceivedRequest], *, lag: bool = False) -> Trigger | None:
+        """``layers`` are a request and the one that it forwards. A fault counts only the first that it matches."""
+        due = []
+        for fault in self._by_id.values():
+            request = next(filter(fault.matches, layers), None) if fault["lag"] == lag else None
+            if request is not None and fault.count_match():
+                due.append(Trigger(fault, request))
         return due[0] if due else None
 
     def clear(self) -> None:

@@ -27,7 +27,7 @@ from mockcontroller.broker_role.forwarding import FORWARDED
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
-from mockcontroller.handlers.registry import decides_itself, handler_of
+from mockcontroller.handlers.registry import USUAL_OPERATIONS, decides_itself, handler_of
 from mockcontroller.state.node import NodeState
 
 
@@ -50,6 +50,16 @@ def envelope(node: NodeState, context: RequestContext) -> ControllerResult | For
 
     client = context.client._replace(principal=principal, host=host, forwarded=True)
     return ForwardedRequest(RequestContext(request, client), wrap)
+
+
+def find_forwarded(node: NodeState, context: RequestContext) -> ForwardedRequest | None:
+    """The request inside an Envelope. ``None`` for another API, and for an Envelope that would be rejected."""
+    if not isinstance(context.request.body, EnvelopeRequest):
+        return None
+    if not node.permits(context, USUAL_OPERATIONS[ApiKey.ENVELOPE], quietly=True):
+        return None
+    result = envelope(node, context)
+    return result if isinstance(result, ForwardedRequest) else None
 
 
 def _principal(node: NodeState, data: bytes | None) -> str:

@@ -394,7 +394,8 @@ class Cluster:
             if self._faults:
                 from mockcontroller.faults.injector import FaultInjector
 
-                node.server.answer_by(FaultInjector(node.handler, self._faults, self).answer)
+                injector = FaultInjector(node.handler, self._faults, self, envelope_reader=node.controller)
+                node.server.answer_by(injector.answer)
             else:
                 node.server.answer_by(node.handler.answer)
 

@@ -1,0 +1,143 @@
+"""What a triggered fault does to its request, in the order of the parameter table."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Awaitable
+from dataclasses import replace
+from typing import TYPE_CHECKING, Protocol
+
+import trio
+
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.exchange.errors import error_response
+from mockcontroller.exchange.requests import Reply, RequestContext
+from mockcontroller.faults.item_errors import ItemErrors
+from mockcontroller.faults.response_edits import edit_response
+from mockcontroller.faults.response_faults import apply_response_fault
+
+if TYPE_CHECKING:
+    from kafkaproto.sets import SchemaSet
+    from mockcontroller.faults.fault import Fault
+    from mockcontroller.state.committer import HeldCommitter
+    from mockcontroller.state.node import NodeState
+
+logger = logging.getLogger("mockcontroller.faults")
+
+_MESSAGE = "error injected by the mock"
+
+
+class Quorum(Protocol):
+    """The interface by which a fault changes the leader."""
+
+    @property
+    def active_id(self) -> int: ...
+    @property
+    def state(self) -> NodeState: ...
+    async def elect(self, node_id: int) -> None: ...
+    async def resign(self) -> int: ...
+    async def kill(self, node_id: int) -> int: ...
+    def committer_of(self, node_id: int) -> HeldCommitter: ...
+
+
+class Responder(Protocol):
+    """The interface by which a fault reaches a node's controller."""
+
+    @property
+    def node_id(self) -> int: ...
+    @property
+    def schema_set(self) -> SchemaSet: ...
+    def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]: ...
+
+
+class FaultActions:
+    """Applies faults to the requests that one responder handles."""
+
+    def __init__(self, controller: Responder, quorum: Quorum) -> None:
+        self._controller = controller
+        self._quorum = quorum
+
+    async def apply(self, fault: Fault, context: RequestContext) -> Reply:
+        """The response to a request that has triggered the fault."""
+        if fault["delay"]:
+            await trio.sleep(fault["delay"])
+        if fault["hold"]:
+            await fault.until_released()
+        await self._change_leader(fault)
+        if fault["error"] is not None:
+            reply = await self._inject_error(fault, context)
+        elif fault["drop"] == "before":
+            # This is the error by which clients know that they were cut off. It is only for the log.
+            reply = self._reject(context, ErrorCode.NETWORK_EXCEPTION)
+        elif fault["commit"] is not None:
+            reply = await self._interfere_with_commit(fault, context)
+        else:
+            reply = await self._respond(context)
+        if fault["edit"] is not None:
+            reply = self._edit(fault, context, reply)
+        return apply_response_fault(reply, fault)
+
+    async def _inject_error(self, fault: Fault, context: RequestContext) -> Reply:
+        code, message = ErrorCode[fault["error"]], fault.words.get("message", _MESSAGE)
+        if (context.request.api_key, code) == (ApiKey.API_VERSIONS, ErrorCode.UNSUPPORTED_VERSION):
+            # KIP-511 requires version 0 and the supported range, which the handler knows.
+            return await self._respond(replace(context, unsupported_version=True))
+        if fault["item"] is not None:
+            errors = ItemErrors(self._controller.schema_set, context.request, fault["item"], code, message)
+            if errors.results:
+                reply = await self._respond(replace(context, request=errors.remainder))
+                return replace(reply, body=errors.merge(reply.body))
+        return self._reject(context, code, message)
+
+    def _edit(self, fault: Fault, context: RequestContext, reply: Reply) -> Reply:
+        try:
+            body = edit_response(self._controller.schema_set, reply.body, reply.version, fault["edit"])
+        except Exception as error:
+            message = f"the fault's edit failed: {type(error).__name__}: {error}"
+            logger.exception("%s: %s", fault, message)
+            return self._reject(context, ErrorCode.UNKNOWN_SERVER_ERROR, message[:1000])
+        return replace(reply, body=body)
+
+    async def _respond(self, context: RequestContext) -> Reply:
+        response = self._controller.answer(context)
+        return response if isinstance(response, Reply) else await response
+
+    async def _interfere_with_commit(self, fault: Fault, context: RequestContext) -> Reply:
+        """Hold or fail the next commit, if one precedes the response."""
+        committer = self._quorum.committer_of(self._controller.node_id)
+        holding = committer.holding
+
+        async def interfere() -> None:
+            await committer.held()
+            if fault["commit"] == "fail":
+                committer.fail(keep_holding=holding)
+            else:
+                await fault.until_released()
+                committer.release(keep_holding=holding)
+
+        committer.hold()
+        try:
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(interfere)
+                reply = await self._respond(context)
+                nursery.cancel_scope.cancel()
+        finally:
+            committer.release(keep_holding=holding)
+        return reply
+
+    async def _change_leader(self, fault: Fault) -> None:
+        quorum, elected, killed = self._quorum, fault["elect"], fault["kill"]
+        try:
+            if elected is True:
+                await quorum.resign()
+            elif elected is not None:
+                await quorum.elect(elected)
+            if killed is not None:
+                await quorum.kill(quorum.active_id if killed is True else killed)
+        except ValueError as error:
+            logger.warning("the fault %s changed nothing: %s", fault, error)
+
+    def _reject(self, context: RequestContext, code: ErrorCode, message: str = _MESSAGE) -> Reply:
+        body = error_response(self._controller.schema_set, context.request, code, message)
+        return Reply(body, 0 if context.unsupported_version else context.request.api_version)

@@ -1,0 +1,26 @@
+"""Puts the response that a fault gave a forwarded request into the Envelope's response.
+
+The connection belongs to the broker, and carries the requests of all its clients.
+"""
+
+from __future__ import annotations
+
+from kafkaproto.messages import EnvelopeResponse
+from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
+from mockcontroller.decisions.results import ForwardedRequest
+from mockcontroller.exchange.requests import FaultyResponse, Reply
+
+
+def wrap_response(forwarded: ForwardedRequest, inner: Reply, version: int) -> Reply:
+    """A ``drop`` closes the broker's connection. It is never muted: the broker throttles the client itself."""
+    envelope = forwarded.wrap(inner.body, inner.version)
+    assert isinstance(envelope, EnvelopeResponse)
+    exchange = (forwarded.context, inner)
+    if not isinstance(inner, FaultyResponse):
+        return Reply(envelope, version, forwarded=exchange)
+    if inner.reason:
+        return FaultyResponse(envelope, version, forwarded=exchange, spoil=inner.spoil, reason=inner.reason)
+    # The fault selected the client's response, so the Envelope around it stays readable.
+    if envelope.response_data is not None:
+        envelope.response_data = inner.spoil(with_length(envelope.response_data))[LENGTH_BYTES:]
+    return Reply(envelope, version, forwarded=exchange)

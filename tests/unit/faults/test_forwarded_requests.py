@@ -1,0 +1,139 @@
+"""Faults on the requests that a broker forwards in an Envelope."""
+
+import pytest
+import trio
+
+from kafkaproto import SchemaSet, messages
+from kafkaproto.messages.create_topics_request import CreatableTopic
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.frames import with_length
+from mockcontroller import arunning_cluster
+from tests.unit.faults.test_every_api import client_of
+from tests.unit.handlers.test_envelope import wrapped
+
+CODEC = SchemaSet.bundled()
+VERSION = 7
+
+
+@pytest.fixture
+async def cluster():
+    async with arunning_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", broker_listen="127.0.0.1:0") as running_cluster:
+        yield running_cluster
+
+
+def build_creation(*names):
+    topics = [CreatableTopic(name=name, num_partitions=1, replication_factor=1) for name in names]
+    return messages.CreateTopicsRequest(topics=topics, timeout_ms=1000)
+
+
+def build_envelope(*names, **fields):
+    return CODEC.encode_request(wrapped(build_creation(*names), VERSION, **fields), 0, client_id="broker")
+
+
+async def send_envelope(cluster, *names, **fields):
+    """The Envelope's response, or ``None`` if the connection was closed."""
+    async with client_of(cluster, "controller") as client:
+        await client.send(build_envelope(*names, **fields))
+        frame = await client.answer()
+    return CODEC.decode_response(frame, ApiKey.ENVELOPE, 0).body if frame else None
+
+
+def read_inner(envelope):
+    return CODEC.decode_response(with_length(envelope.response_data), ApiKey.CREATE_TOPICS, VERSION).body
+
+
+async def create_topics(cluster, *names):
+    response = read_inner(await send_envelope(cluster, *names))
+    return {topic.name: topic.error_code for topic in response.topics}
+
+
+def list_topics(cluster):
+    return [record.name for record in cluster.records if record.NAME == "TopicRecord"]
+
+
+async def test_an_error_rejects_the_request_inside_the_envelope(cluster):
+    cluster.fault("CreateTopics error=POLICY_VIOLATION")
+    assert (await create_topics(cluster, "a"), list_topics(cluster)) == ({"a": 44}, [])
+    assert await create_topics(cluster, "a") == {"a": 0}
+
+
+async def test_one_item_fails_and_the_others_are_created(cluster):
+    cluster.fault("CreateTopics item=b error=POLICY_VIOLATION")
+    assert (await create_topics(cluster, "a", "b"), list_topics(cluster)) == ({"a": 0, "b": 44}, ["a"])
+
+
+async def test_an_edit_changes_the_inner_response(cluster):
+    cluster.fault("CreateTopics", edit={"topics": {"errorCode": 7}})
+    assert (await create_topics(cluster, "a"), list_topics(cluster)) == ({"a": 7}, ["a"])
+
+
+@pytest.mark.parametrize("selector", ["principal=User:alice", "client_id=c", "version=7", 'where={"timeoutMs": 1000}'])
+async def test_selectors_see_the_client_and_not_the_broker(cluster, selector):
+    cluster.fault(f"{selector} error=POLICY_VIOLATION")
+    assert await create_topics(cluster, "a") == {"a": 44}
+
+
+@pytest.mark.parametrize("action", ["error=NOT_CONTROLLER", "commit=fail", "elect"])
+async def test_a_lost_leadership_is_reported_to_the_broker(cluster, action):
+    cluster.fault(f"CreateTopics {action}")
+    envelope = await send_envelope(cluster, "a")
+    assert (envelope.error_code, envelope.response_data, list_topics(cluster)) == (41, None, [])
+
+
+@pytest.mark.parametrize(("when", "topics"), [("before", []), ("after", ["a"])])
+async def test_a_drop_closes_the_connection_of_the_broker(cluster, when, topics):
+    cluster.fault("CreateTopics", drop=when)
+    assert (await send_envelope(cluster, "a"), list_topics(cluster)) == (None, topics)
+
+
+async def test_a_truncated_response_arrives_in_an_intact_envelope(cluster):
+    await create_topics(cluster, "a")
+    whole = await send_envelope(cluster, "a")
+    cluster.fault("CreateTopics truncate=3")
+    assert (await send_envelope(cluster, "a")).response_data == whole.response_data[:-3]
+
+
+async def test_throttling_one_client_does_not_mute_the_broker(cluster):
+    cluster.fault("CreateTopics throttle_time_ms=3600000")
+    frames = []
+    async with client_of(cluster, "controller") as client:
+        for name in "ab":
+            await client.send(build_envelope(name))
+            frames.append(await client.answer())
+    envelopes = [CODEC.decode_response(frame, ApiKey.ENVELOPE, 0).body for frame in frames]
+    assert [read_inner(envelope).throttle_time_ms for envelope in envelopes] == [3_600_000, 0]
+
+
+async def test_a_held_request_is_handled_after_its_release(cluster):
+    fault = cluster.fault("CreateTopics hold")
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(create_topics, cluster, "a")
+        await fault.wait()
+        assert list_topics(cluster) == []
+        fault.release()
+    assert list_topics(cluster) == ["a"]
+
+
+async def test_a_fault_without_an_api_counts_an_envelope_once(cluster):
+    cluster.fault("skip=1 error=REQUEST_TIMED_OUT")
+    assert [(await send_envelope(cluster, name)).error_code for name in "abc"] == [0, 7, 0]
+
+
+async def test_a_request_that_the_mock_forwards_itself_triggers_once(cluster):
+    fault = cluster.fault("CreateTopics throttle_time_ms=1 times=always")
+    await cluster.elect(3001)
+    async with client_of(cluster, "broker") as client:
+        await client.send(CODEC.encode_request(build_creation("a"), VERSION))
+        await client.answer()
+    assert (fault.hits, list_topics(cluster)) == (1, ["a"])
+
+
+async def test_an_invalid_envelope_triggers_no_fault_of_its_content(cluster):
+    fault = cluster.fault("CreateTopics error=POLICY_VIOLATION optional")
+    assert ((await send_envelope(cluster, "a", request_principal=b"")).error_code, fault.hits) == (97, 0)
+
+
+async def test_an_envelope_without_permission_triggers_no_fault_of_its_content():
+    async with arunning_cluster(nodes="3000=4.4", authorizer="standard") as cluster:
+        fault = cluster.fault("CreateTopics error=POLICY_VIOLATION optional")
+        assert ((await send_envelope(cluster, "a")).error_code, fault.hits) == (31, 0)
