@@ -7,11 +7,13 @@
 
 The report of a failing test lists the mocks' requests and results under "Captured log call".
 
-In a sync test the mock runs in a thread of its own; in a trio test (one with pytest-trio's ``trio`` marker, which it
-gives to every async test where ``trio_mode`` is on) it runs in the test's own nursery, and ``make_mock_controller`` is
-awaited. pytest-trio is needed for the second only.
+In a sync or asyncio test the mock runs in a thread of its own. In a trio test (one with pytest-trio's ``trio`` marker,
+which it gives to every async test where ``trio_mode`` is on) it runs in the test's own nursery, and
+``make_mock_controller`` is awaited. Only trio tests need pytest-trio.
 
 This module is loaded by every run of pytest in an environment that has the package, so it imports nothing but pytest.
+It must also load with pluggy 1.0, which has no ``wrapper=True``. A ``hookwrapper`` must not raise, because that would
+skip the cleanup of other plugins' wrappers.
 """
 
 from __future__ import annotations
@@ -27,6 +29,7 @@ import pytest
 
 if TYPE_CHECKING:
     import trio
+    from pluggy import Result
 
     from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
     from mockcontroller.embedded.handle import _Handle
@@ -85,20 +88,25 @@ def _noted(request: pytest.FixtureRequest, mock: W) -> W:
     return mock
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
-    """Fail a test whose faults never triggered. If it fails anyway, add that as a possible cause."""
-    try:
-        yield
-    except Exception as error:
-        for mock in item.stash.get(_MOCKS, []):
-            try:
-                mock.check_faults()
-            except AssertionError as unmet:
-                error.add_note(str(unmet))
-        raise
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_call(item: pytest.Item) -> None:
+    """Fail a test whose faults never triggered. This runs after the test, and only if that raised nothing."""
     for mock in item.stash.get(_MOCKS, []):
         mock.check_faults()
+
+
+@pytest.hookimpl(hookwrapper=True, specname="pytest_runtest_call")
+def pytest_note_untriggered_faults(item: pytest.Item) -> Generator[None, Result[None], None]:
+    """Add untriggered faults to the error of a test that failed, as a possible cause."""
+    outcome = yield
+    error = outcome.excinfo[1] if outcome.excinfo else None
+    if not isinstance(error, Exception):
+        return
+    for mock in item.stash.get(_MOCKS, []):
+        try:
+            mock.check_faults()
+        except AssertionError as unmet:
+            error.add_note(str(unmet))
 
 
 def _is_trio(request: pytest.FixtureRequest) -> bool:
@@ -302,14 +310,16 @@ def _real_nodes(
         node.end(timeout=0.0 if in_trio else None)
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport() -> Generator[None, Result[pytest.TestReport], None]:
     """Add the logs of real nodes that run to the report of a test that fails."""
-    report = yield
+    outcome = yield
+    if outcome.excinfo:
+        return
+    report = outcome.get_result()
     real_node = sys.modules.get("mockcontroller.real_kafka.process")
     if report.failed and real_node is not None:
         report.sections += [(f"log of {node}", node.log_tail()) for node in real_node.running_nodes()]
-    return report
 
 
 def _give_up(why: str) -> NoReturn:
