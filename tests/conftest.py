@@ -52,6 +52,13 @@ def seed() -> int:
     return SEED
 
 
+@pytest.fixture
+def pytester(pytester, monkeypatch):
+    """Without pytest-asyncio, which warns unless it is configured. `WITH_ASYNCIO` in ``pages.py`` loads it."""
+    monkeypatch.setenv("PYTEST_ADDOPTS", "-p no:asyncio")
+    return pytester
+
+
 @pytest.fixture(autouse=True)
 def _logging_as_it_was() -> Iterator[None]:
     """The commands of this project configure the log of the whole process, and some tests run them in their own."""

@@ -57,7 +57,7 @@ class ClusterAdmin(RequestRouter):
 
     async def api_versions(self, node: Node) -> NodeApiVersions:
         """The node's supported APIs and features. Not retried."""
-        deadline = trio.current_time() + self._config.default_api_timeout_ms / 1000
+        deadline = self._compute_deadline()
         if self.known_cluster_id is None and node not in self._discovery.book.nodes:
             # The caller chose this address, and there is no id to compare with.
             return (await self._discovery.pool.connect(node.address, deadline)).versions

@@ -38,6 +38,7 @@ from kafkaproto.client.leader import LeaderFinder
 from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
 from kafkaproto.client.views import ClusterDescription, Node
 from kafkaproto.client.write_journal import SETUP_APIS, find_written_api
+from kafkaproto.event_loops import require_trio
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.addresses import parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -90,6 +91,7 @@ class RequestRouter:
         self._leader = LeaderFinder(self._discovery, by_fetch=self._FINDS_LEADER_BY_FETCH)
 
     async def __aenter__(self) -> Self:
+        _require_trio()
         return self
 
     async def __aexit__(
@@ -131,12 +133,17 @@ class RequestRouter:
 
     # -- retries
 
+    def _compute_deadline(self) -> float:
+        """The deadline of a call that begins now."""
+        _require_trio()
+        return trio.current_time() + self._config.default_api_timeout_ms / 1000
+
     async def _call(
         self, attempt: Callable[[float], Awaitable[T]], final: Collection[int] = (), writes: str | None = None
     ) -> T:
         """Retry until success, a final error or the deadline. ``writes`` is the API by which the call changes state."""
         seconds = self._config.default_api_timeout_ms / 1000
-        deadline = trio.current_time() + seconds
+        deadline = self._compute_deadline()
         backoff = self._config.retry_backoff_ms / 1000
         lost = in_doubt = False
         book = self._discovery.book
@@ -219,6 +226,10 @@ class RequestRouter:
         quorum = await read_quorum(await self._for_writing(deadline), deadline)
         self._discovery.book.record_quorum(quorum)
         return quorum
+
+
+def _require_trio() -> None:
+    require_trio("kafkaproto.client.AdminClient", "kafkaproto.client.asyncio.AdminClient")
 
 
 def is_retriable(error: ClientError, final: Collection[int] = ()) -> bool:

@@ -8,12 +8,13 @@ from __future__ import annotations
 import threading
 import time
 from collections import Counter
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Generator
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar, Unpack, overload
+from typing import TYPE_CHECKING, Any, Self, TypeVar, Unpack, overload
 
 import trio
 
+from kafkaproto.event_loops import find_running_loop
 from kafkaproto.sets import SchemaSet
 from mockcontroller.options.table import OptionError
 
@@ -127,6 +128,11 @@ class _Handle:
 class _SyncHandle(_Handle):
     """For code without trio."""
 
+    def __await__(self) -> Generator[None, None, Self]:
+        """Return the mock, which already runs, so that an asyncio test can await a factory as a trio test does."""
+        yield from ()
+        return self
+
     def fault(self, api: str | int | None = None, /, **words: Unpack[FaultOptions]) -> MockFault:
         """Inject a fault: ``fault("UnregisterController", error="NOT_CONTROLLER")``.
 
@@ -159,7 +165,17 @@ class _SyncHandle(_Handle):
             if found:
                 return found
             if not changed.wait(max(0.0, ends - time.monotonic())):
-                raise TimeoutError(f"{missing()} (after {timeout:g} s)")
+                # Only now, because blocking the loop is harmless if the client is another thread or process.
+                raise TimeoutError(f"{missing()} (after {timeout:g} s){_describe_blocked_loop()}")
+
+
+def _describe_blocked_loop() -> str:
+    """The end of a timeout message, if the wait has blocked an event loop in which the client may run."""
+    library = find_running_loop()
+    if library is None:
+        return ""
+    to_thread = "asyncio.to_thread" if library == "asyncio" else "trio.to_thread.run_sync"
+    return f"; this call blocked the {library} event loop, so pass the method to `await {to_thread}(...)`"
 
 
 class _AsyncHandle(_Handle):

@@ -32,6 +32,7 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 import trio
 
+from kafkaproto.event_loops import require_trio
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.embedded.portal import run_in_thread, unwrap_exception_group
 from mockcontroller.node.plan import STORED, Plan
@@ -125,6 +126,7 @@ async def arunning(**options: Unpack[MockOptions]) -> AsyncIterator[AsyncMockCon
 
     At the end of the block it does not wait for requests in progress.
     """
+    require_trio("arunning()", "`with running()`, which runs the mock in its own thread")
     with unwrap_exception_group():
         async with trio.open_nursery() as nursery:
             mock = await start(nursery, **options)
@@ -204,6 +206,7 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
 @asynccontextmanager
 async def arunning_cluster(**options: Unpack[ClusterOptions]) -> AsyncIterator[AsyncMockCluster]:
     """Run a mock of several nodes in this trio run for the time of the block, like `arunning`."""
+    require_trio("arunning_cluster()", "`with running_cluster()`, which runs the mock in its own thread")
     with unwrap_exception_group():
         async with trio.open_nursery() as nursery:
             cluster = await start_cluster(nursery, **options)

@@ -17,6 +17,9 @@ from .console import PATH, Session, steps
 _BLOCK = re.compile(r"^```(\w*)(?: (\S+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _DOCTEST_OPTIONS = doctest.ELLIPSIS | doctest.NORMALIZE_WHITESPACE
 
+WITH_ASYNCIO = ("-p", "asyncio", "-o", "asyncio_default_fixture_loop_scope=function")
+"""The options of pytest that load pytest-asyncio, with the setting that it warns about if missing."""
+
 _STAND_IN = """\
 import subprocess
 from types import SimpleNamespace
@@ -66,7 +69,8 @@ class Reader:
                 self._runners[language](text)
         if tests:
             (self._folder / "conftest.py").write_text(_STAND_IN, "utf-8")
-            self._process(sys.executable, "-m", "pytest", "-q", "-W", "error", *tests)
+            plugins = WITH_ASYNCIO if "pytest.mark.asyncio" in page else ("-p", "no:asyncio")
+            self._process(sys.executable, "-m", "pytest", "-q", "-W", "error", *plugins, *tests)
 
     def _console(self, text: str) -> None:
         for step in steps(text):

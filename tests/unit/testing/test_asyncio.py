@@ -1,0 +1,101 @@
+"""What a user of asyncio tries either works, or raises an error that names the remedy."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from typing import Any
+from unittest.mock import MagicMock
+
+import pytest
+import trio
+
+from kafkaproto.client import AdminClient
+from mockcontroller import MockController, arunning, arunning_cluster, running
+from tests.unit.docs.pages import WITH_ASYNCIO
+
+pytest_plugins = ["pytester"]
+
+ASYNCIO_TESTS = """
+    import pytest
+    from kafkaproto.client.asyncio import AdminClient
+
+    async def describe(mock):
+        async with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+            assert (await admin.describe_cluster()).cluster_id == mock.cluster_id
+
+    {mark}
+    async def test_default_mock(mock_controller, received):
+        await describe(mock_controller)
+        assert received[-1].api == "DescribeCluster"
+
+    {mark}
+    async def test_factory(make_mock_controller):
+        await describe(make_mock_controller())
+
+    {mark}
+    async def test_awaited_factories(make_mock_controller, make_mock_cluster):
+        await describe(await make_mock_controller())
+        await describe(await make_mock_cluster(nodes="3000=4.4,3001=4.4"))
+
+    {mark}
+    async def test_untriggered_fault(mock_controller):
+        mock_controller.fault("UnregisterController", drop="after")
+"""
+
+ADMIN_CALLS = [name for name, _ in inspect.getmembers(AdminClient, inspect.iscoroutinefunction) if name[0] != "_"]
+
+
+@pytest.mark.parametrize(("mode", "mark"), [("strict", "@pytest.mark.asyncio"), ("auto", "")], ids=["strict", "auto"])
+def test_the_fixtures_work_with_pytest_asyncio(pytester: pytest.Pytester, mode: str, mark: str) -> None:
+    pytester.makepyfile(ASYNCIO_TESTS.replace("{mark}", mark))
+    result = pytester.runpytest_subprocess("-W", "error", *WITH_ASYNCIO, f"--asyncio-mode={mode}")
+    result.assert_outcomes(passed=3, failed=1)
+    result.stdout.fnmatch_lines(["E*no request triggered the fault UnregisterController*"])
+
+
+def test_a_wait_that_blocks_asyncio_names_the_remedy(mock_controller: MockController) -> None:
+    fault = mock_controller.fault("DescribeCluster", hold=True, optional=True)
+
+    async def wait() -> None:
+        with pytest.raises(TimeoutError, match=r"blocked the asyncio event loop.*asyncio\.to_thread"):
+            fault.wait(0)
+        with pytest.raises(TimeoutError, match=r"blocked the asyncio event loop.*asyncio\.to_thread"):
+            mock_controller.wait_for("DescribeCluster", 0)
+        with pytest.raises(TimeoutError, match=r"\(after 0 s\)$"):
+            await asyncio.to_thread(fault.wait, 0)
+
+    asyncio.run(wait())
+
+
+async def test_a_wait_that_blocks_trio_names_the_remedy() -> None:
+    with running() as mock:
+        with pytest.raises(TimeoutError, match=r"blocked the trio event loop.*trio\.to_thread\.run_sync"):
+            mock.wait_for("DescribeCluster", 0)
+        with pytest.raises(TimeoutError, match=r"\(after 0 s\)$"):
+            await trio.to_thread.run_sync(mock.wait_for, "DescribeCluster", 0)
+
+
+@pytest.mark.parametrize(
+    ("make_context", "remedy"),
+    [
+        (arunning, "`with running()`"),
+        (lambda: arunning_cluster(nodes="3000=4.4"), "`with running_cluster()`"),
+        (lambda: AdminClient(bootstrap_controllers="127.0.0.1:1"), "kafkaproto.client.asyncio.AdminClient"),
+    ],
+)
+def test_a_trio_context_manager_names_its_replacement(make_context: Any, remedy: str) -> None:
+    with pytest.raises(RuntimeError, match="requires trio") as raised:
+        asyncio.run(make_context().__aenter__())
+    assert remedy in str(raised.value)
+
+
+@pytest.mark.parametrize("name", ADMIN_CALLS)
+def test_each_call_of_the_trio_client_names_the_asyncio_client(name: str) -> None:
+    call = getattr(AdminClient(bootstrap_controllers="127.0.0.1:1"), name)
+    required = [one for one in inspect.signature(call).parameters.values() if one.default is one.empty]
+    arguments = {
+        one.name: "SCRAM-SHA-256" if one.name in ("mechanism", "password") else MagicMock() for one in required
+    }
+    with pytest.raises(RuntimeError, match=r"use kafkaproto\.client\.asyncio\.AdminClient"):
+        asyncio.run(call(**arguments))
