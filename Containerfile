@@ -14,6 +14,7 @@ COPY --from=build /opt/kafkaproto /opt/kafkaproto
 ENV PATH=/opt/kafkaproto/bin:$PATH
 USER 65534:65534
 EXPOSE 9093
+# The check only connects. A Kafka request would need credentials, and could trigger a fault meant for a client.
 HEALTHCHECK --interval=5s --start-period=5s \
-    CMD ["kafka-cluster", "cluster-id", "--bootstrap-controller", "127.0.0.1:9093"]
+    CMD ["python", "-c", "import socket; socket.create_connection(('127.0.0.1', 9093)).close()"]
 ENTRYPOINT ["mock-controller", "--listen", "0.0.0.0:9093", "--advertise", "127.0.0.1:9093"]

@@ -1,5 +1,5 @@
 name: mock-controller
-description: Starts a mock KRaft controller for the rest of the job, and outputs its addresses.
+description: Starts a mock KRaft controller for the rest of the job, and outputs its addresses. Requires Python 3.11 or later.
 
 inputs:
   options:
@@ -28,6 +28,10 @@ runs:
       env:
         OPTIONS: ${{ inputs.options }}
       run: |
+        python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' || {
+          echo "::error::mock-controller requires Python 3.11 or later as python3; run actions/setup-python before this step"
+          exit 1
+        }
         directory=$(mktemp -d "$RUNNER_TEMP/mock-controller.XXXXXX")
         python3 -m venv "$directory"
         "$directory/bin/pip" install --quiet "${GITHUB_ACTION_PATH}[control]"

@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 import signal
 import subprocess
+import sys
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -33,3 +35,18 @@ def test_later_steps_reach_the_mock(tmp_path: Path, capsys: pytest.CaptureFixtur
         assert "UnregisterController" in Path(told["log"]).read_text("utf-8")
     finally:
         os.killpg(process.pid, signal.SIGTERM)
+
+
+def test_an_old_python_is_rejected_with_the_remedy(tmp_path: Path) -> None:
+    required = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["requires-python"]
+    lowest = required.removeprefix(">=")
+    older = (3, int(lowest.split(".")[1]) - 1, 99)
+    python = tmp_path / "python3"
+    python.write_text(f"#!{sys.executable}\nimport sys\nsys.version_info = {older}\nexec(sys.argv[2])\n", "utf-8")
+    python.chmod(0o700)
+    (step,) = yaml.safe_load((ROOT / "action.yml").read_text("utf-8"))["runs"]["steps"]
+    environment = os.environ | {"PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}", "RUNNER_TEMP": str(tmp_path)}
+    command = ["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", step["run"]]
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 1
+    assert f"requires Python {lowest} or later as python3; run actions/setup-python" in done.stdout

@@ -9,9 +9,12 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 from pathlib import Path
+
+import pytest
 
 from mockcontroller.real_kafka.process import free_port
 from tests.unit.docs.console import PATH, ROOT
@@ -33,16 +36,34 @@ def test_what_it_copies_is_enough_for_a_wheel(tmp_path: Path) -> None:
     assert wheel.stat().st_size > 1_000_000
 
 
-def test_its_check_finds_the_mock_that_it_starts() -> None:
-    port, environment = str(free_port()), os.environ | {"PATH": PATH}
-    check, start = (
-        json.loads(re.findall(rf"\b{name} (\[.*\])$", _FILE, re.MULTILINE)[0].replace("9093", port))
-        for name in ("CMD", "ENTRYPOINT")
-    )
-    with subprocess.Popen(start, env=environment, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as mock:
+def _read_command(instruction: str, port: int) -> list[str]:
+    return json.loads(re.findall(rf"\b{instruction} (\[.*\])$", _FILE, re.MULTILINE)[0].replace("9093", str(port)))
+
+
+def _check_health(port: int) -> int:
+    return subprocess.run(_read_command("CMD", port), env=os.environ | {"PATH": PATH}, check=False).returncode
+
+
+@pytest.mark.parametrize(
+    "options", ["", "--sasl-user alice=secret", "--tls auto", "--tls auto --sasl-user alice=secret"]
+)
+def test_the_health_check_passes_without_a_request_or_a_warning(options: str) -> None:
+    port = free_port()
+    start = [*_read_command("ENTRYPOINT", port), *options.split(), "--fault", "ApiVersions drop=before"]
+    environment = os.environ | {"PATH": PATH}
+    with subprocess.Popen(start, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as mock:
         assert mock.stdout is not None
         ready = mock.stdout.readline()
-        checked = subprocess.run(check, env=environment, check=False)
+        exit_code = _check_health(port)
         mock.terminate()
+        _, log = mock.communicate()
     assert json.loads(ready)["bootstrap_controller"] == f"127.0.0.1:{port}"
-    assert checked.returncode == 0
+    assert exit_code == 0
+    (warning,) = [line for line in log.splitlines() if "WARN" in line]
+    assert "no request triggered the fault ApiVersions" in warning
+
+
+def test_the_health_check_fails_if_nothing_listens() -> None:
+    with socket.socket() as bound:
+        bound.bind(("127.0.0.1", 0))
+        assert _check_health(bound.getsockname()[1]) == 1
