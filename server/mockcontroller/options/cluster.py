@@ -90,7 +90,7 @@ class _Node:
             raise OptionError(f"--nodes {text}: unknown release {release!r}; expected one of {', '.join(RELEASES)}")
         behaviour = more.pop(0) if more and "=" not in more[0] else "patched"
         settings: dict[str, str] = {}
-        for entry in more:
+        for entry in _join_rack(more):
             name, equals, value = entry.partition("=")
             if not equals or name not in _SETTINGS:
                 raise OptionError(
@@ -110,6 +110,20 @@ class _Node:
             return NodeConfig.of(**options, observer=True)
         except OptionError as error:
             raise OptionError(f"node {self.node_id} of --nodes: {error}") from None
+
+
+def _join_rack(parts: Iterable[str]) -> list[str]:
+    """The settings, with the parts of a rack joined again, since Kafka allows slashes in a rack."""
+    entries: list[str] = []
+    for part in parts:
+        follows_rack = bool(entries) and entries[-1].startswith("broker-rack=")
+        # A misspelled setting or a misplaced behaviour must remain an error.
+        is_setting = "=" in part or part in ("patched", "vanilla")
+        if follows_rack and not is_setting:
+            entries[-1] += f"/{part}"
+        else:
+            entries.append(part)
+    return entries
 
 
 def _value(option: Option, text: str) -> str | bool:

@@ -1,0 +1,20 @@
+"""Racks in ``--nodes``, where a slash also separates settings."""
+
+import pytest
+
+from mockcontroller.options.cluster import node_configs
+from mockcontroller.options.table import OptionError
+
+
+@pytest.mark.parametrize("rack", ["eu", "eu/1", "/eu/west/1", "eu//1/"])
+@pytest.mark.parametrize("following", ["", "/static-voters=1"])
+def test_a_rack_may_contain_slashes(rack, following):
+    (node,) = node_configs(nodes=f"1=4.4/broker-rack={rack}{following}")
+    assert node.values["broker_rack"] == rack
+    assert node.static_voters == ((1,) if following else ())
+
+
+@pytest.mark.parametrize("settings", ["broker-rack=eu/gaurds=live", "broker-rack=eu/vanilla", "static-voters=1/2"])
+def test_an_unknown_setting_does_not_become_part_of_a_value(settings):
+    with pytest.raises(OptionError, match=r"--nodes .*: unknown node setting"):
+        node_configs(nodes=f"1=4.4/{settings}")
