@@ -341,7 +341,7 @@ class Leadership:
         Both are written in the same epoch, so that offsets are those of a fresh log.
         """
         node, config = self._state, self._state.config
-        drafts = [bootstrap.bootstrap_batch(node.facts, config.metadata_version)]
+        drafts = [bootstrap.bootstrap_batch(node.facts, config.metadata_version, config.configs.min_insync_replicas)]
         records = [
             bootstrap.registration_record(
                 registration.node_id,

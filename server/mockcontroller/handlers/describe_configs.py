@@ -227,7 +227,8 @@ def _node_configs(node: NodeState, configs: Configs, node_id: int, static: Mappi
 def _controller_settings(node: NodeState) -> dict[str, str]:
     values = node.config.values
     changed = (name for name in CONTROLLER_SETTINGS if values[name] != default_of(name))
-    return {name.replace("_", "."): str(values[name]).lower() for name in changed}
+    from_options = {name.replace("_", "."): str(values[name]).lower() for name in changed}
+    return from_options | dict(node.config.configs.properties)
 
 
 def list_static_configs(node: NodeState) -> Mapping[str, str]:

@@ -6,8 +6,8 @@ Errors of one topic, in this order:
 2. UNKNOWN_TOPIC_ID (100) for an id that no topic has.
 3. INVALID_TOPIC_EXCEPTION (17) for an invalid name.
 4. 29 again for a topic that would be created, without CREATE on it or on CLUSTER.
-5. UNKNOWN_TOPIC_OR_PARTITION (3) for a topic that doesn't exist. It is created meanwhile if the client allows that, but
-   for internal topics, which only real brokers create.
+5. UNKNOWN_TOPIC_OR_PARTITION (3) for a topic that doesn't exist. It is created meanwhile if the client and
+   auto.create.topics.enable allow that. Only real brokers create internal topics.
 
 LEADER_NOT_AVAILABLE (5) for a partition whose leader the client cannot reach. In version 0, replicas that can't be
 reached are left out, with REPLICA_NOT_AVAILABLE (9).
@@ -111,6 +111,7 @@ class _Topics:
         self._context = context
         self._view = view
         self._request = request
+        self._auto_creates = request.allow_auto_topic_creation and node.config.configs.auto_creates_topics
         self._describe = _describe_topic if context.request.api_version else _describe_topic_v0
 
     def all_of_them(self) -> Iterator[MetadataResponseTopic | None]:
@@ -146,7 +147,7 @@ class _Topics:
         topic = MetadataResponseTopic(name=name)
         if check_topic_name(name) is not None:
             topic.error_code = int(ErrorCode.INVALID_TOPIC_EXCEPTION)
-        elif not self._request.allow_auto_topic_creation or name in {METADATA_TOPIC, *INTERNAL_TOPICS}:
+        elif not self._auto_creates or name in {METADATA_TOPIC, *INTERNAL_TOPICS}:
             topic.error_code = int(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         elif self._may_create(name):
             self.missing.append(name)

@@ -69,7 +69,8 @@ def update_features(node: NodeState, context: RequestContext) -> ControllerResul
         ]
     if request.validate_only:
         return ControllerResult.nothing_to_write(response)
-    return ControllerResult.writes(response, *update_batches(situation, updates, _known_voters(node)))
+    batches = update_batches(situation, updates, _known_voters(node), node.config.configs.min_insync_replicas)
+    return ControllerResult.writes(response, *batches)
 
 
 def _update_separately(

@@ -26,11 +26,10 @@ from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, Relea
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
+from mockcontroller.options.configs import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
 
 FIRST_DYNAMIC_KRAFT_VERSION = 1
 TRANSACTION_NAME = "Bootstrap records"
-MIN_INSYNC_REPLICAS = "min.insync.replicas"
-DEFAULT_MIN_INSYNC_REPLICAS = "1"
 
 
 def leader_change(leader_id: int, voters: Iterable[Voter]) -> LeaderChangeMessage:
@@ -57,22 +56,22 @@ def first_control_batch(leader_id: int, voters: tuple[Voter, ...], *, dynamic: b
     return PendingBatch.control_batch(*records)
 
 
-def bootstrap_batch(facts: ReleaseFacts, metadata_version: int) -> PendingBatch:
+def bootstrap_batch(
+    facts: ReleaseFacts, metadata_version: int, static_min_isr: str = DEFAULT_MIN_INSYNC_REPLICAS
+) -> PendingBatch:
     """The first data batch, with the finalized features. It is a transaction if metadata.version has those."""
-    records: list[Message] = list(_bootstrap_records(facts, metadata_version))
+    records: list[Message] = list(_bootstrap_records(facts, metadata_version, static_min_isr))
     if metadata_version >= METADATA_TRANSACTIONS_LEVEL:
         records = [BeginTransactionRecord(name=TRANSACTION_NAME), *records, EndTransactionRecord()]
     return PendingBatch.data(*records)
 
 
-def _bootstrap_records(facts: ReleaseFacts, metadata_version: int) -> Iterator[Message]:
+def _bootstrap_records(facts: ReleaseFacts, metadata_version: int, static_min_isr: str) -> Iterator[Message]:
     levels = bootstrap_feature_levels(facts, metadata_version)
     yield from feature_level_records(levels)
     if ELIGIBLE_LEADER_REPLICAS_VERSION in levels:
         # With eligible leader replicas the default must lie in the log, not in each broker's file (KIP-966).
-        yield ConfigRecord(
-            resource_type=int(ConfigResourceType.BROKER), name=MIN_INSYNC_REPLICAS, value=DEFAULT_MIN_INSYNC_REPLICAS
-        )
+        yield ConfigRecord(resource_type=int(ConfigResourceType.BROKER), name=MIN_INSYNC_REPLICAS, value=static_min_isr)
 
 
 def registration_record(

@@ -92,8 +92,10 @@ class Plan(NamedTuple):
             from mockcontroller.node.listener_security import build_security
 
             security = build_security(listeners, given)
+        properties = _read_properties(given, listeners)
         first, *others = listeners
         nodes, store = _stored(given, first.name) if STORED & given.keys() else (_nodes(given, first.name), None)
+        nodes = tuple(node._replace(configs=node.configs._replace(properties=properties)) for node in nodes)
         killed = ids_of(given.get("killed", ()), "--killed")
         try:
             _check_nodes(faults, killed, nodes)
@@ -125,6 +127,18 @@ class Plan(NamedTuple):
 
             return add_real_brokers(plan, given["real_brokers"], given.get("real_broker_property", ()))
         return plan
+
+
+def _read_properties(given: Mapping[str, Any], listeners: Sequence[ListenerConfig]) -> tuple[tuple[str, str], ...]:
+    """The static configs that take effect. Overrides that take none get a warning."""
+    if given.keys().isdisjoint(("config", "override")):
+        return ()
+    from mockcontroller.options.node_settings import NodeSettings
+    from mockcontroller.options.static_configs import read_static_configs
+
+    configs = read_static_configs(given)
+    NodeSettings(given).warn_of_ignored_overrides(listeners)
+    return tuple(configs.items())
 
 
 def _faults(given: Any) -> tuple[Mapping[str, Any], ...]:

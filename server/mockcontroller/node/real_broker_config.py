@@ -109,6 +109,7 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str]) -> P
         "num.partitions": str(node.values["num_partitions"]),
         "default.replication.factor": str(node.values["default_replication_factor"]),
         "log.cleaner.dedupe.buffer.size": str(16 * 2**20),
+        **dict(node.configs.properties),
         **dict(map(_parse_property, [entries] if isinstance(entries, str) else entries)),
     }
     first_id = ids_of(properties.pop("node.id", "") or "1", "--real-broker-property node.id")[0]

@@ -19,6 +19,12 @@ TOTAL_PARTITIONS_MAX = 500_000
 TOPIC_NAME_MAX = 249
 _NAME = r"[a-zA-Z0-9._-]+"
 
+AUTO_CREATE_TOPICS = "auto.create.topics.enable"
+MIN_INSYNC_REPLICAS = "min.insync.replicas"
+DEFAULT_MIN_INSYNC_REPLICAS = "1"
+APPLIED_CONFIGS = (AUTO_CREATE_TOPICS, MIN_INSYNC_REPLICAS)
+"""The properties of ``--config`` and ``--override`` that take effect, besides those of listeners."""
+
 
 class InitialTopic(NamedTuple):
     """A topic that the log begins with."""
@@ -36,6 +42,7 @@ class ConfigSettings(NamedTuple):
     * ``constraints`` come from the constraints file.
     * ``topics`` are those that the log begins with.
     * ``release`` determines the config definitions.
+    * ``properties`` are those of `APPLIED_CONFIGS` that the node was started with, in canonical form.
     """
 
     static_configs: bool = False
@@ -43,6 +50,17 @@ class ConfigSettings(NamedTuple):
     constraints: Constraints | None = None
     topics: tuple[InitialTopic, ...] = ()
     release: str = RELEASES[-1]
+    properties: tuple[tuple[str, str], ...] = ()
+
+    @property
+    def auto_creates_topics(self) -> bool:
+        """Whether a Metadata request may create topics."""
+        return dict(self.properties).get(AUTO_CREATE_TOPICS) != "false"
+
+    @property
+    def min_insync_replicas(self) -> str:
+        """The static value, which applies unless the topic or the cluster has a dynamic one."""
+        return dict(self.properties).get(MIN_INSYNC_REPLICAS, DEFAULT_MIN_INSYNC_REPLICAS)
 
     @classmethod
     def of(cls, options: Mapping[str, Any]) -> ConfigSettings:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import logging
 import re
 import shlex
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from os import PathLike
 from typing import TYPE_CHECKING, Any
 
@@ -22,12 +22,13 @@ from kafkaproto.config.node_listeners import (
     controller_listeners,
     protocols,
 )
-from kafkaproto.config.providers import ResolvedProperties
+from kafkaproto.config.providers import PROVIDERS, ResolvedProperties
 from kafkaproto.config.values import ConfigError as WrongSetting
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.schema.config_facts import config_facts, listener_suffix
+from mockcontroller.options.configs import APPLIED_CONFIGS
 from mockcontroller.options.listener_config import ListenerAddresses, ListenerConfig, is_wildcard, loopback_of
-from mockcontroller.options.table import OptionError
+from mockcontroller.options.table import CONTROLLER_SETTINGS, OptionError, flag
 
 if TYPE_CHECKING:
     from mockcontroller.options.listener_config import ListenerKind
@@ -44,6 +45,16 @@ _OUTBOUND = re.compile(r"sasl\.(login|client|kerberos|oauthbearer\.(token|assert
 """Settings for authenticating to other services, which the mock does not do."""
 _JAAS = "sasl.jaas.config"
 _PLAINTEXT = SecurityProtocol.PLAINTEXT.name
+_ALWAYS_APPLIED = (LISTENERS, ADVERTISED, PROTOCOLS, "controller.listener.names", *APPLIED_CONFIGS)
+_AUTHORIZER = "authorizer.class.name"
+_OPTIONS = {
+    _AUTHORIZER: "authorizer",
+    **{
+        option.replace("_", "."): option
+        for option in (*CONTROLLER_SETTINGS, "node_id", "broker_rack", "super_users", "allow_everyone_if_no_acl_found")
+    },
+}
+"""The options that replace a property, by its name."""
 
 _log = logging.getLogger("mockcontroller.options")
 
@@ -124,6 +135,36 @@ class NodeSettings:
         listeners = list(listeners)
         return [self._secured(listener, self._model(listener, listeners)) for listener in listeners]
 
+    def warn_of_ignored_overrides(self, listeners: Sequence[ListenerConfig]) -> None:
+        """Name each override without an effect. A file gets no such warnings, since most of its entries have none."""
+        applied = {*_ALWAYS_APPLIED, *(name for listener in listeners for name in self._list_applied(listener))}
+        reported = {*self._stray(), *self._list_without_listener()}
+        for name in read(None, self._given.get("override", ())):
+            if name in applied or name in reported or name.startswith(PROVIDERS):
+                continue
+            advice = ""
+            if name in _OPTIONS:
+                advice = f"; use {flag(_OPTIONS[name])}"
+            elif self._given.get("real_brokers"):
+                advice = "; for real brokers, use --real-broker-property"
+            _log.warning("ignoring --override %s: it has no effect on this mock%s", name, advice)
+
+    def _list_applied(self, listener: ListenerConfig) -> list[str]:
+        """The full names of the security settings that this listener uses."""
+        if listener.protocol == _PLAINTEXT:
+            return []
+        own, mechanisms = self._own(listener.name), listener.settings.get(ENABLED_MECHANISMS, "")
+        return [
+            own.get(name, name)
+            for name in listener.settings
+            if name in _OTHERS_OF_SECURITY or _is_used(name, listener.protocol, mechanisms)
+        ]
+
+    def _list_without_listener(self) -> list[str]:
+        """The settings of listeners that do not exist."""
+        known = {*self._controllers, *self._protocols}
+        return [name for name in filter(listener_suffix, self._settings) if _parse_listener_name(name) not in known]
+
     def _model(self, listener: ListenerConfig, listeners: Iterable[ListenerConfig]) -> str:
         """The listener whose security applies. One that is added to a secured file must not be an open way in."""
         configured = addresses(self._settings, LISTENERS)
@@ -181,14 +222,12 @@ class NodeSettings:
             _log.warning("--config sets neither %s nor %s; using %s", LISTENERS, PROTOCOLS, self._by_options)
         for name in self._stray():
             _log.warning("ignoring %s: it is a client setting", name)
-        for name in filter(listener_suffix, self._settings):
-            listener = name.split(".")[2].upper()
-            if listener not in (*self._controllers, *self._protocols):
-                _log.warning("ignoring %s: there is no listener %s", name, listener)
+        for name in self._list_without_listener():
+            _log.warning("ignoring %s: there is no listener %s", name, _parse_listener_name(name))
 
     def _warn_of_authorizer(self) -> None:
         raw = {name: value.strip() for name, value in self._settings.raw.items()}
-        if not raw.get("authorizer.class.name"):
+        if not raw.get(_AUTHORIZER):
             return
         enabled = self._given.get("authorizer") == "standard"
         options = [] if enabled else ["--authorizer", "standard"]
@@ -200,6 +239,11 @@ class NodeSettings:
         if options:
             what = "the authorizer's settings are" if enabled else "ACLs are not enforced: authorizer.class.name is"
             _log.warning("%s not taken from --config or --override; add %s", what, shlex.join(options))
+
+
+def _parse_listener_name(setting: str) -> str:
+    """The NAME of ``listener.name.NAME.*``."""
+    return setting.split(".")[2].upper()
 
 
 def _is_used(name: str, protocol: str, mechanisms: str) -> bool:

@@ -172,7 +172,9 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "override", "NAME=VALUE",
-            "override a property of --config; may be repeated",
+            "override a property of --config; may be repeated; besides the listener properties, "
+            "auto.create.topics.enable and min.insync.replicas take effect, in both options and for --real-brokers; "
+            "an override without an effect logs a warning",
             REPEATED, scope=S, otherwise="none",
         ),
         Option(

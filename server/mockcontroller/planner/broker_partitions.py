@@ -33,8 +33,8 @@ from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.messages.metadata_response import MetadataResponsePartition
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.release_changes import REMOVED_TOPIC_CONFIGS
-from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
+from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from mockcontroller.planner.probing import explain_failure
 from mockcontroller.upgrade.facts import Broker, ClusterFacts, DynamicConfigs, Gap
 from mockcontroller.upgrade.node_settings import parse_min_isr

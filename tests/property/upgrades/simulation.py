@@ -20,11 +20,11 @@ from mockcontroller.controller.combined_nodes import reconcile
 from mockcontroller.controller.controller import Controller
 from mockcontroller.decisions.quorum.decommission import mark_decommissioned
 from mockcontroller.listener.server import Server
-from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.node.node import endpoint_of
 from mockcontroller.node.peer_client import probe_api_versions
+from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig, StaleRegistration
 from mockcontroller.state.raft import Raft

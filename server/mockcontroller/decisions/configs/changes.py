@@ -43,10 +43,9 @@ from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError, Refusal
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.acls import CLUSTER, AclPattern
-from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.options.configs import check_topic_name
+from mockcontroller.options.configs import MIN_INSYNC_REPLICAS, check_topic_name
 from mockcontroller.state.node import NodeState
 
 if TYPE_CHECKING:

@@ -14,14 +14,17 @@ from kafkaproto.messages import ConfigRecord, FeatureLevelRecord, KRaftVersionRe
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION
 from mockcontroller.decisions.features.validation import FeatureContext, Update, sort_updates
-from mockcontroller.metadata.bootstrap import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import ALL_BROKERS, Configs, Resource
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.quorum import Voter
+from mockcontroller.options.configs import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
 
 
 def update_batches(
-    situation: FeatureContext, updates: Sequence[Update], voters: Sequence[Voter]
+    situation: FeatureContext,
+    updates: Sequence[Update],
+    voters: Sequence[Voter],
+    static_min_isr: str = DEFAULT_MIN_INSYNC_REPLICAS,
 ) -> tuple[PendingBatch, ...]:
     """The batches that make the updates. If kraft.version is raised, ``voters`` are recorded."""
     wanted = sort_updates(updates)
@@ -33,7 +36,7 @@ def update_batches(
                 KRaftVersionRecord(kraft_version=level), VotersRecord(voters=[voter.entry() for voter in voters])
             )
         )
-    records = [*_safety_records(situation.image.configs, wanted), *_level_records(situation, wanted)]
+    records = [*_safety_records(situation.image.configs, wanted, static_min_isr), *_level_records(situation, wanted)]
     if records:
         batches.append(PendingBatch.data(*records))
     return tuple(batches)
@@ -55,12 +58,12 @@ def _level_records(situation: FeatureContext, updates: Sequence[Update]) -> Iter
             yield NoOpRecord()
 
 
-def _safety_records(configs: Configs, updates: Sequence[Update]) -> Iterator[ConfigRecord]:
+def _safety_records(configs: Configs, updates: Sequence[Update], static_min_isr: str) -> Iterator[ConfigRecord]:
     """ELR requires a cluster-wide min.insync.replicas, and forbids per-broker values (KIP-966)."""
     if not any(update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION and update.level > 0 for update in updates):
         return
     if MIN_INSYNC_REPLICAS not in configs.get(ALL_BROKERS, {}):
-        yield _config(ALL_BROKERS, DEFAULT_MIN_INSYNC_REPLICAS)
+        yield _config(ALL_BROKERS, static_min_isr)
     for resource, values in configs.items():
         if resource.type == ConfigResourceType.BROKER and resource != ALL_BROKERS and MIN_INSYNC_REPLICAS in values:
             yield _config(resource, None)

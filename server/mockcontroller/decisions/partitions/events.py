@@ -20,8 +20,8 @@ from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, is_si
 from mockcontroller.decisions.partitions import change_builder
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, PartitionChange, PartitionContext
 from mockcontroller.exchange.api_error import ApiError
-from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
 from mockcontroller.metadata.configs import ALL_BROKERS, Resource
+from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from mockcontroller.state.node import NodeState
 
 UNASSIGNED_DIRECTORY, LOST_DIRECTORY = uuid.UUID(int=1), uuid.UUID(int=2)
@@ -246,8 +246,9 @@ def _election_of(node: NodeState, topic_id: uuid.UUID) -> Election:
 
 def _min_isr(node: NodeState, topic_id: uuid.UUID) -> int:
     first = next(iter(node.pending.topics.partitions(topic_id).values()))
+    text = _setting(node, topic_id, MIN_INSYNC_REPLICAS) or node.config.configs.min_insync_replicas
     # A controller does not validate the cluster default.
-    wanted = whole_number(_setting(node, topic_id, MIN_INSYNC_REPLICAS), 32)
+    wanted = whole_number(text, 32)
     return min(1 if wanted is None else wanted, len(first.replicas))
 
 
