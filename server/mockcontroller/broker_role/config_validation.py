@@ -6,6 +6,7 @@ these checks rejects a resource with INVALID_REQUEST (42):
 1. A duplicate resource or config, a null value, or an unknown resource type.
 2. The resource is another broker.
 3. A broker config has an invalid value, is read-only, or cannot be a cluster default.
+4. A thread count would more than double or halve.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.forwarding import build_forwarded_request
-from mockcontroller.decisions.configs.changes import KNOWN_TYPES, NewValues, Result
+from mockcontroller.decisions.configs.changes import KNOWN_TYPES, NewValues, Result, is_known_type
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
 from mockcontroller.exchange.api_error import ApiError, Refusal
 from mockcontroller.exchange.requests import RequestContext
@@ -79,7 +80,9 @@ def check_names(
 
 
 def check_broker(node: NodeState, resource: Resource, wanted: Callable[[], NewValues]) -> None:
-    """Raise ``ApiError`` for another broker, and for values that this broker would reject."""
+    """Raise ``ApiError`` for a type that the release lacks, another broker, and values that this broker rejects."""
+    if not is_known_type(node, resource):
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"unknown resource type {resource.type}")
     if resource.type != ConfigResourceType.BROKER:
         return
     if resource.name and whole_number(resource.name, 32) != node.node_id:
@@ -89,11 +92,14 @@ def check_broker(node: NodeState, resource: Resource, wanted: Callable[[], NewVa
         )
         raise ApiError(ErrorCode.INVALID_REQUEST, text)
     # Imported only here, because the definitions take time to read.
+    from mockcontroller.broker_role.thread_counts import check_thread_counts
     from mockcontroller.decisions.configs.rules import rules_of
     from mockcontroller.decisions.configs.sources import check_dynamic_value
 
     broker = rules_of(node.config.configs).broker
-    for name, value in wanted().items():
+    changes = wanted()
+    for name, value in changes.items():
         fault = None if value is None else check_dynamic_value(broker, name, value, for_all=not resource.name)
         if fault is not None:
             raise ApiError(ErrorCode.INVALID_REQUEST, f"{name}: {fault}")
+    check_thread_counts(node, resource, changes)

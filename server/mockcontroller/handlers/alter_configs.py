@@ -51,7 +51,7 @@ def check_and_forward(node: NodeState, context: RequestContext) -> ControllerRes
         if resource.type == ConfigResourceType.BROKER_LOGGER:
             raise ApiError(ErrorCode.INVALID_REQUEST, "this API cannot alter logger levels")
         check_names(resource, requested.configs)
-        check_broker(node, resource, lambda: {config.name: config.value for config in requested.configs})
+        check_broker(node, resource, lambda: _values(node, resource, requested.configs))
 
     return config_validation.check_and_forward(node, context, check, _response)
 

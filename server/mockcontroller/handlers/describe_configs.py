@@ -34,10 +34,12 @@ from kafkaproto.messages.describe_configs_response import (
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.configs.changes import check_name, check_permission, is_known_type
 from mockcontroller.decisions.configs.loggers import describe_loggers
 from mockcontroller.decisions.configs.rules import rules_of
 from mockcontroller.decisions.configs.sources import Entry, NodeConfigs, metrics_entries
+from mockcontroller.decisions.release_changes import CLIENT_METRICS_DEFAULTS
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.pacing import collect_paced
@@ -105,6 +107,11 @@ def _describe_resources(
             error_message="", resource_type=resource.type, resource_name=resource.name, configs=[]
         )
         names = frozenset(requested.configuration_keys or ())
+        if resource.type == ConfigResourceType.CLIENT_METRICS and not is_since(
+            node.config.release, CLIENT_METRICS_DEFAULTS
+        ):
+            # These releases return every set value, whichever keys are requested.
+            names = frozenset()
         try:
             _check_requested(node, context, resource, odd)
             identity = _identity(node, resource)

@@ -70,7 +70,7 @@ def check_and_forward(node: NodeState, context: RequestContext) -> ControllerRes
             return rejection or (ErrorCode.NONE, None)
         if resource.type == ConfigResourceType.BROKER:
             _reject_as_brokers_do(requested.configs)
-            check_broker(node, resource, lambda: _values_for_a_broker(node, resource, requested.configs))
+        check_broker(node, resource, lambda: _values_for_a_broker(node, resource, requested.configs))
         return None
 
     return config_validation.check_and_forward(node, context, check, _response)

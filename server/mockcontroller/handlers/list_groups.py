@@ -6,8 +6,10 @@ from kafkaproto.constants import AclOperation, AclResourceType
 from kafkaproto.messages import ListGroupsRequest, ListGroupsResponse
 from kafkaproto.messages.list_groups_response import ListedGroup
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.broker_role.coordinator import is_coordinator
 from mockcontroller.broker_role.replicas import respond_paced
+from mockcontroller.decisions.release_changes import TRIMS_STATE_FILTERS
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
@@ -20,7 +22,9 @@ def list_groups(node: NodeState, context: RequestContext) -> DeferredResult:
     """The groups that this broker coordinates. All are empty classic groups."""
     request = context.request.body
     assert isinstance(request, ListGroupsRequest)
-    states = {state.strip().lower() for state in request.states_filter or ["empty"]}
+    states = {state.lower() for state in request.states_filter or ["empty"]}
+    if is_since(node.config.release, TRIMS_STATE_FILTERS):
+        states = {state.strip() for state in states}
     types = {name.lower() for name in request.types_filter or ["classic"]}
     group_ids = list(node.raft.group_offsets) if "empty" in states and "classic" in types else []
     sees_all = node.permits(context, AclOperation.DESCRIBE, quietly=True)

@@ -8,8 +8,10 @@ from kafkaproto.messages.offset_commit_request import OffsetCommitRequestTopic
 from kafkaproto.messages.offset_commit_response import OffsetCommitResponsePartition, OffsetCommitResponseTopic
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.broker_role.coordinator import authorize_key, is_coordinator
 from mockcontroller.broker_role.replicas import TopicAccess, respond_paced
+from mockcontroller.decisions.release_changes import COMMIT_GROUP_NOT_FOUND
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
@@ -56,4 +58,5 @@ def _check_group(node: NodeState, request: OffsetCommitRequest, version: int) ->
         return 0
     if request.group_id in node.raft.group_offsets:
         return int(ErrorCode.UNKNOWN_MEMBER_ID)
-    return int(ErrorCode.GROUP_ID_NOT_FOUND if version >= _GROUP_NOT_FOUND_VERSION else ErrorCode.ILLEGAL_GENERATION)
+    reports_missing = version >= _GROUP_NOT_FOUND_VERSION and is_since(node.config.release, COMMIT_GROUP_NOT_FOUND)
+    return int(ErrorCode.GROUP_ID_NOT_FOUND if reports_missing else ErrorCode.ILLEGAL_GENERATION)

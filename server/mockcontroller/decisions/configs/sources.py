@@ -35,7 +35,12 @@ from kafkaproto.constants import ConfigSource
 from kafkaproto.protocol.releases import RELEASES, is_since
 from kafkaproto.schema.config_facts import listener_suffix
 from mockcontroller.decisions.configs.rules import release_of_definitions
-from mockcontroller.decisions.release_changes import CLIENT_METRICS_DEFAULTS, GROUP_CONFIG_SYNONYMS
+from mockcontroller.decisions.configs.throttle_rates import THROTTLE_RATES
+from mockcontroller.decisions.release_changes import (
+    CLIENT_METRICS_DEFAULTS,
+    GROUP_CONFIG_SYNONYMS,
+    WRITABLE_THROTTLE_RATES,
+)
 
 READ_ONLY, PER_BROKER = "read-only", "per-broker"
 _AT_LISTENER = re.compile(r"listener\.name\.[^.]*\.(.*)")
@@ -197,7 +202,10 @@ class NodeConfigs:
 
     def _entry(self, name: str, value: str | None, candidates: list[Candidate]) -> Entry:
         read_only = update_mode(name, self._release) == READ_ONLY and not _is_users(self._broker, name)
-        return Entry(name, self._broker.key_of(name), value, candidates, read_only)
+        if name in THROTTLE_RATES.keys:
+            read_only = not is_since(self._release, WRITABLE_THROTTLE_RATES)
+        key = self._broker.key_of(name) or THROTTLE_RATES.key_of(name)
+        return Entry(name, key, value, candidates, read_only)
 
     def _of_topic(self, key: ConfigKey) -> str | None:
         synonym = broker_synonym(key.name, release=self._release)
@@ -244,7 +252,7 @@ def check_dynamic_value(broker: ConfigDef, name: str, value: str, *, for_all: bo
             return "can be changed only for one listener, with the prefix listener.name.NAME."
     if for_all and (mode == PER_BROKER or _is_a_listeners_own(name)):
         return "each broker has its own"
-    violations = broker.violations(name, value, None)
+    violations = broker.violations(name, value, None) or THROTTLE_RATES.violations(name, value, None)
     if violations:
         return "; ".join(str(violation) for violation in violations)
     return "an entry appears twice" if _has_repeats(broker, name, value) else None
