@@ -63,3 +63,11 @@ def test_the_coordinator_follows_the_release(server, release):
         )
         assert response.topics[0].partitions[0].error_code == code
     assert len(send(server, "ListGroups", 5, states_filter=[" EMPTY "]).groups) == (0 if release == "3.9" else 1)
+
+
+@pytest.mark.parametrize(("release", "codes"), [("4.1", (35, 35, 35)), ("4.2", (0, 69, 24)), ("4.4", (0, 69, 24))])
+def test_an_unknown_share_group_has_no_offsets(server, codes):
+    (group,) = send(server, "DescribeShareGroupOffsets", 0, groups=[{"group_id": "g", "topics": None}]).groups
+    deleted = [send(server, "DeleteShareGroupOffsets", 0, group_id=name).error_code for name in ("g", "")]
+    assert (group.error_code, *deleted) == codes
+    assert group.topics == []
