@@ -26,7 +26,8 @@ from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, Relea
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
-from mockcontroller.options.configs import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS
+from mockcontroller.options.configs import DEFAULT_MIN_INSYNC_REPLICAS as DEFAULT_MIN_INSYNC_REPLICAS  # noqa: PLC0414
+from mockcontroller.options.configs import MIN_INSYNC_REPLICAS as MIN_INSYNC_REPLICAS  # noqa: PLC0414
 
 FIRST_DYNAMIC_KRAFT_VERSION = 1
 TRANSACTION_NAME = "Bootstrap records"
