@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -14,10 +14,12 @@ import trio
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.sets import SchemaSet
 from mockcontroller.broker_role.registration import build_next_batch
+from mockcontroller.failure_points.placement import Placement
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.record_versions import record_version
 
 if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.node.cluster import Cluster
 
 SETTLED_WITHIN_S = 10.0
@@ -32,6 +34,8 @@ _LEADERSHIP = frozenset(
     {"leader", "isr", "leaderRecoveryState", "eligibleLeaderReplicas", "lastKnownElr", "fenced", "inControlledShutdown"}
 )
 """Fields that change by themselves when a broker dies."""
+_IDENTIFYING = frozenset({"topicId", "partition", "offset", "resourceName", "name", "entity", "key", "mechanism"})
+"""Fields that tell records of one type apart, besides the first. None of them is secret."""
 
 
 class Record(NamedTuple):
@@ -41,11 +45,8 @@ class Record(NamedTuple):
     fields: tuple[tuple[str, str], ...]
 
     def __str__(self) -> str:
-        """Its type, its identifying first field, which is never secret, and its topic, partition and offset."""
-        about = [
-            *self.fields[:1],
-            *(field for field in self.fields[1:] if field[0] in ("topicId", "partition", "offset")),
-        ]
+        """Its type, and the fields that identify it."""
+        about = [*self.fields[:1], *(field for field in self.fields[1:] if field[0] in _IDENTIFYING)]
         return " ".join([self.name, *(f"{name.removesuffix('Id')}={value}" for name, value in about)])
 
 
@@ -80,16 +81,17 @@ def _is_settled(cluster: Cluster) -> bool:
     )
 
 
-def capture_state(cluster: Cluster, base: Image | None = None) -> State:
+def capture_state(cluster: Cluster, base: Image | None = None, requests: Iterable[ReceivedRequest] = ()) -> State:
     """The committed state, without epochs, log offsets, times and random ids.
 
     With ``base`` it is the difference from that image, in which removed records have negative counts. Groups and
-    their offsets are in no image, so they are always included.
+    their offsets are in no image, so they are always included. New partitions have only a replication factor, unless
+    the client's ``requests`` assigned their replicas.
     """
     image, own = cluster.state.committed, {node.node_id for node in cluster.plan.nodes}
     base = base or Image()
-    state = _count_records(image, base, own)
-    state.subtract(_count_records(base, image, own))
+    state = _count_records(image, base, own, Placement(image, base, requests))
+    state.subtract(_count_records(base, image, own, Placement(base, base, ())))
     state.update(_list_group_records(cluster))
     return Counter({record: count for record, count in state.items() if count})
 
@@ -104,11 +106,14 @@ def _list_group_records(cluster: Cluster) -> Iterator[Record]:
                 yield Record("CommittedOffset", tuple(zip(_OFFSET_FIELDS, values, strict=True)))
 
 
-def _count_records(image: Image, other: Image, own: Collection[int]) -> State:
+def _count_records(image: Image, other: Image, own: Collection[int], placement: Placement) -> State:
     level = image.features.metadata_version or 0
     codec = SchemaSet.bundled("static-configs")
     messages = chain(image.quorum.records(level), image.unshared_records(other))
-    records = [(record.NAME, codec.to_json(record, record_version(record, level))) for record in messages]
+    records = [
+        (record.NAME, placement.normalize(record, codec.to_json(record, record_version(record, level))))
+        for record in messages
+    ]
     topics = {str(data["topicId"]): str(data["name"]) for name, data in records if name == "TopicRecord"}
     return Counter(Record(name, tuple(_fields(data, topics, own))) for name, data in records)
 
@@ -156,10 +161,10 @@ class Comparison:
         return self._view(one, killed) == self._view(other, killed)
 
     def difference(self, found: State, wanted: State, *, killed: bool = False) -> list[str]:
-        """The unexpected and the missing records, as lines of text."""
+        """The different, the unexpected and the missing records, as lines of text."""
         actual, other = self._view(found, killed), self._view(wanted, killed)
         surplus, missing = sorted((actual - other).elements()), sorted((other - actual).elements())
-        return [f"unexpected: {record}" for record in surplus] + [f"missing: {record}" for record in missing]
+        return list(_describe_difference(surplus, missing))
 
     def _view(self, state: State, killed: bool) -> State:
         view = State()
@@ -173,3 +178,25 @@ class Comparison:
             if (record.name, tuple(kept), field) not in self._left_out and not (killed and field in _LEADERSHIP):
                 kept.append((field, value))
         return Record(record.name, tuple(kept))
+
+
+def _describe_difference(surplus: Sequence[Record], missing: Sequence[Record]) -> Iterator[str]:
+    """A record that is identified once on each side is the same one with other values."""
+    found, wanted = Counter(map(str, surplus)), Counter(map(str, missing))
+    counterparts = {str(record): record for record in missing if found[str(record)] == wanted[str(record)] == 1}
+    for record in surplus:
+        if str(record) in counterparts:
+            yield f"different: {record}: {'; '.join(_describe_fields(record, counterparts[str(record)]))}"
+        else:
+            yield f"unexpected: {record}"
+    yield from (f"missing: {record}" for record in missing if str(record) not in counterparts)
+
+
+def _describe_fields(found: Record, wanted: Record) -> Iterator[str]:
+    actual, expected = dict(found.fields), dict(wanted.fields)
+    for name in actual | expected:
+        values = actual.get(name, "absent"), expected.get(name, "absent")
+        if values[0] != values[1]:
+            # A string may be a password or a key.
+            has_string = any('"' in value for value in values)
+            yield f"{name} differs" if has_string else f"{name} is {values[0]}, expected {values[1]}"

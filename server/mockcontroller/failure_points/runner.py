@@ -203,7 +203,7 @@ class _Trial:
             if not right:
                 for fault in faults:
                     fault.remove()
-                again = await self._run(cluster)
+                again = await self._run(cluster, earlier=run.requests)
                 rerun, rerun_exit = self._comparison.same(again.after, self._wanted, killed=killed), again.ended.exit
             return Result(case, outcome, int(not right), 1, exit_code, output, requested, difference, rerun, rerun_exit)
 
@@ -219,16 +219,16 @@ class _Trial:
             return Outcome.CLEAN_FAILURE
         return Outcome.FALSE_FAILURE if now_like(self._wanted) else Outcome.HALF_DONE
 
-    async def _run(self, cluster: AnyCluster) -> _Run:
-        """Let the client run, and everything come to rest."""
+    async def _run(self, cluster: AnyCluster, earlier: Sequence[ReceivedRequest] = ()) -> _Run:
+        """Let the client run, and everything come to rest. ``earlier`` are its previous requests to this cluster."""
         cluster.received.clear()
         cluster.received.with_completions = True
         base = cluster.cluster.raft.image
-        before = capture_state(cluster.cluster, base)
+        before = capture_state(cluster.cluster, base, earlier)
         ended = await self._subject.run(cluster, self._settings.timeout)
         requests = list(cluster.received)
         await wait_until_idle(cluster.cluster)
-        return _Run(ended, requests, before, capture_state(cluster.cluster, base))
+        return _Run(ended, requests, before, capture_state(cluster.cluster, base, [*earlier, *requests]))
 
     @asynccontextmanager
     async def _cluster(self) -> AsyncIterator[AnyCluster]:

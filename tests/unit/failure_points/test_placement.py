@@ -1,0 +1,56 @@
+"""Placement counts only where the client chose it."""
+
+from mockcontroller import every_fault
+from mockcontroller.failure_points.report import Outcome
+from tests.unit.broker_role.requests import send
+from tests.unit.failure_points.broker_clients import (
+    BROKERS,
+    get_server,
+    read_metadata,
+    wait_until_dead_brokers_are_fenced,
+)
+
+
+def judge_creation(describe_topic):
+    """The result of a client that creates a topic, given the unfenced brokers, after a kill has taken effect."""
+
+    def create(mock):
+        read_metadata(mock)
+        wait_until_dead_brokers_are_fenced(mock)
+        brokers = sorted(broker.node_id for broker in read_metadata(mock).brokers)
+        topics = [{"name": "t", **describe_topic(brokers)}]
+        assert send(get_server(mock), "CreateTopics", 7, topics=topics, timeout_ms=9000).topics[0].error_code == 0
+
+    (result,) = every_fault(create, faults="kill@Metadata#1", **BROKERS).results
+    return result
+
+
+def test_the_brokers_that_the_controller_chose_do_not_count():
+    result = judge_creation(lambda _: {"num_partitions": 3, "replication_factor": 2})
+    assert (result.outcome, result.difference) == (Outcome.SAME, [])
+
+
+def test_the_replica_count_counts():
+    result = judge_creation(lambda brokers: {"num_partitions": 1, "replication_factor": len(brokers)})
+    assert result.outcome is Outcome.FALSE_SUCCESS
+    assert result.difference == ['different: PartitionRecord partition=0 topic="t": replicationFactor is 2, expected 3']
+
+
+def test_an_explicit_assignment_counts():
+    explicit = {"num_partitions": -1, "replication_factor": -1}
+    result = judge_creation(lambda brokers: {**explicit, "assignments": [{"broker_ids": brokers[:1]}]})
+    assert result.outcome is Outcome.FALSE_SUCCESS
+    assert "replicas is [3001], expected [3000]" in result.difference[0]
+
+
+def test_a_differing_string_is_named_but_not_shown():
+    def configure(mock):
+        read_metadata(mock)
+        configs = [{"name": "retention.ms", "value": f"777{mock.active_id}"}]
+        resources = [{"resource_type": 2, "resource_name": "t", "configs": configs}]
+        send(get_server(mock), "IncrementalAlterConfigs", 1, resources=resources)
+
+    (result,) = every_fault(configure, faults="elect@Metadata", topic=["t"], **BROKERS).results
+    assert result.difference == [
+        'different: ConfigRecord resourceType=2 resourceName="t" name="retention.ms": value differs'
+    ]
