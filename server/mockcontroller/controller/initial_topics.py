@@ -2,16 +2,24 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable
+from functools import partial
 
 from kafkaproto import messages
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from kafkaproto.uuids import random_uuid
+from mockcontroller.controller.combined_nodes import reconcile
 from mockcontroller.decisions.broker_records import data_batch
+from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.options.configs import InitialTopic
 from mockcontroller.state.node import NodeState
+from mockcontroller.state.raft import NotLeaderError, Raft
+
+logger = logging.getLogger("mockcontroller.controller")
 
 NO_LEADER = -1
 
@@ -39,3 +47,27 @@ def topic_batch(node: NodeState, topics: Iterable[InitialTopic]) -> PendingBatch
             for index in range(topic.partitions)
         ]
     return data_batch(node, *records)
+
+
+async def create_replicated_topics(raft: Raft, topics: Iterable[InitialTopic]) -> None:
+    """Create the missing topics, placed as CreateTopics places them. Call it once all brokers have started."""
+    await reconcile(raft)
+    for topic in topics:
+        try:
+            if raft.leader is None:
+                raise NotLeaderError
+            await raft.leader.write(partial(_build_replicated_topic, topic))
+        except NotLeaderError:
+            logger.warning("--topic %s was not created: no node of this mock is the active controller", topic.name)
+        except ApiError as error:
+            logger.warning("--topic %s was not created: %s", topic.name, error)
+
+
+def _build_replicated_topic(topic: InitialTopic, node: NodeState) -> list[PendingBatch]:
+    if node.pending.topics.id_of(topic.name) is not None:
+        return []
+    placer = ReplicaPlacer(node)
+    placed = placer.place(0, topic.partitions, topic.replicas or 1)
+    topic_id = random_uuid(node.random)
+    record = messages.TopicRecord(name=topic.name, topic_id=topic_id)
+    return [data_batch(node, record, *placer.records(topic_id, 0, placed))]

@@ -299,7 +299,8 @@ class Leadership:
 
             while drafts := build_next_batch(node):
                 self._pipeline.append(drafts)
-        self._create_topics(iter(node.config.configs.topics), node.epoch)
+        # Topics with replicas wait for the brokers; see `create_replicated_topics`.
+        self._create_topics((topic for topic in node.config.configs.topics if topic.replicas is None), node.epoch)
 
     def _create_topics(self, remaining: Iterator[InitialTopic], epoch: int) -> None:
         """Write the missing ``--topic`` topics, a limited batch at a time, and then report this node as active."""

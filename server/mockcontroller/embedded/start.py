@@ -107,7 +107,7 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``config_validation`` on|off: validate configs against metadata.version
     * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version, or builtin for the
       limits of each release
-    * ``topic`` NAME[:PARTITIONS]: start with this topic unless the log has it
+    * ``topic`` NAME[:PARTITIONS[:REPLICAS]]: start with this topic unless the log has it
     * ``fault`` 'API PARAMETER=VALUE ...': inject a fault
     * ``max_frame_bytes`` N: largest request, as socket.request.max.bytes
     * ``max_connections`` N: maximum open connections
@@ -191,7 +191,7 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``config_validation`` on|off: validate configs against metadata.version
     * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version, or builtin for the
       limits of each release
-    * ``topic`` NAME[:PARTITIONS]: start with this topic unless the log has it
+    * ``topic`` NAME[:PARTITIONS[:REPLICAS]]: start with this topic unless the log has it
     * ``fault`` 'API PARAMETER=VALUE ...': inject a fault
     * ``max_frame_bytes`` N: largest request, as socket.request.max.bytes
     * ``max_connections`` N: maximum open connections

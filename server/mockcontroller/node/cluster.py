@@ -223,6 +223,7 @@ class Cluster:
             self._real_brokers = RealBrokers(self, self.plan.real_brokers)
             try:
                 await self._real_brokers.start(nursery)
+                await self._create_replicated_topics()
             except BaseException:
                 self.stop()
                 with trio.CancelScope(shield=True):
@@ -281,9 +282,19 @@ class Cluster:
                     await listener.aclose()
             else:
                 await self._start_node(config, listeners[config.node_id])
+        if self.plan.real_brokers is None:
+            await self._create_replicated_topics()
         for node_id in self.plan.killed:
             await self.kill(node_id)
             self.raft.last_fetch_ms.pop(node_id, None)
+
+    async def _create_replicated_topics(self) -> None:
+        """Create the topics of ``--topic`` that name their replicas. A fork has them already."""
+        topics = [topic for topic in self.plan.nodes[0].configs.topics if topic.replicas is not None]
+        if topics and self.plan.beginning is None:
+            from mockcontroller.controller.initial_topics import create_replicated_topics
+
+            await create_replicated_topics(self.raft, topics)
 
     def stop(self) -> None:
         """Stop every node, as `Node.stop` does. May be called more than once."""

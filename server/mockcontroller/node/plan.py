@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from kafkaproto.protocol.addresses import parse_addresses
 from mockcontroller.listener.limits import Limits
 from mockcontroller.node.node import OPEN_TO_ALL, Security
+from mockcontroller.options.configs import check_replicas
 from mockcontroller.options.listeners import OF_SECURITY, listeners_of
 from mockcontroller.options.node import NodeConfig, ids_of
 from mockcontroller.options.scenario import with_scenario
@@ -97,8 +98,10 @@ class Plan(NamedTuple):
         nodes, store = _stored(given, first.name) if STORED & given.keys() else (_nodes(given, first.name), None)
         nodes = tuple(node._replace(configs=node.configs._replace(properties=properties)) for node in nodes)
         killed = ids_of(given.get("killed", ()), "--killed")
+        mock_brokers = len(nodes) if any(listener.kind == "broker" for listener in listeners) else 0
         try:
             _check_nodes(faults, killed, nodes)
+            check_replicas(nodes[0].configs.topics, given.get("real_brokers") or mock_brokers)
         except OptionError:
             if store is not None:
                 store.close()

@@ -17,6 +17,8 @@ PARTITIONS_MAX = 10_000
 TOTAL_PARTITIONS_MAX = 500_000
 """The limit for all ``--topic`` options together. Copied or stored metadata has none."""
 TOPIC_NAME_MAX = 249
+_COUNT_LIMITS = {"partitions": PARTITIONS_MAX, "replicas": 2**15 - 1}
+"""The numbers of ``--topic``, in order. The protocol's replication factor is an int16."""
 _NAME = r"[a-zA-Z0-9._-]+"
 
 AUTO_CREATE_TOPICS = "auto.create.topics.enable"
@@ -27,10 +29,11 @@ APPLIED_CONFIGS = (AUTO_CREATE_TOPICS, MIN_INSYNC_REPLICAS)
 
 
 class InitialTopic(NamedTuple):
-    """A topic that the log begins with."""
+    """A topic that the log begins with. Without ``replicas``, the first broker gets all its partitions."""
 
     name: str
     partitions: int = 1
+    replicas: int | None = None
 
 
 class ConfigSettings(NamedTuple):
@@ -98,19 +101,38 @@ def _constraints(path: str) -> Constraints:
 def _topics(texts: Iterable[str]) -> tuple[InitialTopic, ...]:
     found: dict[str, InitialTopic] = {}
     for text in texts:
-        name, colon, count = text.partition(":")
-        fault = check_topic_name(name)
-        if fault is not None:
-            raise OptionError(f"--topic {text}: {fault}")
-        if colon and not (re.fullmatch("[0-9]{1,10}", count) and 1 <= int(count) <= PARTITIONS_MAX):
-            raise OptionError(f"--topic {text}: partitions must be a number from 1 to {PARTITIONS_MAX}")
-        if name in found:
-            raise OptionError(f"--topic {text}: duplicate topic {name}")
-        found[name] = InitialTopic(name, int(count) if colon else 1)
+        topic = _parse_topic(text)
+        if topic.name in found:
+            raise OptionError(f"--topic {text}: duplicate topic {topic.name}")
+        found[topic.name] = topic
     total = sum(topic.partitions for topic in found.values())
     if total > TOTAL_PARTITIONS_MAX:
         raise OptionError(f"--topic: {total:,} partitions in total; the limit is {TOTAL_PARTITIONS_MAX:,}")
     return tuple(found.values())
+
+
+def _parse_topic(text: str) -> InitialTopic:
+    name, *counts = text.split(":")
+    fault = check_topic_name(name)
+    if fault is not None:
+        raise OptionError(f"--topic {text}: {fault}")
+    if len(counts) > len(_COUNT_LIMITS):
+        raise OptionError(f"--topic {text}: expected NAME[:PARTITIONS[:REPLICAS]]")
+    for count, (meaning, limit) in zip(counts, _COUNT_LIMITS.items(), strict=False):
+        if not (re.fullmatch("[0-9]{1,10}", count) and 1 <= int(count) <= limit):
+            raise OptionError(f"--topic {text}: {meaning} must be a number from 1 to {limit}")
+    return InitialTopic(name, *map(int, counts))
+
+
+def check_replicas(topics: Iterable[InitialTopic], brokers: int) -> None:
+    """Raise `OptionError` if a topic has more replicas than the mock starts brokers."""
+    for name, partitions, replicas in topics:
+        if replicas is None or replicas <= brokers:
+            continue
+        option = f"--topic {name}:{partitions}:{replicas}"
+        if not brokers:
+            raise OptionError(f"{option}: replicas require --broker-listen or --real-brokers")
+        raise OptionError(f"{option}: replicas must not exceed the number of brokers, which is {brokers}")
 
 
 def check_topic_name(name: str) -> str | None:

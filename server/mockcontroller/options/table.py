@@ -444,9 +444,10 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             PATH, otherwise="only Kafka's own rules",
         ),
         Option(
-            "topic", "NAME[:PARTITIONS]",
-            "start with this topic unless the log has it; may be repeated; PARTITIONS defaults to 1; with "
-            "--broker-listen each has a leader and one replica, otherwise no replica",
+            "topic", "NAME[:PARTITIONS[:REPLICAS]]",
+            "start with this topic unless the log has it; may be repeated; PARTITIONS defaults to 1; "
+            "REPLICAS spreads that many replicas of each over the brokers; without it, the first broker has the only "
+            "replica, and without a broker there is none",
             REPEATED, otherwise="none",
         ),
     ),
