@@ -54,6 +54,12 @@ State = Counter[Record]
 """The records of a snapshot, the voters among them, in no order."""
 
 
+def omit_partitions(state: State, partitions: Iterable[tuple[str, int]]) -> State:
+    """The state without the PartitionRecords of these topics and indexes."""
+    keys = {(("partitionId", str(index)), ("topicId", json.dumps(topic))) for topic, index in partitions}
+    return Counter({record: count for record, count in state.items() if record.fields[:2] not in keys})
+
+
 async def wait_until_idle(cluster: Cluster) -> None:
     """Return once there is a leader, the log is committed and all running nodes are registered."""
     with trio.move_on_after(SETTLED_WITHIN_S):

@@ -13,7 +13,15 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.report import MEANINGS, Outcome, describe_result, last_lines, strip_control_codes
+from mockcontroller.failure_points.report import (
+    MEANINGS,
+    OFFLINE,
+    OFFLINE_MEANING,
+    Outcome,
+    describe_result,
+    last_lines,
+    strip_control_codes,
+)
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import RequestShape
@@ -70,6 +78,7 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
 <main>
   <p><code>{escape(title)}</code></p>
   <p>{len(report.results)} cases in {report.seconds:.1f} s: {totals}. Select a result for its details.</p>
+  {"".join(f'<p class="warning">{escape(note)}</p>' for note in report.notes)}
   {"".join(_render_tables(report))}
   {_render_legend()}
   {cases}
@@ -98,11 +107,14 @@ def _render_tables(report: Report) -> Iterator[str]:
 
 
 def _render_legend() -> str:
-    entries = [(outcome, severity, MEANINGS[outcome]) for outcome, severity in _SEVERITIES.items()]
-    entries.insert(1, (Outcome.CLEAN_FAILURE, "passed", "it failed and changed nothing, and a retry could not help"))
+    entries = [(outcome.shown, severity, MEANINGS[outcome]) for outcome, severity in _SEVERITIES.items()]
+    entries.insert(
+        1, (Outcome.CLEAN_FAILURE.shown, "passed", "it failed and changed nothing, and a retry could not help")
+    )
+    entries.append((OFFLINE, "untested", OFFLINE_MEANING))
     rows = "".join(
-        f'<tr><td><span class="badge {severity}">{outcome.shown}</span></td><td>{severity}</td><td>{meaning}</td></tr>'
-        for outcome, severity, meaning in entries
+        f'<tr><td><span class="badge {severity}">{shown}</span></td><td>{severity}</td><td>{meaning}</td></tr>'
+        for shown, severity, meaning in entries
     )
     note = "<small>2/3 means that 2 of 3 runs failed</small>"
     header = "<tr><th>result</th><th>severity</th><th>what the client did</th></tr>"
@@ -110,12 +122,13 @@ def _render_legend() -> str:
 
 
 def _get_severity(result: Result) -> str:
-    return "passed" if result.right and result.outcome is not Outcome.NOT_MET else _SEVERITIES[result.outcome]
+    if not result.is_counted:
+        return "untested"
+    return "passed" if result.right else _SEVERITIES[result.outcome]
 
 
 def _render_link(number: int, result: Result) -> str:
-    text = result.outcome.shown + (f" {result.wrong}/{result.tries}" if result.wrong else "")
-    return f'<a id="cell-{number}" class="badge {_get_severity(result)}" href="#case-{number}">{text}</a>'
+    return f'<a id="cell-{number}" class="badge {_get_severity(result)}" href="#case-{number}">{result.shown}</a>'
 
 
 def _render_case(number: int, result: Result, command: str) -> str:

@@ -54,9 +54,9 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
 
 
 def _tell(result: Any) -> None:
-    from mockcontroller.failure_points.report import Outcome, describe_result
+    from mockcontroller.failure_points.report import describe_result
 
-    if result.outcome is Outcome.NOT_MET:
+    if not result.is_counted:
         pytest.skip(describe_result(result))
     if not result.right:
         pytest.fail("\n".join((describe_result(result), *result.difference, result.output)), pytrace=False)

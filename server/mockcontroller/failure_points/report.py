@@ -40,6 +40,8 @@ class Result(NamedTuple):
     ``wrong`` of its ``tries`` runs failed. The other fields describe the first failing run, or else the first: the exit
     code, the requests and the difference from the expected state. After a failure the client runs again: ``rerun`` is
     whether that reached the expected state, and ``rerun_exit`` its exit code.
+
+    ``offline`` has the partitions, such as ``orders-0``, that excuse a failure: the fault left them without a replica.
     """
 
     case: Case
@@ -52,6 +54,19 @@ class Result(NamedTuple):
     difference: Sequence[str]
     rerun: bool | None = None
     rerun_exit: int | None = None
+    offline: Sequence[str] = ()
+
+    @property
+    def is_counted(self) -> bool:
+        """Whether the case says anything about the client."""
+        return self.outcome is not Outcome.NOT_MET and not self.offline
+
+    @property
+    def shown(self) -> str:
+        """The text of its cell."""
+        if self.offline:
+            return OFFLINE
+        return self.outcome.shown + (f" {self.wrong}/{self.tries}" if self.wrong else "")
 
     @property
     def right(self) -> bool:
@@ -78,6 +93,7 @@ class Result(NamedTuple):
             "rerun": None if self.rerun is None else "done" if self.rerun else "not-done",
             "tries": self.tries,
             "wrong": self.wrong,
+            **({"offline": list(self.offline)} if self.offline else {}),
         }
 
 
@@ -92,6 +108,16 @@ class Report(NamedTuple):
     def wrong(self) -> list[Result]:
         """The failed cases."""
         return [result for result in self.results if not result.right]
+
+    @property
+    def notes(self) -> list[str]:
+        """Sentences about what was not judged."""
+        notes = []
+        if any(result.offline for result in self.results):
+            notes.append(
+                f"{OFFLINE}: not counted, since {OFFLINE_MEANING}; --topic NAME:PARTITIONS:REPLICAS adds replicas"
+            )
+        return notes
 
     def as_json(self) -> dict[str, Any]:
         """For programs."""
@@ -133,16 +159,23 @@ class Report(NamedTuple):
                 console.print(Text(f"  {line}", "dim"), soft_wrap=True)
             if commands:
                 console.print(Text(f"  {commands[result.name]}"), soft_wrap=True)
+        for note in self.notes:
+            console.print(Text(f"\n{note}", "yellow"), soft_wrap=True)
         cases = f"{len(self.results)} case{'s' * (len(self.results) != 1)} in {self.seconds:.1f} s"
         wrong = f"{len(self.wrong)} wrong" if self.wrong else "none wrong"
         missed = sum(result.outcome is Outcome.NOT_MET for result in self.results)
         reported = f", {missed} not met" if missed else ""
+        offline = sum(bool(result.offline) for result in self.results)
+        reported += f", {offline} {OFFLINE}" if offline else ""
         console.print(Text(f"\n{cases}: {wrong}{reported}", "bold red" if self.wrong else "bold green"), soft_wrap=True)
 
 
 WIDE = 1000
 """The width outside a terminal, so that nothing is truncated."""
 _SHOWN = 3
+
+OFFLINE = "offline"
+OFFLINE_MEANING = "the fault left a partition that the client uses without a replica"
 
 MEANINGS = {
     Outcome.SAME: "same result as without the fault",
@@ -157,6 +190,9 @@ MEANINGS = {
 
 def describe_result(one: Result) -> str:
     """The result as a sentence."""
+    if one.offline:
+        more = f" and {len(one.offline) - _SHOWN} more" if len(one.offline) > _SHOWN else ""
+        return f"{MEANINGS[one.outcome]}, but {OFFLINE_MEANING}: {', '.join(one.offline[:_SHOWN])}{more}"
     exit_code = f", exit code {one.exit}" if one.exit else ""
     often = f" (in {one.wrong} of {one.tries} tries)" if one.wrong else ""
     return f"{MEANINGS[one.outcome]}{exit_code}{often}{_again(one)}"
@@ -174,11 +210,9 @@ def _again(result: Result) -> str:
 def _cell(result: Result | None) -> tuple[str, str]:
     if result is None:
         return "", ""
-    if result.outcome is Outcome.NOT_MET:
-        return result.outcome.value, "dim"
-    if result.right:
-        return result.outcome.shown, "green"
-    return f"{result.outcome.value} {result.wrong}/{result.tries}", "red"
+    if not result.is_counted:
+        return result.shown, "dim"
+    return result.shown, "green" if result.right else "red"
 
 
 def strip_control_codes(output: str) -> str:
@@ -199,14 +233,14 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
     """Write the form that CI servers read, a test case for each case."""
     from xml.etree import ElementTree
 
-    missed = [result for result in report.results if result.outcome is Outcome.NOT_MET]
+    missed = [result for result in report.results if not result.is_counted]
     suite = ElementTree.Element(
         "testsuite", name=name, tests=str(len(report.results)), failures=str(len(report.wrong)),
         skipped=str(len(missed)), time=f"{report.seconds:.3f}",
     )  # fmt: skip
     for result in report.results:
         case = ElementTree.SubElement(suite, "testcase", classname=name, name=result.name)
-        if result.outcome is Outcome.NOT_MET:
+        if not result.is_counted:
             ElementTree.SubElement(case, "skipped", message=describe_result(result))
         elif not result.right:
             failure = ElementTree.SubElement(

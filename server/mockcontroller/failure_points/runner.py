@@ -18,7 +18,14 @@ from mockcontroller.embedded.json_views import request_shape
 from mockcontroller.embedded.portal import unwrap_exception_group
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
-from mockcontroller.failure_points.cluster_state import Comparison, State, capture_state, wait_until_idle
+from mockcontroller.failure_points.cluster_state import (
+    Comparison,
+    State,
+    capture_state,
+    omit_partitions,
+    wait_until_idle,
+)
+from mockcontroller.failure_points.offline_partitions import list_offline_partitions
 from mockcontroller.failure_points.points import (
     DEFAULT_FAULTS,
     BaselineRequest,
@@ -127,6 +134,7 @@ class _Trial:
         self._places = _Places(settings.jobs or subject.usual_jobs, subject.most_waiting)
         self._report = report
         self._before = self._wanted = State()
+        self._baseline_requests: Sequence[ReceivedRequest] = ()
         self._comparison = Comparison(self._before, self._wanted)
 
     async def run(self) -> Report:
@@ -166,6 +174,7 @@ class _Trial:
         first, second = runs
         self._comparison = Comparison(first.after, second.after)
         self._before, self._wanted = first.before, first.after
+        self._baseline_requests = first.requests
         if not self._comparison.same(first.after, second.after):
             lines = "\n".join(self._comparison.difference(second.after, first.after))
             raise BaselineFailedError(f"without any fault, two runs left different states:\n{lines}")
@@ -181,7 +190,8 @@ class _Trial:
             found.append(await self._once(case))
         met = [result for result in found if result.outcome is not Outcome.NOT_MET]
         wrong = [outcome for outcome in met if not outcome.right]
-        return next(iter((*wrong, *met, *found)))._replace(wrong=len(wrong), tries=len(met) or len(found))
+        judged = [result for result in met if not result.offline]
+        return next(iter((*wrong, *judged, *met, *found)))._replace(wrong=len(wrong), tries=len(met) or len(found))
 
     async def _once(self, case: Case) -> Result:
         killed = any(injection.kills for injection in case)
@@ -196,16 +206,33 @@ class _Trial:
             if not all(fault.hits for fault in faults):
                 return Result(case, Outcome.NOT_MET, 0, 1, exit_code, output, requested, difference)
             outcome = self._outcome(run, killed=killed)
-            right = outcome is Outcome.SAME or (
-                outcome is Outcome.CLEAN_FAILURE and any(injection.lasts for injection in case)
-            )
-            rerun, rerun_exit = None, None
-            if not right:
-                for fault in faults:
-                    fault.remove()
-                again = await self._run(cluster, earlier=run.requests)
-                rerun, rerun_exit = self._comparison.same(again.after, self._wanted, killed=killed), again.ended.exit
-            return Result(case, outcome, int(not right), 1, exit_code, output, requested, difference, rerun, rerun_exit)
+            result = Result(case, outcome, 0, 1, exit_code, output, requested, difference)
+            is_permanent = any(injection.lasts for injection in case)
+            if outcome is Outcome.SAME or (outcome is Outcome.CLEAN_FAILURE and is_permanent):
+                return result
+            for fault in faults:
+                fault.remove()
+            return await self._judge_failure(cluster, run, result, killed=killed)
+
+    async def _judge_failure(self, cluster: AnyCluster, run: _Run, result: Result, *, killed: bool) -> Result:
+        """Run the client again without faults, and decide whether the failure is the client's."""
+        offline = list_offline_partitions(cluster.cluster, [*self._baseline_requests, *run.requests])
+        again = await self._run(cluster, earlier=run.requests)
+        is_done = self._comparison.same(again.after, self._wanted, killed=killed)
+        result = result._replace(rerun=is_done, rerun_exit=again.ended.exit)
+        if offline and self._is_explained_by(offline, run, rerun_succeeds=is_done and again.ended.exit == 0):
+            return result._replace(offline=[f"{topic}-{index}" for topic, index in offline])
+        return result._replace(wrong=1)
+
+    def _is_explained_by(self, offline: Sequence[tuple[str, int]], run: _Run, *, rerun_succeeds: bool) -> bool:
+        """Whether these offline partitions can be the cause of the run's outcome."""
+        if run.ended.exit == 0:
+            # They are no reason to report success for any other change that was not made.
+            found, wanted = omit_partitions(run.after, offline), omit_partitions(self._wanted, offline)
+            return self._comparison.same(found, wanted, killed=True)
+        # A rerun that does all the work shows that the client does not need them.
+        is_unchanged = self._comparison.same(run.after, self._before, killed=True)
+        return not (is_unchanged and rerun_succeeds)
 
     def _outcome(self, run: _Run, *, killed: bool) -> Outcome:
         def now_like(state: State) -> bool:

@@ -22,3 +22,11 @@ def read_metadata(mock, *topics):
 def wait_until_dead_brokers_are_fenced(mock):
     brokers = lambda: mock.cluster.state.committed.brokers  # noqa: E731
     mock.wait_for(lambda: all(brokers()[node_id].fenced for node_id in mock.cluster.raft.dead))
+
+
+def list_offset(mock):
+    """Ask the leader of t-0 for its offset, once, and return the error code."""
+    leader = read_metadata(mock, "t").topics[0].partitions[0].leader_id
+    assert leader >= 0, "no leader"
+    response = send(get_server(mock, leader), "ListOffsets", 7, topics=[{"name": "t", "partitions": [{}]}])
+    return response.topics[0].partitions[0].error_code

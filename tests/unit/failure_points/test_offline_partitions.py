@@ -1,0 +1,77 @@
+"""A client is not blamed for a partition that a fault left without a replica."""
+
+from xml.etree import ElementTree
+
+import pytest
+
+from mockcontroller import every_fault
+from mockcontroller.failure_points.page import write_page
+from mockcontroller.failure_points.report import Outcome, write_junit
+from tests.unit.broker_role.requests import send
+from tests.unit.failure_points.broker_clients import (
+    BROKERS,
+    get_server,
+    list_offset,
+    read_metadata,
+    wait_until_dead_brokers_are_fenced,
+)
+
+
+def test_a_failure_at_an_offline_partition_is_not_counted(tmp_path):
+    report = every_fault(list_offset, faults="kill@ListOffsets", topic=["t:2", "unused"], **BROKERS)
+    (case,) = report.as_json()["cases"]
+    assert (case["outcome"], case["right"], case["offline"]) == ("clean-failure", True, ["t-0", "t-1"])
+    assert "none wrong, 1 offline" in str(report)
+    write_page(report, tmp_path / "page.html", "", {report.results[0].name: ""})
+    assert 'class="badge untested" href="#case-0">offline<' in (tmp_path / "page.html").read_text()
+    write_junit(report, tmp_path / "report.xml", "")
+    assert ElementTree.parse(tmp_path / "report.xml").getroot().get("skipped") == "1"
+
+
+def test_a_failure_counts_if_the_client_does_not_use_the_topic():
+    def list_groups(mock):
+        send(get_server(mock, 3000), "ListGroups", 4)
+
+    report = every_fault(list_groups, faults="kill", topic=["t"], **BROKERS)
+    assert [result.outcome for result in report.wrong] == [Outcome.CLEAN_FAILURE]
+
+
+def test_a_failure_counts_if_a_rerun_succeeds_without_the_partition():
+    def describe(mock):
+        server = get_server(mock, min(mock.nodes))
+        send(server, "Metadata", 9, topics=None)
+
+    report = every_fault(describe, faults="kill", topic=["t"], **BROKERS)
+    assert [(result.outcome, result.rerun_exit) for result in report.wrong] == [(Outcome.CLEAN_FAILURE, 0)]
+
+
+@pytest.mark.parametrize("topics", [None, [{"name": "t"}]])
+def test_a_client_may_wait_for_a_leader(topics):
+    def require_leader(mock):
+        response = send(get_server(mock), "Metadata", 9, topics=topics)
+        assert response.topics[0].partitions[0].leader_id in mock.nodes
+
+    (result,) = every_fault(require_leader, faults="kill", topic=["t"], **BROKERS).results
+    assert (result.right, result.offline) == (True, ["t-0"])
+
+
+def test_success_without_the_change_still_counts():
+    def configure(mock):
+        read_metadata(mock, "t")
+        if 3000 in mock.nodes:
+            resource = {"resource_type": 2, "resource_name": "t", "configs": [{"name": "retention.ms", "value": "1"}]}
+            send(get_server(mock), "IncrementalAlterConfigs", 1, resources=[resource])
+
+    report = every_fault(configure, faults="kill@Metadata", topic=["t"], **BROKERS)
+    assert [result.outcome for result in report.wrong] == [Outcome.FALSE_SUCCESS]
+
+
+def test_a_reassignment_from_a_dead_broker_is_not_counted():
+    def reassign(mock):
+        topics = [{"name": "t", "partitions": [{"replicas": [3001]}]}]
+        read_metadata(mock)
+        wait_until_dead_brokers_are_fenced(mock)
+        send(get_server(mock), "AlterPartitionReassignments", 0, topics=topics)
+
+    (result,) = every_fault(reassign, faults="kill@Metadata", topic=["t"], **BROKERS).results
+    assert (result.outcome, result.right, result.offline) == (Outcome.FALSE_SUCCESS, True, ["t-0"])
