@@ -20,6 +20,7 @@ from mockcontroller.options.table import GROUPS, check
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from mockcontroller.failure_points.client_under_test import Command
     from mockcontroller.failure_points.report import Report, Result
     from mockcontroller.failure_points.runner import Progress
 
@@ -67,14 +68,17 @@ def main(argv: Sequence[str]) -> int:
     settings = Settings(**{name: given.pop(name) for name in SETTINGS})
     try:
         subject = Command(command)
-        options = mock_options({**({"broker_listen": "127.0.0.1:0"} if subject.wants_broker else {}), **given})
+        setup = _parse_setup(given.pop("setup"))
+        clients = [subject] if setup is None else [subject, setup]
+        wants_broker = any(client.wants_broker for client in clients)
+        options = mock_options({**({"broker_listen": "127.0.0.1:0"} if wants_broker else {}), **given})
         check(options)
-        redactor = Redactor(options, command)
+        redactor = Redactor(options, [word for client in clients for word in client.words])
     except ValueError as error:
         parser.error(str(error))
     try:
         with _progress(settings.repeat, settings.pairs) as progress:
-            report = _run(lambda: run_every_fault(subject, options, settings, progress))
+            report = _run(lambda: run_every_fault(subject, options, settings, progress, setup))
     except BaselineFailedError as error:
         print_error(_NAME, redactor.text(str(error)))
         return EXIT_USAGE
@@ -82,6 +86,15 @@ def main(argv: Sequence[str]) -> int:
         parser.error(str(error))
     _tell(redactor.report(report), [*map(redactor.text, own)], [*map(redactor.text, command)], **forms)
     return EXIT_WRONG if report.wrong else EXIT_RIGHT
+
+
+def _parse_setup(text: str | None) -> Command | None:
+    from mockcontroller.failure_points.client_under_test import Command
+
+    try:
+        return None if text is None else Command(shlex.split(text))
+    except ValueError as error:
+        raise ValueError(f"--setup: {error}") from None
 
 
 def _divided(argv: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
@@ -113,6 +126,9 @@ def build_parser() -> argparse.ArgumentParser:
     group.add_argument("--faults", metavar="FAULT,...", default=usual["faults"],
                        help=("faults to inject, with the parameters of --fault; FAULT@REQUEST limits one to a request, "
                        "as in elect@UnregisterController#1, and + combines two; default: %(default)s"))  # fmt: skip
+    group.add_argument("--setup", metavar="COMMAND",
+                       help=("run this command once, without faults, and start every run with its changes; it takes "
+                       "the same placeholders, and is split into arguments as by a shell; default: none"))  # fmt: skip
     group.add_argument("--pairs", metavar="N", type=int, default=usual["pairs"],
                        help=("also run this many random pairs of these faults; --seed repeats the choice; default: "
                        "%(default)s"))  # fmt: skip

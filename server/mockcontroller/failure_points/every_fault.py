@@ -35,6 +35,7 @@ if TYPE_CHECKING:
         jobs: int
         repeat: int
         pairs: int
+        setup: Callable[[Any], object]
 
 
 TYPICAL_IDS = (3000, 3001, 3002)
@@ -59,7 +60,8 @@ def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultO
     It gets a `MockCluster`, and fails by raising an error. An async function gets an `AsyncMockCluster` and runs in
     trio. ``faults``, ``timeout``, ``jobs``, ``repeat`` and ``pairs`` are as on the command line; ``jobs=1`` is for a
     function that can't run in several threads. All other options are the mock's. Without ``nodes`` there are three of
-    that release and behaviour.
+    that release and behaviour. ``setup`` is a function of the same kind; it runs once, and every run starts with its
+    changes.
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
     fault.
@@ -75,8 +77,12 @@ async def aevery_fault(function: Callable[[Any], object], **options: Unpack[Ever
     """Like `every_fault`, in the trio run that calls it."""
     given: dict[str, Any] = {**options}
     settings = Settings(**{name: given.pop(name) for name in SETTINGS if given.get(name) is not None})
+    setup = given.pop("setup", None)
+    if setup is not None and not callable(setup):
+        raise OptionError("setup: expected a function that takes the mock")
     of_mock = mock_options(given)
-    report = await run_every_fault(Function(function), of_mock, settings)
+    preparation = None if setup is None else Function(setup)
+    report = await run_every_fault(Function(function), of_mock, settings, setup=preparation)
     return Redactor(of_mock).report(report)
 
 

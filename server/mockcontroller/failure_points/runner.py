@@ -93,8 +93,9 @@ async def run_every_fault(
     options: Mapping[str, Any],
     settings: Settings,
     report: Callable[[Progress], None] = lambda _: None,
+    setup: ClientUnderTest | None = None,
 ) -> Report:
-    """Run the cases of the settings, on clusters with these mock options.
+    """Run the cases of the settings, on clusters with these mock options and the state that ``setup`` leaves.
 
     Raises `OptionError` if an option is invalid, and `BaselineFailedError` if the client fails without faults.
     """
@@ -103,6 +104,8 @@ async def run_every_fault(
     logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
     with unwrap_exception_group():
         plan = await _plan(options)
+        if setup is not None:
+            plan = await _run_setup(setup, plan, settings.timeout)
         return await _Trial(subject, plan, settings, report).run()
 
 
@@ -121,7 +124,27 @@ async def _plan(options: Mapping[str, Any]) -> Plan:
         cluster.cluster.raft.background_changes = False
         plan = cluster.cluster.fork()
         nursery.cancel_scope.cancel()
+    # Each new leader would create the topics of --topic again, after the client deleted them.
+    return plan._replace(nodes=tuple(node._replace(configs=node.configs._replace(topics=())) for node in plan.nodes))
+
+
+async def _run_setup(setup: ClientUnderTest, plan: Plan, timeout: float) -> Plan:
+    """Run the setup once. Returns the plan of clusters that begin with its changes."""
+    async with trio.open_nursery() as nursery:
+        cluster = setup.cluster(plan, nursery)
+        await cluster.start_in(nursery)
+        await wait_until_idle(cluster.cluster)
+        _check_success(await setup.run(cluster, timeout), "the setup")
+        await wait_until_idle(cluster.cluster)
+        plan = cluster.cluster.fork()
+        nursery.cancel_scope.cancel()
     return plan
+
+
+def _check_success(ended: ClientResult, subject: str) -> None:
+    if ended.exit != 0:
+        how = "times out" if ended.exit is None else f"exits with {ended.exit}"
+        raise BaselineFailedError(f"{subject} {how}:\n{ended.output}".rstrip(":\n"))
 
 
 class _Trial:
@@ -163,9 +186,7 @@ class _Trial:
         for _ in range(2):
             async with self._cluster() as cluster:
                 run = await self._run(cluster)
-                if run.ended.exit != 0:
-                    how = "it times out" if run.ended.exit is None else f"it exits with {run.ended.exit}"
-                    raise BaselineFailedError(f"without any fault {how}:\n{run.ended.output}".rstrip(":\n"))
+                _check_success(run.ended, "without any fault it")
                 seen = [
                     BaselineRequest(point, await _rejection(cluster.cluster, request))
                     for point, request in zip(_points(run.requests), run.requests, strict=True)

@@ -1,0 +1,48 @@
+"""The state with which every run starts."""
+
+import pytest
+
+from mockcontroller import every_fault
+from mockcontroller.failure_points.runner import BaselineFailedError
+from tests.unit.broker_role.requests import send
+from tests.unit.command.test_every_fault import RETIRE, run
+from tests.unit.failure_points.broker_clients import BROKERS, get_server, read_metadata
+
+ONE_BROKER = {"nodes": "3000=4.4", "topic": ["t"], **BROKERS}
+
+
+def test_the_setup_runs_once_and_every_run_sees_its_group():
+    calls = []
+
+    def commit(mock):
+        calls.append(mock)
+        send(mock.bootstrap_server, "OffsetCommit", 8, group_id="g", topics=[{"name": "t", "partitions": [{}]}])
+
+    def delete(mock):
+        assert send(mock.bootstrap_server, "DeleteGroups", 2, groups_names=["g"]).results[0].error_code == 0
+
+    report = every_fault(delete, setup=commit, faults="delay=0.001", **ONE_BROKER)
+    assert (len(calls), len(report.results), report.wrong) == (1, 1, [])
+
+
+def test_a_failing_setup_ends_the_run():
+    with pytest.raises(BaselineFailedError, match="the setup exits with 1"):
+        every_fault(read_metadata, setup=lambda _: 1 / 0, **BROKERS)
+
+
+def test_a_setup_command_changes_what_the_command_finds():
+    done = run("--register", "9990=4.0", "--setup", " ".join(RETIRE), "--", *RETIRE)
+    assert done.returncode == 2
+    assert "without any fault it exits with 1" in done.stderr
+
+
+def test_a_setup_command_needs_an_address():
+    assert "--setup: the command must contain" in run("--setup", "true", "--", *RETIRE).stderr
+
+
+def test_an_election_does_not_restore_a_deleted_topic():
+    def delete(mock):
+        send(get_server(mock), "DeleteTopics", 5, topic_names=["t"], timeout_ms=9000)
+        read_metadata(mock)
+
+    assert every_fault(delete, faults="elect@Metadata", topic=["t"], **BROKERS).wrong == []
