@@ -67,7 +67,7 @@ def main(argv: Sequence[str]) -> int:
 
     settings = Settings(**{name: given.pop(name) for name in SETTINGS})
     try:
-        subject = Command(command)
+        subject = Command(command, keeps_stdout=settings.compare_output)
         setup = _parse_setup(given.pop("setup"))
         clients = [subject] if setup is None else [subject, setup]
         wants_broker = any(client.wants_broker for client in clients)
@@ -129,6 +129,8 @@ def build_parser() -> argparse.ArgumentParser:
     group.add_argument("--setup", metavar="COMMAND",
                        help=("run this command once, without faults, and start every run with its changes; it takes "
                        "the same placeholders, and is split into arguments as by a shell; default: none"))  # fmt: skip
+    group.add_argument("--compare-output", action="store_true",
+                       help="also compare standard output with that of the runs without faults")  # fmt: skip
     group.add_argument("--pairs", metavar="N", type=int, default=usual["pairs"],
                        help=("also run this many random pairs of these faults; --seed repeats the choice; default: "
                        "%(default)s"))  # fmt: skip

@@ -33,10 +33,14 @@ _CONNECTIONS_END_WITHIN_S = 1.0
 
 
 class ClientResult(NamedTuple):
-    """How it ended. ``exit`` is 0 for success, and ``None`` if it didn't end in time."""
+    """How it ended. ``exit`` is 0 for success, and ``None`` if it didn't end in time.
+
+    ``value`` is what ``--compare-output`` compares: a command's standard output, or a function's return value.
+    """
 
     exit: int | None
     output: str = ""
+    value: object = None
 
 
 class ClientUnderTest(Protocol):
@@ -62,9 +66,10 @@ class Command:
     usual_jobs = os.cpu_count() or 1
     most_waiting = 6 * usual_jobs
 
-    def __init__(self, words: Sequence[str]) -> None:
+    def __init__(self, words: Sequence[str], *, keeps_stdout: bool = False) -> None:
         """Raises `OptionError` if the command names no address of the cluster: it would run on some other one."""
         self.words = words
+        self._keeps_stdout = keeps_stdout
         named = {found[1] for word in words for found in _IN_BRACES.finditer(word)}
         if not named & {*ADDRESSES}:
             raise OptionError(
@@ -80,10 +85,12 @@ class Command:
     async def run(self, cluster: AsyncMockCluster, seconds: float) -> ClientResult:
         """Run it in a process group of its own, which ends with it. `OptionError` if there is no such program."""
         words = [_IN_BRACES.sub(lambda found: _value(cluster, found), word) for word in self.words]
-        with tempfile.TemporaryFile() as output:
+        with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as separate:
+            # One file keeps the order of both streams, but retry warnings must not be compared.
+            stdout = separate if self._keeps_stdout else output
             try:
                 process = await trio.lowlevel.open_process(
-                    words, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
+                    words, stdin=subprocess.DEVNULL, stdout=stdout, stderr=output, start_new_session=True
                 )
             except OSError as error:
                 raise OptionError(f"{words[0]}: {error.strerror}") from None
@@ -96,7 +103,10 @@ class Command:
                 with trio.CancelScope(shield=True):
                     await process.wait()
             await _until_disconnected(cluster)
-            return ClientResult(None if limit.cancelled_caught else process.returncode, _end_of(output))
+            exit_code = None if limit.cancelled_caught else process.returncode
+            separate.seek(0)
+            printed = separate.read().decode("utf-8", "replace")
+            return ClientResult(exit_code, printed[-_OUTPUT_BYTES:] + _end_of(output), printed)
 
 
 class Function:
@@ -127,10 +137,10 @@ class Function:
                     self._call, cluster, abandon_on_cancel=True, limiter=trio.CapacityLimiter(1)
                 )
             try:
-                await self._function(cluster)  # type: ignore[misc]
+                value = await self._function(cluster)  # type: ignore[misc]
             except Exception as error:
                 return _failed(error)
-            return ClientResult(0)
+            return ClientResult(0, value=value)
         return ClientResult(None)
 
     def _call(self, cluster: AnyCluster) -> ClientResult:
@@ -142,7 +152,7 @@ class Function:
         if inspect.iscoroutine(found):
             found.close()
             return ClientResult(1, "pass the async function itself, not a function that calls it")
-        return ClientResult(0)
+        return ClientResult(0, value=found)
 
 
 def _failed(error: BaseException) -> ClientResult:

@@ -69,6 +69,20 @@ async def wait_until_idle(cluster: Cluster) -> None:
             await changed.wait()
 
 
+async def wait_until_fenced(cluster: Cluster) -> None:
+    """Return once the brokers of killed nodes are fenced, so that their partitions have new leaders."""
+
+    def is_pending() -> bool:
+        brokers = cluster.state.committed.brokers
+        return any(node_id in brokers and not brokers[node_id].fenced for node_id in cluster.raft.dead)
+
+    with trio.move_on_after(SETTLED_WITHIN_S + cluster.plan.nodes[0].values["broker_session_timeout_ms"] / 1000):
+        while is_pending():
+            changed = trio.Event()
+            cluster.changes.call_at_next(changed.set)
+            await changed.wait()
+
+
 def _is_settled(cluster: Cluster) -> bool:
     nodes = cluster.nodes
     leader = nodes.get(cluster.active_id)

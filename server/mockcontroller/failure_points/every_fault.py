@@ -35,6 +35,7 @@ if TYPE_CHECKING:
         jobs: int
         repeat: int
         pairs: int
+        compare_output: bool
         setup: Callable[[Any], object]
 
 
@@ -61,7 +62,7 @@ def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultO
     trio. ``faults``, ``timeout``, ``jobs``, ``repeat`` and ``pairs`` are as on the command line; ``jobs=1`` is for a
     function that can't run in several threads. All other options are the mock's. Without ``nodes`` there are three of
     that release and behaviour. ``setup`` is a function of the same kind; it runs once, and every run starts with its
-    changes.
+    changes. ``compare_output`` also judges the function's return value.
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
     fault.

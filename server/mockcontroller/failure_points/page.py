@@ -52,6 +52,7 @@ _SEVERITIES = {
     Outcome.HUNG: "major",
     Outcome.HALF_DONE: "critical",
     Outcome.FALSE_SUCCESS: "critical",
+    Outcome.WRONG_OUTPUT: "critical",
     Outcome.NOT_MET: "untested",
 }
 

@@ -39,7 +39,11 @@ class Redactor:
 
     def report(self, report: Report) -> Report:
         """The report without passwords in the client's output."""
-        return report._replace(results=[result._replace(output=self.text(result.output)) for result in report.results])
+        results = [
+            result._replace(output=self.text(result.output), difference=[*map(self.text, result.difference)])
+            for result in report.results
+        ]
+        return report._replace(results=results)
 
 
 def _in_options(options: Mapping[str, Any]) -> Iterator[str]:

@@ -26,6 +26,7 @@ class Outcome(enum.Enum):
     FALSE_SUCCESS = "false-success"
     HALF_DONE = "half-done"
     HUNG = "hung"
+    WRONG_OUTPUT = "wrong-output"
     NOT_MET = "not-met"
 
     @property
@@ -103,6 +104,14 @@ class Report(NamedTuple):
     points: Sequence[Point]
     results: Sequence[Result]
     seconds: float
+    changes_state: bool = True
+    compares_output: bool = False
+
+    @property
+    def judged(self) -> list[str]:
+        """What tells a correct run from an incorrect one."""
+        applies = {"exit-code": True, "state": self.changes_state, "output": self.compares_output}
+        return [name for name in applies if applies[name]]
 
     @property
     def wrong(self) -> list[Result]:
@@ -113,6 +122,8 @@ class Report(NamedTuple):
     def notes(self) -> list[str]:
         """Sentences about what was not judged."""
         notes = []
+        if not self.changes_state and not self.compares_output:
+            notes.append("the client changes no state, so only the exit code was judged; see --compare-output")
         if any(result.offline for result in self.results):
             notes.append(
                 f"{OFFLINE}: not counted, since {OFFLINE_MEANING}; --topic NAME:PARTITIONS:REPLICAS adds replicas"
@@ -125,6 +136,7 @@ class Report(NamedTuple):
             "undisturbed": {"exit": 0, "requests": [point.api for point in self.points]},
             "cases": [result.as_json() for result in self.results],
             "wrong": len(self.wrong),
+            "judged": self.judged,
         }
 
     def __str__(self) -> str:
@@ -184,6 +196,7 @@ MEANINGS = {
     Outcome.FALSE_SUCCESS: "it succeeded although the cluster is not in the expected state",
     Outcome.HALF_DONE: "it failed, and left the cluster half changed",
     Outcome.HUNG: "it timed out",
+    Outcome.WRONG_OUTPUT: "it succeeded, but its output differs from that without the fault",
     Outcome.NOT_MET: "the request was not sent",
 }
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import pprint
 from collections import Counter
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
@@ -18,14 +19,17 @@ from mockcontroller.embedded.json_views import request_shape
 from mockcontroller.embedded.portal import unwrap_exception_group
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
+from mockcontroller.failure_points.broker_apis import LEADER_APIS
 from mockcontroller.failure_points.cluster_state import (
     Comparison,
     State,
     capture_state,
     omit_partitions,
+    wait_until_fenced,
     wait_until_idle,
 )
 from mockcontroller.failure_points.offline_partitions import list_offline_partitions
+from mockcontroller.failure_points.output_comparison import OutputComparison, normalize_output
 from mockcontroller.failure_points.points import (
     DEFAULT_FAULTS,
     BaselineRequest,
@@ -64,6 +68,7 @@ class Settings(NamedTuple):
     jobs: int = 0
     repeat: int = 1
     pairs: int = 0
+    compare_output: bool = False
 
     def check(self) -> None:
         """Raise `OptionError` if something can't be."""
@@ -86,6 +91,7 @@ class _Run(NamedTuple):
     requests: Sequence[ReceivedRequest]
     before: State
     after: State
+    lines: Sequence[str]
 
 
 async def run_every_fault(
@@ -157,6 +163,7 @@ class _Trial:
         self._places = _Places(settings.jobs or subject.usual_jobs, subject.most_waiting)
         self._report = report
         self._before = self._wanted = State()
+        self._outputs = OutputComparison([])
         self._baseline_requests: Sequence[ReceivedRequest] = ()
         self._comparison = Comparison(self._before, self._wanted)
 
@@ -177,7 +184,13 @@ class _Trial:
             for number, case in enumerate(todo):
                 nursery.start_soon(one, number, case)
         seconds = trio.current_time() - began
-        return Report([point for point, _ in points], [results[number] for number in range(len(todo))], seconds)
+        ordered = [results[number] for number in range(len(todo))]
+        sent = [request.point for request in points]
+        return Report(sent, ordered, seconds, self._changes_state, self._settings.compare_output)
+
+    @property
+    def _changes_state(self) -> bool:
+        return not self._comparison.same(self._before, self._wanted)
 
     async def _undisturbed(self) -> list[BaselineRequest]:
         """Run the client twice without faults. Returns its requests."""
@@ -199,6 +212,9 @@ class _Trial:
         if not self._comparison.same(first.after, second.after):
             lines = "\n".join(self._comparison.difference(second.after, first.after))
             raise BaselineFailedError(f"without any fault, two runs left different states:\n{lines}")
+        self._outputs = OutputComparison(first.lines, second.lines)
+        if lines := "\n".join(self._outputs.difference(second.lines)):
+            raise BaselineFailedError(f"--compare-output: without any fault, two runs had different output:\n{lines}")
         if not seen:
             raise BaselineFailedError("it sent no request to the cluster")
         return seen
@@ -223,17 +239,35 @@ class _Trial:
             run = await self._run(cluster)
             requested = [request_shape(number, request) for number, request in enumerate(run.requests)]
             difference = self._comparison.difference(run.after, self._wanted, killed=killed)
-            exit_code, output = run.ended
+            exit_code, output = run.ended.exit, run.ended.output
             if not all(fault.hits for fault in faults):
                 return Result(case, Outcome.NOT_MET, 0, 1, exit_code, output, requested, difference)
             outcome = self._outcome(run, killed=killed)
             result = Result(case, outcome, 0, 1, exit_code, output, requested, difference)
             is_permanent = any(injection.lasts for injection in case)
-            if outcome is Outcome.SAME or (outcome is Outcome.CLEAN_FAILURE and is_permanent):
-                return result
             for fault in faults:
                 fault.remove()
+            if outcome is Outcome.SAME:
+                return await self._judge_output(cluster, run, result)
+            if outcome is Outcome.CLEAN_FAILURE and is_permanent:
+                return result
             return await self._judge_failure(cluster, run, result, killed=killed)
+
+    async def _judge_output(self, cluster: AnyCluster, run: _Run, result: Result) -> Result:
+        """Output must match the baseline, or show the cluster as the fault left it, such as with another leader."""
+        if self._outputs.matches(run.lines):
+            return result
+        if self._can_rerun_as_reference(cluster.cluster):
+            await wait_until_fenced(cluster.cluster)
+            again = await self._run(cluster, earlier=run.requests)
+            if again.ended.exit == 0 and OutputComparison(*self._outputs.references, again.lines).matches(run.lines):
+                return result
+        return result._replace(outcome=Outcome.WRONG_OUTPUT, wrong=1, difference=self._outputs.difference(run.lines))
+
+    def _can_rerun_as_reference(self, cluster: Cluster) -> bool:
+        """A rerun of a write has other output. One that reads an offline partition would be just as incomplete."""
+        reads = [request for request in self._baseline_requests if request.api in LEADER_APIS]
+        return not self._changes_state and not list_offline_partitions(cluster, reads)
 
     async def _judge_failure(self, cluster: AnyCluster, run: _Run, result: Result, *, killed: bool) -> Result:
         """Run the client again without faults, and decide whether the failure is the client's."""
@@ -276,7 +310,9 @@ class _Trial:
         ended = await self._subject.run(cluster, self._settings.timeout)
         requests = list(cluster.received)
         await wait_until_idle(cluster.cluster)
-        return _Run(ended, requests, before, capture_state(cluster.cluster, base, [*earlier, *requests]))
+        after = capture_state(cluster.cluster, base, [*earlier, *requests])
+        lines = _read_output(ended, cluster.cluster) if self._settings.compare_output else []
+        return _Run(ended, requests, before, after, lines)
 
     @asynccontextmanager
     async def _cluster(self) -> AsyncIterator[AnyCluster]:
@@ -330,6 +366,12 @@ class _Places:
                 yield place
             finally:
                 place.give_back()
+
+
+def _read_output(ended: ClientResult, cluster: Cluster) -> list[str]:
+    text = ended.value if isinstance(ended.value, str) else pprint.pformat(ended.value)
+    ports = [listener.listen.port for listeners in cluster.listeners.values() for listener in listeners]
+    return normalize_output(text, ports)
 
 
 def _points(requests: Sequence[ReceivedRequest]) -> list[Point]:

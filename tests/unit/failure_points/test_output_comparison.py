@@ -1,0 +1,59 @@
+"""What is judged if the client changes no state."""
+
+import itertools
+import json
+import sys
+from contextlib import suppress
+
+import pytest
+
+from mockcontroller import every_fault
+from mockcontroller.failure_points.report import Outcome
+from mockcontroller.failure_points.runner import BaselineFailedError
+from tests.unit.command.test_every_fault import run
+from tests.unit.failure_points.broker_clients import BROKERS, list_offset, read_metadata
+
+CARELESS = """
+import socket, sys
+with socket.create_connection(sys.argv[1].split(",")[0].split(":")) as server:
+    server.sendall(bytes.fromhex("0000000a00120000000000010000"))
+    print(sys.argv[1], bool(server.recv(1)))
+"""
+
+
+def test_only_compare_output_finds_a_command_that_hides_a_failure(tmp_path):
+    arguments = ("--faults", "delay=0.001,drop=before", "--", sys.executable, "-Sc", CARELESS, "{bootstrap_controller}")
+    plain = run("--html", str(tmp_path / "page.html"), *arguments)
+    assert plain.returncode == 0
+    assert "only the exit code was judged" in plain.stdout
+    assert "only the exit code was judged" in (tmp_path / "page.html").read_text()
+    report = json.loads(run("--compare-output", "--format", "json", *arguments).stdout)
+    assert report["judged"] == ["exit-code", "output"]
+    assert [case["outcome"] for case in report["cases"]] == ["same", "wrong-output"]
+
+
+def test_an_empty_result_for_an_offline_partition_is_wrong():
+    def list_quietly(mock):
+        with suppress(Exception):
+            return [list_offset(mock)]
+        return []
+
+    report = every_fault(list_quietly, faults="kill@ListOffsets", compare_output=True, topic=["t"], **BROKERS)
+    assert [result.outcome for result in report.wrong] == [Outcome.WRONG_OUTPUT]
+    assert report.wrong[0].difference == ["unexpected output: []", "missing output: [0]"]
+
+
+def test_ports_varying_numbers_and_a_new_leader_are_no_difference():
+    durations = itertools.count()
+
+    def describe(mock):
+        ports = [broker.port for broker in read_metadata(mock).brokers]
+        return f"{ports}\nleader {mock.active_id}\ntook {next(durations)} ms"
+
+    assert every_fault(describe, faults="elect", compare_output=True, **BROKERS).wrong == []
+
+
+def test_output_that_differs_without_faults_is_rejected():
+    words = iter("ab")
+    with pytest.raises(BaselineFailedError, match="two runs had different output"):
+        every_fault(lambda mock: (read_metadata(mock).cluster_id, next(words)), compare_output=True, **BROKERS)
