@@ -54,13 +54,17 @@ async def create_replicated_topics(raft: Raft, topics: Iterable[InitialTopic]) -
     await reconcile(raft)
     for topic in topics:
         try:
-            if raft.leader is None:
-                raise NotLeaderError
-            await raft.leader.write(partial(_build_replicated_topic, topic))
+            await _write_replicated_topic(raft, topic)
         except NotLeaderError:
             logger.warning("--topic %s was not created: no node of this mock is the active controller", topic.name)
         except ApiError as error:
             logger.warning("--topic %s was not created: %s", topic.name, error)
+
+
+async def _write_replicated_topic(raft: Raft, topic: InitialTopic) -> None:
+    if raft.leader is None:
+        raise NotLeaderError
+    await raft.leader.write(partial(_build_replicated_topic, topic))
 
 
 def _build_replicated_topic(topic: InitialTopic, node: NodeState) -> list[PendingBatch]:

@@ -32,7 +32,9 @@ def list_offline_partitions(cluster: Cluster, requests: Iterable[ReceivedRequest
         for topic in cluster.state.committed.topics.all()
         if uses_all or topic.name in named or uuid_to_text(topic.topic_id) in named
         for index, partition in sorted(topic.partitions.items())
-        if dead.issuperset(partition.replicas) and not killed.isdisjoint(partition.replicas)
+        # A replica that is being added cannot catch up without a leader.
+        if dead.union(partition.adding_replicas).issuperset(partition.replicas)
+        and not killed.isdisjoint(partition.replicas)
     ]
 
 

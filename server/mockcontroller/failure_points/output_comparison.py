@@ -22,7 +22,7 @@ def normalize_output(text: str, ports: Iterable[int]) -> list[str]:
 
 
 class OutputComparison:
-    """Ignores each number that differs between the references, such as a duration. It is known by its place in a line."""
+    """Ignores each number that differs between the references, like a duration. Its place in a line identifies it."""
 
     def __init__(self, *references: Sequence[str]) -> None:
         """The references are the normalized outputs of runs without faults."""

@@ -134,13 +134,13 @@ async def _plan(options: Mapping[str, Any]) -> Plan:
     return plan._replace(nodes=tuple(node._replace(configs=node.configs._replace(topics=())) for node in plan.nodes))
 
 
-async def _run_setup(setup: ClientUnderTest, plan: Plan, timeout: float) -> Plan:
+async def _run_setup(setup: ClientUnderTest, plan: Plan, seconds: float) -> Plan:
     """Run the setup once. Returns the plan of clusters that begin with its changes."""
     async with trio.open_nursery() as nursery:
         cluster = setup.cluster(plan, nursery)
         await cluster.start_in(nursery)
         await wait_until_idle(cluster.cluster)
-        _check_success(await setup.run(cluster, timeout), "the setup")
+        _check_success(await setup.run(cluster, seconds), "the setup")
         await wait_until_idle(cluster.cluster)
         plan = cluster.cluster.fork()
         nursery.cancel_scope.cancel()
