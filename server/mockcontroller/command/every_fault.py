@@ -31,8 +31,9 @@ EXIT_RIGHT, EXIT_WRONG, EXIT_USAGE = 0, 1, USAGE
 _DESCRIPTION = """\
 Runs an admin client against a mock of three controllers: first without faults, then once for each fault at
 each of its requests, each time in a fresh cluster. The faults are a leader change, a leader crash, a connection
-dropped before or after the change, and a follower's rejection. It reports where the command failed although the
-change was made, succeeded although it was not, stopped halfway, or hung.
+dropped before or after the change, a follower's rejection, and a broker's error such as NOT_COORDINATOR. It
+reports where the command failed although the change was made, succeeded although it was not, stopped halfway,
+or hung.
 
 placeholders in the command:
   {bootstrap_controller}  the addresses of all controllers
@@ -156,7 +157,12 @@ def build_parser() -> argparse.ArgumentParser:
             if option.name in USABLE
         ]
         if usable:
-            add_options(parser.add_argument_group(heading), usable)
+            group = parser.add_argument_group(heading)
+            add_options(group, usable)
+            if any(option.name == "real_brokers" for option in usable):
+                # They are parsed only so that the error can give the reason and the alternative.
+                for action in group._group_actions:
+                    action.help = argparse.SUPPRESS
     return parser
 
 

@@ -8,10 +8,14 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.failure_points.broker_apis import TRANSIENT_ERRORS
 from mockcontroller.options.faults import ACTIONS, api_keys, parse_fault, split_parameters
 from mockcontroller.options.table import OptionError, suggest_name
 
-DEFAULT_FAULTS = "elect,kill,drop=before,drop=after,error=NOT_CONTROLLER"
+BROKER_ERRORS = "broker-errors"
+"""Stands for the error in `TRANSIENT_ERRORS` that fits each request to a broker."""
+DEFAULT_FAULTS = f"elect,kill,drop=before,drop=after,error=NOT_CONTROLLER,{BROKER_ERRORS}"
+_BROKER_FAULTS = {api: f"error={error}" for api, error in TRANSIENT_ERRORS.items()}
 
 _PLACE = re.compile(r"(\w+)(?:#([1-9]\d{0,5}))?")
 
@@ -67,6 +71,7 @@ class BaselineRequest(NamedTuple):
 
     point: Point
     refusal: str | None
+    at_broker: bool = False
 
 
 class _Wanted(NamedTuple):
@@ -79,12 +84,8 @@ class _Wanted(NamedTuple):
     @classmethod
     def parse(cls, text: str) -> _Wanted:
         fault, at, place = text.strip().partition("@")
-        words = split_parameters(fault)
-        if "api" in words:
-            raise OptionError(f"--faults {text}: unknown fault {words['api']}{suggest_name(words['api'], ACTIONS)}")
-        words = parse_fault(words)
-        if not words.keys() <= ACTIONS | {"times"}:
-            raise OptionError(f"--faults {text}: expected a request after @, as in elect@UnregisterController#1")
+        if fault != BROKER_ERRORS:
+            _check_action(fault, text)
         if not at:
             return cls(fault, None, None)
         found = _PLACE.fullmatch(place)
@@ -95,20 +96,38 @@ class _Wanted(NamedTuple):
         return cls(fault, found[1], int(found[2]) if found[2] else None)
 
     def strikes(self, seen: Iterable[BaselineRequest]) -> Iterator[Injection]:
-        for point, rejection in seen:
+        for point, rejection, at_broker in seen:
             if self.api in (None, point.api) and self.nth in (None, point.nth):
-                words = {"api": point.api, "skip": point.nth - 1, **parse_fault(self.fault)}
+                fault = self.fault
+                if fault == BROKER_ERRORS:
+                    if not at_broker or point.api not in _BROKER_FAULTS:
+                        continue
+                    fault = _BROKER_FAULTS[point.api]
+                words = {"api": point.api, "skip": point.nth - 1, **parse_fault(fault)}
                 if words.get("error") == "NOT_CONTROLLER":
                     # Clients get this from a follower alone, and in its form.
                     if rejection is None:
                         continue
                     words["error"] = rejection
-                yield Injection(self.fault, point, words)
+                yield Injection(fault, point, words)
 
     def first_strike(self, seen: Sequence[BaselineRequest]) -> Injection | None:
         """At the first request that fits, or else at one that only comes because of another fault."""
-        later = [BaselineRequest(Point(self.api, self.nth), "NOT_CONTROLLER")] if self.api and self.nth else []
+        later = (
+            [BaselineRequest(Point(self.api, self.nth), "NOT_CONTROLLER", at_broker=True)]
+            if self.api and self.nth
+            else []
+        )
         return next(self.strikes([*seen, *later]), None)
+
+
+def _check_action(fault: str, text: str) -> None:
+    words = split_parameters(fault)
+    if "api" in words:
+        suggestion = suggest_name(words["api"], {*ACTIONS, BROKER_ERRORS})
+        raise OptionError(f"--faults {text}: unknown fault {words['api']}{suggestion}")
+    if not parse_fault(words).keys() <= ACTIONS | {"times"}:
+        raise OptionError(f"--faults {text}: expected a request after @, as in elect@UnregisterController#1")
 
 
 def check_faults(text: str) -> None:
@@ -143,12 +162,20 @@ def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[
     possible = {
         format_case(case): case
         for first in injections
-        for second in (*injections, *(_at_the_next_try(first, injection) for injection in injections))
+        for second in (
+            *injections,
+            *(_at_the_next_try(first, injection) for injection in injections if _fits_retry(first, injection)),
+        )
         if first.point != second.point
         for case in [(first, second)]
     }
     found = list(possible.values())
     return random.Random(seed).sample(found, min(count, len(found)))
+
+
+def _fits_retry(first: Injection, other: Injection) -> bool:
+    """A broker's error must not move to an API that never returns it."""
+    return other.fault not in _BROKER_FAULTS.values() or other.fault == _BROKER_FAULTS.get(first.point.api)
 
 
 def _at_the_next_try(first: Injection, other: Injection) -> Injection:

@@ -201,7 +201,7 @@ class _Trial:
                 run = await self._run(cluster)
                 _check_success(run.ended, "without any fault it")
                 seen = [
-                    BaselineRequest(point, await _rejection(cluster.cluster, request))
+                    BaselineRequest(point, await _rejection(cluster.cluster, request), request.listener == "broker")
                     for point, request in zip(_points(run.requests), run.requests, strict=True)
                 ]
             runs.append(run)

@@ -1,0 +1,40 @@
+"""The default faults at brokers."""
+
+from mockcontroller import every_fault
+from mockcontroller.failure_points.broker_apis import TRANSIENT_ERRORS
+from mockcontroller.failure_points.points import DEFAULT_FAULTS, BaselineRequest, Point, build_cases, sample_pairs
+from mockcontroller.options.faults import api_keys
+from tests.unit.broker_role.requests import send
+from tests.unit.command.test_every_fault import run
+from tests.unit.failure_points.broker_clients import BROKERS, get_server, list_offset
+
+
+def test_each_request_gets_the_error_that_fits():
+    def read(mock):
+        coordinator = send(get_server(mock), "FindCoordinator", 3, key="g")
+        assert coordinator.error_code == 0
+        assert send(get_server(mock, coordinator.node_id), "OffsetFetch", 7, group_id="g", topics=None).error_code == 0
+        assert list_offset(mock) == 0
+
+    report = every_fault(read, faults="broker-errors", topic=["t:1:3"], **BROKERS)
+    assert [result.name for result in report.wrong] == [
+        "error=COORDINATOR_NOT_AVAILABLE@FindCoordinator#1",
+        "error=NOT_COORDINATOR@OffsetFetch#1",
+        "error=NOT_LEADER_OR_FOLLOWER@ListOffsets#1",
+    ]
+
+
+def test_pairs_of_default_faults_keep_an_error_at_its_api():
+    seen = [BaselineRequest(Point(api, 1), None, at_broker=True) for api in ("Metadata", "OffsetFetch")]
+    pairs = sample_pairs(build_cases(DEFAULT_FAULTS, seen), 1000, 1)
+    assert {injection.point.api for pair in pairs for injection in pair if "error" in injection.words} == {
+        "OffsetFetch"
+    }
+
+
+def test_the_table_names_known_apis():
+    assert TRANSIENT_ERRORS.keys() <= api_keys().keys()
+
+
+def test_the_help_omits_real_brokers():
+    assert "  --real-broker" not in run("--help").stdout
