@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
 import os
 import re
@@ -30,6 +31,12 @@ _IN_BRACES = re.compile(r"\{(bootstrap_controller|bootstrap_server|client_proper
 _OUTPUT_BYTES = 20_000
 """How much of the end of a command's output is kept."""
 _CONNECTIONS_END_WITHIN_S = 1.0
+_NEEDS_ASYNCIO = re.compile("no (running|current) event loop|unrecognized yield message")
+_NEEDS_TRIO = re.compile("must be called from async context|Task got bad yield")
+
+
+class AsyncLibraryError(Exception):
+    """An async function needs the other one of trio and asyncio. Its next run, on a new cluster, uses that."""
 
 
 class ClientResult(NamedTuple):
@@ -112,7 +119,8 @@ class Command:
 class Function:
     """A function that gets a mock of several nodes. It fails by raising an error.
 
-    One that is async runs in the trio run of the mock, any other in a thread.
+    A trio function runs in the trio run of the mock, any other in a thread. Only running an async function shows which
+    library it needs, so its first run may raise `AsyncLibraryError`.
     """
 
     # Nearly all that a client does in Python is to wait.
@@ -122,19 +130,31 @@ class Function:
     def __init__(self, function: Callable[[Any], object]) -> None:
         self._function = function
         self._is_async = inspect.iscoroutinefunction(function)
+        # Inside an asyncio loop, a first run in trio would leave the function's tasks in that blocked loop.
+        self._in_trio = self._is_async and not _is_asyncio_running()
+        self._is_library_known = not self._is_async
 
     def cluster(self, plan: Plan, nursery: trio.Nursery) -> AnyCluster:
         """See `ClientUnderTest`."""
-        if self._is_async:
+        if self._in_trio:
             return AsyncMockCluster(plan)
         return MockCluster(plan, trio.lowlevel.current_trio_token(), nursery)
 
     async def run(self, cluster: AnyCluster, seconds: float) -> ClientResult:
         """Call it. After a timeout its thread is abandoned."""
+        result = await self._run_once(cluster, seconds)
+        was_known, self._is_library_known = self._is_library_known, True
+        needs_other = _NEEDS_ASYNCIO if self._in_trio else _NEEDS_TRIO
+        if not was_known and needs_other.search(result.output):
+            self._in_trio = not self._in_trio
+            raise AsyncLibraryError
+        return result
+
+    async def _run_once(self, cluster: AnyCluster, seconds: float) -> ClientResult:
         with trio.move_on_after(seconds):
-            if not self._is_async:
+            if not self._in_trio:
                 return await trio.to_thread.run_sync(
-                    self._call, cluster, abandon_on_cancel=True, limiter=trio.CapacityLimiter(1)
+                    self._call, cluster, seconds, abandon_on_cancel=True, limiter=trio.CapacityLimiter(1)
                 )
             try:
                 value = await self._function(cluster)  # type: ignore[misc]
@@ -143,9 +163,12 @@ class Function:
             return ClientResult(0, value=value)
         return ClientResult(None)
 
-    def _call(self, cluster: AnyCluster) -> ClientResult:
+    def _call(self, cluster: AnyCluster, seconds: float) -> ClientResult:
         try:
-            found = self._function(cluster)
+            found: Any = self._function(cluster)
+            if self._is_async:
+                # The cancellation only ends the thread. It comes later than the timeout, which reports the hang.
+                found = asyncio.run(asyncio.wait_for(found, seconds + 1))
         except BaseException as error:
             # pytest's outcomes do not derive from Exception.
             return _failed(error)
@@ -153,6 +176,14 @@ class Function:
             found.close()
             return ClientResult(1, "pass the async function itself, not a function that calls it")
         return ClientResult(0, value=found)
+
+
+def _is_asyncio_running() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
 
 
 def _failed(error: BaseException) -> ClientResult:

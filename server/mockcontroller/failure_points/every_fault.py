@@ -58,8 +58,10 @@ USABLE = {
 def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultOptions]) -> Report:
     """Call the function once for each fault at each of its requests, and report the failures.
 
-    It gets a `MockCluster`, and fails by raising an error. An async function gets an `AsyncMockCluster` and runs in
-    trio. ``faults``, ``timeout``, ``jobs``, ``repeat`` and ``pairs`` are as on the command line; ``jobs=1`` is for a
+    It gets a `MockCluster`, and fails by raising an error. A trio function gets an `AsyncMockCluster`. An asyncio
+    function gets a `MockCluster`, and an event loop of its own for each run.
+
+    ``faults``, ``timeout``, ``jobs``, ``repeat`` and ``pairs`` are as on the command line; ``jobs=1`` is for a
     function that can't run in several threads. All other options are the mock's. Without ``nodes`` there are three of
     that release and behaviour. ``setup`` is a function of the same kind; it runs once, and every run starts with its
     changes. ``compare_output`` also judges the function's return value.

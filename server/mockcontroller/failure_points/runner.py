@@ -5,9 +5,10 @@ from __future__ import annotations
 import logging
 import pprint
 from collections import Counter
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING, Any, NamedTuple
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 import trio
 
@@ -20,6 +21,7 @@ from mockcontroller.embedded.portal import unwrap_exception_group
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
 from mockcontroller.failure_points.broker_apis import LEADER_APIS
+from mockcontroller.failure_points.client_under_test import AsyncLibraryError
 from mockcontroller.failure_points.cluster_state import (
     Comparison,
     State,
@@ -48,6 +50,8 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.client_under_test import AnyCluster, ClientResult, ClientUnderTest
     from mockcontroller.node.cluster import Cluster
     from mockcontroller.node.plan import Plan
+
+T = TypeVar("T")
 
 _TRIES = 3
 """Runs of a failing case. Some clients pick a node at random, and fail only sometimes."""
@@ -111,8 +115,18 @@ async def run_every_fault(
     with unwrap_exception_group():
         plan = await _plan(options)
         if setup is not None:
-            plan = await _run_setup(setup, plan, settings.timeout)
+            plan = await _retry_in_other_library(partial(_run_setup, setup, plan, settings.timeout))
         return await _Trial(subject, plan, settings, report).run()
+
+
+async def _retry_in_other_library(first_run: Callable[[], Awaitable[T]]) -> T:
+    """Start again if a client's first run shows that it needs the other async library."""
+    try:
+        with unwrap_exception_group():
+            return await first_run()
+    except AsyncLibraryError:
+        pass
+    return await first_run()
 
 
 async def _plan(options: Mapping[str, Any]) -> Plan:
@@ -169,7 +183,7 @@ class _Trial:
 
     async def run(self) -> Report:
         began = trio.current_time()
-        points = await self._undisturbed()
+        points = await _retry_in_other_library(self._undisturbed)
         todo = build_cases(self._settings.faults, points)
         if self._settings.pairs:
             todo += sample_pairs(todo, self._settings.pairs, self._plan.seed)
