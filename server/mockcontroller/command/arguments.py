@@ -24,7 +24,7 @@ def add_all_options(parser: argparse.ArgumentParser) -> None:
         add_options(parser.add_argument_group(heading), options)
 
 
-def add_options(group: argparse._ActionsContainer, options: Iterable[Option]) -> None:
+def add_options(group: argparse._ActionsContainer, options: Iterable[Option], *, hidden: bool = False) -> None:
     """Add these options. Omitted ones stay out of the namespace, since the table has the defaults."""
     for option in options:
         arguments = dict(_FORMS[option.type.form])
@@ -34,5 +34,5 @@ def add_options(group: argparse._ActionsContainer, options: Iterable[Option]) ->
             arguments["choices"] = option.choices
         group.add_argument(
             option.flag, dest=option.name, default=argparse.SUPPRESS, **arguments,
-            help=f"{option.help}; default: {option.default_text}".replace("%", "%%"),
+            help=argparse.SUPPRESS if hidden else f"{option.help}; default: {option.default_text}".replace("%", "%%"),
         )  # fmt: skip

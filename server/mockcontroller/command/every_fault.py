@@ -157,12 +157,9 @@ def build_parser() -> argparse.ArgumentParser:
             if option.name in USABLE
         ]
         if usable:
-            group = parser.add_argument_group(heading)
-            add_options(group, usable)
-            if any(option.name == "real_brokers" for option in usable):
-                # They are parsed only so that the error can give the reason and the alternative.
-                for action in group._group_actions:
-                    action.help = argparse.SUPPRESS
+            # Real brokers are parsed only so that the error can give the reason and the alternative.
+            is_rejected = any(option.name == "real_brokers" for option in usable)
+            add_options(parser.add_argument_group(heading), usable, hidden=is_rejected)
     return parser
 
 
