@@ -50,7 +50,9 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
         if records:
             return [data_batch(node, *records)]
     # A node that was killed is fenced when its session is over, as any broker is.
-    for broker_id in sorted(own - node.raft.brokers.keys() - node.raft.dead):
+    stopped = own - node.raft.brokers.keys() - node.raft.dead
+    # Without background changes these are nodes of a fork that have yet to start, and they keep their partitions.
+    for broker_id in sorted(stopped) if node.raft.background_changes else ():
         return [data_batch(node, *handle_broker_fenced(node, broker_id), _unregistered(node, broker_id))]
     replicating = (own & node.raft.brokers.keys()) - node.raft.lagging_brokers
     running = frozenset(broker_id for broker_id in replicating if brokers[broker_id].active)
@@ -79,7 +81,8 @@ def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -
     """The next records needed to make that node an unfenced broker with these endpoints."""
     before = node.pending.brokers.get(broker_id)
     if before is None or before.is_copied or (node.is_own(before) and _is_outdated(node, before, endpoints)):
-        if before is not None:
+        # A fork has new ports. Where only clients may change the state, that must not move the leaders.
+        if before is not None and (before.is_copied or node.raft.background_changes):
             yield from handle_broker_fenced(node, broker_id)
         yield _registration(node, broker_id, endpoints).record(node.pending.features.metadata_version or 0)
     elif before.fenced and node.is_own(before):

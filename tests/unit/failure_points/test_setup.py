@@ -46,3 +46,11 @@ def test_an_election_does_not_restore_a_deleted_topic():
         read_metadata(mock)
 
     assert every_fault(delete, faults="elect@Metadata", topic=["t"], **BROKERS).wrong == []
+
+
+def test_every_run_starts_with_the_leaders_spread():
+    def check_leaders(mock):
+        partitions = read_metadata(mock, "t").topics[0].partitions
+        assert [partition.leader_id for partition in partitions] == [3000, 3001, 3002]
+
+    assert every_fault(check_leaders, faults="delay=0.001", topic=["t:3:2"], **BROKERS).wrong == []
