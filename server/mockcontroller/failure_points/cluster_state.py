@@ -105,12 +105,13 @@ def capture_state(cluster: Cluster, base: Image | None = None, requests: Iterabl
     """The committed state, without epochs, log offsets, times and random ids.
 
     With ``base`` it is the difference from that image, in which removed records have negative counts. Groups and
-    their offsets are in no image, so they are always included. New partitions have only a replication factor, unless
-    the client's ``requests`` assigned their replicas.
+    their offsets are in no image, so they are always included. Partitions that ``base`` lacks have only a replication
+    factor, unless the client's ``requests`` assigned their replicas.
     """
     image, own = cluster.state.committed, {node.node_id for node in cluster.plan.nodes}
+    placement = Placement(image, base or image, requests)
     base = base or Image()
-    state = _count_records(image, base, own, Placement(image, base, requests))
+    state = _count_records(image, base, own, placement)
     state.subtract(_count_records(base, image, own, Placement(base, base, ())))
     state.update(_list_group_records(cluster))
     return Counter({record: count for record, count in state.items() if count})
