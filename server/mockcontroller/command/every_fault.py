@@ -31,9 +31,9 @@ EXIT_RIGHT, EXIT_WRONG, EXIT_USAGE = 0, 1, USAGE
 _DESCRIPTION = """\
 Runs an admin client against a mock of three controllers: first without faults, then once for each fault at
 each of its requests, each time in a fresh cluster. The faults are a leader change, a leader crash, a connection
-dropped before or after the change, a follower's rejection, and a broker's error such as NOT_COORDINATOR. It
-reports where the command failed although the change was made, succeeded although it was not, stopped halfway,
-or hung.
+dropped before or after the change, and a follower's rejection; broker-errors in --faults adds errors such as
+NOT_COORDINATOR. It reports where the command failed although the change was made, succeeded although it was not,
+stopped halfway, or hung.
 
 placeholders in the command:
   {bootstrap_controller}  the addresses of all controllers

@@ -14,7 +14,8 @@ from mockcontroller.options.table import OptionError, suggest_name
 
 BROKER_ERRORS = "broker-errors"
 """Stands for the error in `TRANSIENT_ERRORS` that fits each request to a broker."""
-DEFAULT_FAULTS = f"elect,kill,drop=before,drop=after,error=NOT_CONTROLLER,{BROKER_ERRORS}"
+DEFAULT_FAULTS = "elect,kill,drop=before,drop=after,error=NOT_CONTROLLER"
+"""Without `BROKER_ERRORS`: a further default would fail runs that pass with a released version."""
 _BROKER_FAULTS = {api: f"error={error}" for api, error in TRANSIENT_ERRORS.items()}
 
 _PLACE = re.compile(r"(\w+)(?:#([1-9]\d{0,5}))?")

@@ -1,4 +1,4 @@
-"""The default faults at brokers."""
+"""The faults of ``broker-errors``."""
 
 from mockcontroller import every_fault
 from mockcontroller.failure_points.broker_apis import TRANSIENT_ERRORS
@@ -24,9 +24,9 @@ def test_each_request_gets_the_error_that_fits():
     ]
 
 
-def test_pairs_of_default_faults_keep_an_error_at_its_api():
+def test_pairs_of_faults_keep_an_error_at_its_api():
     seen = [BaselineRequest(Point(api, 1), None, at_broker=True) for api in ("Metadata", "OffsetFetch")]
-    pairs = sample_pairs(build_cases(DEFAULT_FAULTS, seen), 1000, 1)
+    pairs = sample_pairs(build_cases(f"{DEFAULT_FAULTS},broker-errors", seen), 1000, 1)
     assert {injection.point.api for pair in pairs for injection in pair if "error" in injection.words} == {
         "OffsetFetch"
     }
