@@ -36,6 +36,10 @@ class FaultNotTriggeredError(AssertionError):
     """A fault never triggered, so the test did not exercise what it was written for."""
 
 
+class FaultFailedError(AssertionError):
+    """A fault's edit failed, so the client got UNKNOWN_SERVER_ERROR instead of the intended response."""
+
+
 class _Handle:
     """Shared by the sync and async handles. ``node_id`` selects one node, or ``None`` all."""
 
@@ -79,9 +83,15 @@ class _Handle:
     def check_faults(self) -> None:
         """Raise `FaultNotTriggeredError`, once per fault, if one that is not ``optional`` never triggered.
 
-        This is called at the end of a test, and of a block of ``running``.
+        If its edit failed, raise `FaultFailedError`. Each test and each block of ``running`` ends with this check.
         """
+        failed = self._in_its_run(self._cluster.take_failed_faults)
         untriggered = self._in_its_run(self._cluster.take_unmet_faults)
+        if failed:
+            error = FaultFailedError(f"the edit failed in the fault {', and in '.join(failed)}")
+            for fault in untriggered:
+                error.add_note(f"no request triggered the fault {fault}")
+            raise error
         if untriggered:
             raise FaultNotTriggeredError(
                 f"no request triggered the fault {', nor '.join(untriggered)}; {self._arrived()}"

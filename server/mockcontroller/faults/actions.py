@@ -84,7 +84,9 @@ class FaultActions:
             # KIP-511 requires version 0 and the supported range, which the handler knows.
             return await self._respond(replace(context, unsupported_version=True))
         if fault["item"] is not None:
-            errors = ItemErrors(self._controller.schema_set, context.request, fault["item"], code, message)
+            errors = ItemErrors(
+                self._controller.schema_set, context.request, fault["item"], code, message, fault.find_topic
+            )
             if errors.results:
                 reply = await self._respond(replace(context, request=errors.remainder))
                 return replace(reply, body=errors.merge(reply.body))
@@ -92,10 +94,13 @@ class FaultActions:
 
     def _edit(self, fault: Fault, context: RequestContext, reply: Reply) -> Reply:
         try:
-            body = edit_response(self._controller.schema_set, reply.body, reply.version, fault["edit"])
+            body = edit_response(
+                self._controller.schema_set, reply.body, reply.version, fault["edit"], fault.find_topic
+            )
         except Exception as error:
             message = f"the fault's edit failed: {type(error).__name__}: {error}"
             logger.exception("%s: %s", fault, message)
+            fault.fail(f"{type(error).__name__}: {error}")
             return self._reject(context, ErrorCode.UNKNOWN_SERVER_ERROR, message[:1000])
         return replace(reply, body=body)
 

@@ -9,7 +9,7 @@ from typing import Any, Self
 import trio
 
 from mockcontroller.exchange.received import ReceivedRequest
-from mockcontroller.faults.patterns import find_batch, matches
+from mockcontroller.faults.patterns import TopicLookup, add_topic_names, find_batch, find_no_topic, matches
 from mockcontroller.metadata.image import Image
 from mockcontroller.options.faults import PARAMETERS, api_keys, format_fault, parse_fault
 
@@ -32,6 +32,10 @@ class Fault:
         """How often it has triggered."""
         self.image: Image | None = None
         """With ``lag``: the metadata that matching requests see."""
+        self.find_topic: TopicLookup = find_no_topic
+        """Lets a topic's name in a pattern match its id."""
+        self.failure: str | None = None
+        """Why its edit first failed, if it did."""
         self._fitted = 0
         self._api_key = api_keys().get(self["api"])
         self._released = trio.Event()
@@ -39,6 +43,8 @@ class Fault:
         """Called when it triggers."""
         self.on_end: Callable[[], None] = lambda: None
         """Called when it is removed."""
+        self.on_failure: Callable[[], None] = lambda: None
+        """Called when its edit first fails."""
 
     @classmethod
     def parse(cls, said: str | Mapping[str, object]) -> Self:
@@ -72,6 +78,12 @@ class Fault:
         self.hits += 1
         self.on_hit()
 
+    def fail(self, reason: str) -> None:
+        """Record that the client got another response than the intended one."""
+        if self.failure is None:
+            self.failure = reason
+            self.on_failure()
+
     async def until_released(self) -> None:
         """Return once `release` was called."""
         await self._released.wait()
@@ -95,11 +107,15 @@ class Fault:
             and wanted.get("client_id", request.client_id) == request.client_id
             and wanted.get("principal", request.principal) == request.principal
             and wanted.get("node", request.node_id) == request.node_id
-            and ("where" not in wanted or _has(request, wanted["where"]))
-            and ("item" not in wanted or find_batch(request.json, wanted["item"]) is not None)
+            and ("where" not in wanted or self._satisfies(request, wanted["where"]))
+            and ("item" not in wanted or find_batch(self._build_form(request), wanted["item"]) is not None)
             and ("lag" not in wanted or (request.listener == "broker" and not self._released.is_set()))
         )
 
+    def _satisfies(
+        self, request: ReceivedRequest, where: Mapping[str, object] | Callable[[ReceivedRequest], object]
+    ) -> bool:
+        return bool(where(request)) if callable(where) else matches(self._build_form(request), where)
 
-def _has(request: ReceivedRequest, wanted: Mapping[str, object] | Callable[[ReceivedRequest], object]) -> bool:
-    return bool(wanted(request)) if callable(wanted) else matches(request.json, wanted)
+    def _build_form(self, request: ReceivedRequest) -> Any:
+        return add_topic_names(request.json, self.find_topic)

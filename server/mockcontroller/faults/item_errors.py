@@ -7,7 +7,14 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from mockcontroller.exchange.errors import error_response
-from mockcontroller.faults.patterns import find_batch, matches, matches_item
+from mockcontroller.faults.patterns import (
+    TopicLookup,
+    add_topic_names,
+    find_batch,
+    find_no_topic,
+    matches,
+    matches_item,
+)
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -23,23 +30,34 @@ class ItemErrors:
     item.
     """
 
-    def __init__(self, codec: SchemaSet, request: Request, pattern: object, code: ErrorCode, message: str) -> None:
+    def __init__(
+        self,
+        codec: SchemaSet,
+        request: Request,
+        pattern: object,
+        code: ErrorCode,
+        message: str,
+        find_topic: TopicLookup = find_no_topic,
+    ) -> None:
         self._codec, self._version = codec, request.api_version
         form: dict[str, Any] = codec.to_json(request.body, self._version)
-        batch = find_batch(form, pattern)
-        assert batch is not None
+        named = add_topic_names(form, find_topic)
+        batch = find_batch(named, pattern)
+        self.results: list[tuple[str, int, Any]] = []
+        if batch is None:
+            # The topic was deleted while the request was delayed, so its id has no name any more.
+            return
         without_items = {name: [] if isinstance(value, list) else value for name, value in form.items()}
 
         def rebuild(fields: Mapping[str, Any], items: list[Any]) -> Request:
             return replace(request, body=codec.from_json(type(request.body), self._version, {**fields, batch: items}))
 
-        self.results: list[tuple[str, int, Any]] = []
         kept = []
         for position, item in enumerate(form[batch]):
-            if not matches_item(item, pattern):
+            if not matches_item(named[batch][position], pattern):
                 kept.append(item)
                 continue
-            failed, rest = _split_nested(item, pattern)
+            failed, rest = _split_nested(item, named[batch][position], pattern)
             response = error_response(codec, rebuild(without_items, [failed]), code, message, per_item=True)
             for name, results in _list_arrays(codec.to_json(response, self._version)):
                 self.results += [(name, position, result) for result in results]
@@ -71,12 +89,12 @@ def _list_arrays(form: Mapping[str, Any]) -> list[tuple[str, list[Any]]]:
     return [(name, value) for name, value in form.items() if isinstance(value, list)]
 
 
-def _split_nested(item: Any, pattern: object) -> tuple[Any, Any]:
+def _split_nested(item: Any, named_item: Any, pattern: object) -> tuple[Any, Any]:
     """The part of an item that the pattern selects, such as some partitions of a topic, and the rest or ``None``."""
     for name, patterns in _list_arrays(pattern) if isinstance(pattern, Mapping) else ():
         parts: dict[bool, list[Any]] = {True: [], False: []}
-        for child in item[name]:
-            parts[any(matches(child, wanted) for wanted in patterns)].append(child)
+        for child, named_child in zip(item[name], named_item[name], strict=True):
+            parts[any(matches(named_child, wanted) for wanted in patterns)].append(child)
         if all(parts.values()):
             return {**item, name: parts[True]}, {**item, name: parts[False]}
     return item, None

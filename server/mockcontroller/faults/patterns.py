@@ -2,7 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from typing import Any
+
+TopicLookup = Callable[[str], str | None]
+"""Gets a topic id in its JSON form, and returns the topic's name if it is known."""
+
+_TOPIC_NAME_FIELDS = ("name", "topic", "topicName")
+
+
+def find_no_topic(topic_id: str) -> None:
+    """The `TopicLookup` without a cluster."""
+
+
+def add_topic_names(form: Any, lookup: TopicLookup) -> Any:
+    """A copy for matching. Newer versions identify a topic by id alone, so its name is added where they omit it."""
+    if isinstance(form, list):
+        return [add_topic_names(element, lookup) for element in form]
+    if not isinstance(form, Mapping):
+        return form
+    named = {key: add_topic_names(value, lookup) for key, value in form.items()}
+    has_name = any(form.get(field) for field in _TOPIC_NAME_FIELDS)
+    name = lookup(form["topicId"]) if "topicId" in form and not has_name else None
+    return named if name is None else named | dict.fromkeys(_TOPIC_NAME_FIELDS, name)
 
 
 def matches(value: object, pattern: object) -> bool:

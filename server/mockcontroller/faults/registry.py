@@ -40,6 +40,7 @@ class FaultRegistry(Mapping[int, Fault]):
         self._changed = changed
         self._hit = hit
         self._by_id: dict[int, Fault] = {}
+        self._failed: list[Fault] = []
 
     def __getitem__(self, fault_id: int) -> Fault:
         return self._by_id[fault_id]
@@ -60,6 +61,8 @@ class FaultRegistry(Mapping[int, Fault]):
                 self._changed()
 
         fault.on_hit, fault.on_end = self._hit, end
+        if not fault["optional"]:
+            fault.on_failure = lambda: self._failed.append(fault)
         self._by_id[fault.id] = fault
         self._changed()
 
@@ -88,3 +91,8 @@ class FaultRegistry(Mapping[int, Fault]):
         for fault in untriggered:
             fault.remove()
         return untriggered
+
+    def take_failed(self) -> list[Fault]:
+        """The required faults whose edit failed, each once, even if it has been removed since."""
+        failed, self._failed = self._failed, []
+        return failed

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import trio
 
 from kafkaproto.protocol.addresses import PORT_MAX, Address
-from kafkaproto.uuids import random_uuid, uuid_to_text
+from kafkaproto.uuids import random_uuid, uuid_from_text, uuid_to_text
 from mockcontroller.listener.server import OpenListener, open_listeners
 from mockcontroller.node.node import Node, endpoint_of
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
@@ -185,8 +185,13 @@ class Cluster:
         from mockcontroller.faults.validation import check_fault
 
         check_fault(fault.words, self.plan.nodes)
+        fault.find_topic = lambda topic_id: self.state.committed.topics.get(uuid_from_text(topic_id))
         if fault["lag"] and self.raft.members:
             fault.image = self.state.committed.clone()
+
+    def take_failed_faults(self) -> list[str]:
+        """The required faults whose edit failed since the last call, as text with the reason."""
+        return [] if self._faults is None else [f"{fault} ({fault.failure})" for fault in self._faults.take_failed()]
 
     def take_unmet_faults(self) -> list[str]:
         """Remove the required faults that never triggered, and return them as text."""

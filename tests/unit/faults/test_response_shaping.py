@@ -1,13 +1,18 @@
 """Item errors, response edits, lagging metadata and narrowed API versions."""
 
+from contextlib import aclosing
+
 import pytest
 
 from kafkaproto import SchemaSet, messages
+from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 from mockcontroller import arunning_cluster, running
+from mockcontroller.embedded.handle import FaultFailedError
 from mockcontroller.options.table import OptionError
-from tests.unit.faults.test_every_api import client_of
+from tests.unit.faults.test_every_api import answered, client_of
 
 CODEC = SchemaSet.bundled()
+DESCRIBE_BROKERS = {"includeClusterAuthorizedOperations": False, "endpointType": 1, "includeFencedBrokers": False}
 
 
 @pytest.fixture
@@ -82,17 +87,66 @@ async def test_an_edit_affects_only_its_own_response(cluster, edit):
 @pytest.mark.parametrize(
     ("edit", "reason"),
     [
-        ({"controllerId": "one"}, "controllerId"),
+        ({"brokers": [{"brokerId": 1, "host": "h", "port": 1, "rack": None}]}, "isFenced"),
         (lambda response: setattr(response, "controller_id", 2**40), "controller_id"),
         (lambda response: 1 / 0, "ZeroDivisionError"),
     ],
 )
 async def test_a_failing_edit_is_reported(cluster, edit, reason, caplog):
     cluster.fault("DescribeCluster", edit=edit)
-    response = await call(cluster, "DescribeCluster", 0, includeClusterAuthorizedOperations=False)
+    response = await call(cluster, "DescribeCluster", 2, **DESCRIBE_BROKERS)
     assert response.error_code == -1
     assert reason in response.error_message
     assert reason in caplog.text
+    with pytest.raises(FaultFailedError, match=reason):
+        cluster.check_faults()
+
+
+async def test_a_failed_edit_is_reported_after_its_removal_unless_it_is_optional(cluster):
+    for optional in (True, False):
+        cluster.check_faults()
+        fault = cluster.fault("DescribeCluster", edit=lambda response: 1 / 0, optional=optional)
+        await call(cluster, "DescribeCluster", 2, **DESCRIBE_BROKERS)
+        fault.remove()
+    with pytest.raises(FaultFailedError, match="ZeroDivisionError"):
+        cluster.check_faults()
+
+
+async def test_an_edit_accepts_error_names(cluster):
+    cluster.fault("Metadata", edit={"topics": {"where": {"errorCode": "NONE"}, "errorCode": "LEADER_NOT_AVAILABLE"}})
+    response = await call(cluster, "Metadata", 4, topics=None, allowAutoTopicCreation=False)
+    assert [topic.error_code for topic in response.topics] == [5, 5]
+
+
+async def test_every_real_response_is_a_valid_edit(cluster):
+    async with aclosing(answered(cluster)) as exchanges:
+        responses = [asked async for asked in exchanges if asked.answer]
+    assert responses
+    for asked in responses:
+        form = CODEC.to_json(asked.body(asked.answer), asked.version)
+        assert cluster.fault(asked.key, edit=form, optional=True).hits == 0
+
+
+@pytest.mark.parametrize(
+    ("fault", "codes"),
+    [
+        ({"item": "a", "error": 6}, {"a": [6, 6], "b": [0]}),
+        ({"item": {"topic": "a", "partitions": [{"partition": 1}]}, "error": 6}, {"a": [0, 6], "b": [0]}),
+        ({"edit": {"responses": {"where": {"topic": "b"}, "partitions": {"errorCode": 6}}}}, {"a": [0, 0], "b": [6]}),
+        ({"where": {"topics": [{"topic": "b"}]}, "delay": 0.001}, {"a": [0, 0], "b": [0]}),
+    ],
+)
+async def test_the_name_of_a_topic_matches_its_id(cluster, fault, codes):
+    names = dict(cluster.cluster.state.committed.topics)
+    topics = [
+        FetchTopic(topic_id=topic_id, partitions=[FetchPartition(partition=index) for index in range(len(codes[name]))])
+        for topic_id, name in names.items()
+    ]
+    cluster.fault("Fetch", **fault)
+    response = CODEC.decode_response(await exchange(cluster, messages.FetchRequest(topics=topics), 13), 1, 13).body
+    assert codes == {
+        names[topic.topic_id]: [partition.error_code for partition in topic.partitions] for topic in response.responses
+    }
 
 
 async def test_only_the_named_node_lags_and_other_faults_still_apply(cluster):
@@ -126,6 +180,13 @@ async def test_unsupported_version_uses_version_0(cluster):
         ({"fault": "lag error=1"}, "error: has no effect with lag"),
         ({"fault": 'edit={"a": 1}'}, "edit requires an API"),
         ({"fault": 'Metadata edit={"topics": {"nmae": ""}}'}, "MetadataResponseTopic has no field 'nmae'.*name"),
+        ({"fault": 'Metadata edit={"controllerId": "5"}'}, "controllerId"),
+        ({"fault": 'Metadata edit={"controllerId": 4294967296}'}, "controllerId"),
+        ({"fault": 'Metadata edit={"topics": 5}'}, "topics"),
+        ({"fault": 'Metadata edit={"topics": {"errorCode": "LEADER_NOT_AVAILBLE"}}'}, "unknown error.*AVAILABLE"),
+        ({"fault": 'Metadata edit={"topics": {"where": {"name": 5}, "errorCode": 3}}'}, "name"),
+        ({"fault": 'Metadata edit={"brokers": [{"nodeId": 1}]}'}, "host"),
+        ({"fault": 'Metadata edit={"brokers": {"host": null}}'}, "host"),
         ({"api_versions": "Metdata=1"}, "unknown API.*Metadata"),
         ({"api_versions": "Metadata=20-30"}, "no version remains; this node supports 0-13"),
         ({"api_versions": "Metadata"}, "expected API=MIN-MAX"),

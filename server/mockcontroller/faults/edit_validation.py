@@ -1,0 +1,85 @@
+"""Checks an edit when it is injected, by trying each of its values on a sample response."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Any
+
+from kafkaproto.errors import KafkaProtoError
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.schema.model import ArrayType, FieldSpec
+from mockcontroller.faults.response_edits import WHERE, edit_response, is_error_field
+from mockcontroller.options.table import OptionError, suggest_name
+
+if TYPE_CHECKING:
+    from kafkaproto.messages.base import Message
+    from kafkaproto.sets import SchemaSet
+
+
+class EditValidator:
+    """Accepts a value that some version of the response can carry, since the client's version is not known yet."""
+
+    def __init__(self, codec: SchemaSet, response_type: type[Message]) -> None:
+        self._codec = codec
+        self._response_type = response_type
+        self._schema = response_type.schema()
+
+    def check(self, edit: Mapping[str, Any]) -> None:
+        """Raise `OptionError` for an unknown field or an invalid value."""
+        self._check_struct(self._response_type.NAME, edit, (), is_pattern=False)
+
+    def _check_struct(
+        self, struct: str, edits: Mapping[str, Any], parents: Sequence[FieldSpec], *, is_pattern: bool
+    ) -> None:
+        fields = {field.json_name: field for field in self._schema.struct(struct).fields}
+        for name, value in edits.items():
+            if name == WHERE and isinstance(value, Mapping):
+                self._check_struct(struct, value, parents, is_pattern=True)
+            elif name not in fields:
+                raise OptionError(f"fault: edit: {struct} has no field {name!r}{suggest_name(name, fields)}")
+            else:
+                self._check_field((*parents, fields[name]), value, is_pattern=is_pattern)
+
+    def _check_field(self, path: Sequence[FieldSpec], value: Any, *, is_pattern: bool) -> None:
+        child = self._schema.struct_of(path[-1])
+        elements = value if isinstance(value, list) else [value]
+        objects = [element for element in elements if isinstance(element, Mapping)]
+        if child is not None and objects:
+            for fields in objects:
+                self._check_struct(child.name, fields, path, is_pattern=is_pattern)
+            # These may omit fields. An array in an edit replaces the old one, so its elements must be complete.
+            if is_pattern or isinstance(value, Mapping):
+                return
+        self._check_value(path, value)
+
+    def _check_value(self, path: Sequence[FieldSpec], value: Any) -> None:
+        if is_error_field(path[-1].json_name) and isinstance(value, str) and value not in ErrorCode.__members__:
+            location = ".".join(field.json_name for field in path)
+            raise OptionError(f"fault: edit: {location}: unknown error{suggest_name(value, ErrorCode.__members__)}")
+        edit = value
+        for field in reversed(path):
+            edit = {field.json_name: edit}
+        valid = self._schema.valid_versions
+        versions = range(valid.lowest, valid.highest + 1)
+        failure = None
+        for version in (version for version in versions if all(version in field.versions for field in path)):
+            try:
+                edit_response(self._codec, self._build_sample(path[:-1]), version, edit)
+            except KafkaProtoError as error:
+                failure = error
+            else:
+                return
+        if failure is not None:
+            raise OptionError(f"fault: edit: {failure}")
+
+    def _build_sample(self, parents: Sequence[FieldSpec]) -> Message:
+        """A default response with one struct at each level of the path."""
+        sample = self._response_type()
+        owner: Any = sample
+        for field in parents:
+            spec = self._schema.struct_of(field)
+            assert spec is not None
+            child = self._response_type.STRUCTS[spec.name]()
+            setattr(owner, field.attribute, [child] if isinstance(field.type, ArrayType) else child)
+            owner = child
+        return sample
