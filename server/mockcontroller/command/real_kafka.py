@@ -11,6 +11,7 @@ import json
 import os
 import re
 import signal
+import subprocess
 import sys
 import threading
 from collections.abc import Sequence
@@ -88,6 +89,9 @@ def main(argv: Sequence[str] | None = None) -> int:
             tool = main_class(words[1], words[0])
             command = KafkaTools(words[0]).command(tool, *words[2:])
             sys.stdout.flush()
+            if sys.platform == "win32":
+                # There execv exits at once with 0, and loses the tool's exit code.
+                return subprocess.call(command)
             os.execv(command[0], command)
         node = _node(parser, parser.parse_args(words))
         return _run(node)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import os
 from collections.abc import Awaitable, Callable, Mapping, MutableMapping
 from contextlib import aclosing, suppress
 from functools import partial
@@ -86,7 +85,7 @@ async def serve(
         while True:
             # Hypercorn closes its sockets when it stops, so it gets duplicates.
             sockets = [
-                os.dup(socket.socket.fileno()) for socket in opened.sockets if isinstance(socket, trio.SocketListener)
+                socket.socket.dup().detach() for socket in opened.sockets if isinstance(socket, trio.SocketListener)
             ]
             config.bind = [f"fd://{socket}" for socket in sockets]
             try:

@@ -6,12 +6,10 @@ import asyncio
 import inspect
 import os
 import re
-import signal
 import subprocess
 import tempfile
 import traceback
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from typing import IO, TYPE_CHECKING, Any, NamedTuple, Protocol
 
 import trio
@@ -19,6 +17,7 @@ import trio
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.options.table import OptionError
+from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, kill_group
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -97,7 +96,7 @@ class Command:
             stdout = separate if self._keeps_stdout else output
             try:
                 process = await trio.lowlevel.open_process(
-                    words, stdin=subprocess.DEVNULL, stdout=stdout, stderr=output, start_new_session=True
+                    words, stdin=subprocess.DEVNULL, stdout=stdout, stderr=output, **IN_NEW_GROUP
                 )
             except OSError as error:
                 raise OptionError(f"{words[0]}: {error.strerror}") from None
@@ -105,8 +104,7 @@ class Command:
                 with trio.move_on_after(seconds) as limit:
                     await process.wait()
             finally:
-                with suppress(ProcessLookupError):
-                    os.killpg(process.pid, signal.SIGKILL)
+                kill_group(process)
                 with trio.CancelScope(shield=True):
                     await process.wait()
             await _until_disconnected(cluster)

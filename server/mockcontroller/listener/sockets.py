@@ -12,7 +12,7 @@ import contextlib
 import math
 import select
 import sys
-from typing import Protocol, Self
+from typing import Any, Protocol, Self
 
 import trio
 
@@ -41,7 +41,9 @@ class SocketWatch:
     """Watches sockets, which it knows by their file descriptors."""
 
     def __init__(self) -> None:
-        self._epoll = select.epoll()
+        if sys.platform != "linux":
+            raise NotImplementedError
+        self._epoll: Any = select.epoll()
         self._watched: dict[int, WatchedSocket] = {}
 
     @classmethod
@@ -51,6 +53,8 @@ class SocketWatch:
 
     def watch(self, descriptor: int, watched: WatchedSocket) -> None:
         """Have ``watched`` read when there are bytes."""
+        if sys.platform != "linux":
+            raise NotImplementedError
         self._epoll.register(descriptor, select.EPOLLIN)
         self._watched[descriptor] = watched
 

@@ -126,6 +126,8 @@ class Output:
                 del self._waiting[:written]
 
     def _next_piece(self) -> bytes:
+        if sys.platform == "win32":
+            raise NotImplementedError
         with self._lock:
             if not self._waiting and self._left_out:
                 self._waiting += self._left_out_line(self._left_out).encode(self._encoding, "backslashreplace")
@@ -141,6 +143,8 @@ def _without_waiting_by(descriptor: int) -> Callable[[bytes], int]:
     It may raise BlockingIOError if nothing fits. The descriptor itself isn't made non-blocking, because that would also
     change it for other processes that share it.
     """
+    if sys.platform == "win32":
+        raise NotImplementedError
     if stat.S_ISSOCK(os.fstat(descriptor).st_mode):
         return partial(_send, socket.socket(fileno=os.dup(descriptor)))
     try:
@@ -152,4 +156,6 @@ def _without_waiting_by(descriptor: int) -> Callable[[bytes], int]:
 
 
 def _send(stream: socket.socket, data: bytes) -> int:
+    if sys.platform == "win32":
+        raise NotImplementedError
     return stream.send(data, socket.MSG_DONTWAIT)

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import os
-import signal
 import subprocess
 import sys
 from collections.abc import Mapping
-from contextlib import suppress
 from typing import Any
 
 from mockcontroller.real_kafka import supervisor
+from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, kill_group
 from mockcontroller.real_kafka.quorum_member import JoiningNode, Quorum
 
 
@@ -27,15 +26,17 @@ class SupervisedBroker(JoiningNode):
         return {**super().properties(), **self._overrides}
 
     def _spawn(self, command: list[str], **options: Any) -> subprocess.Popen[bytes]:
+        if sys.platform == "win32":
+            # There SIGTERM cannot be handled, so it would end the supervisor and leave the broker running.
+            return super()._spawn(command, **options)
         prefix = [sys.executable, "-I", "-S", supervisor.__file__, str(os.getpid()), str(self.folder)]
         # In its own session, the supervisor survives a signal to our process group, and cleans up.
-        return super()._spawn([*prefix, *command], start_new_session=True, **options)
+        return super()._spawn([*prefix, *command], **IN_NEW_GROUP, **options)
 
     def kill(self) -> None:
         self.terminate()
         if self._process is not None and self._process.wait() != 0:
             # The supervisor itself was killed, so the broker may still run.
-            with suppress(ProcessLookupError, PermissionError):
-                os.killpg(self.pid, signal.SIGKILL)
+            kill_group(self._process)
         self._forget()
         self._process = None

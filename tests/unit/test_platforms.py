@@ -1,0 +1,74 @@
+"""No call that only Linux or POSIX has is unguarded. CI runs on Linux alone, so these tests analyse and simulate."""
+
+from __future__ import annotations
+
+import ast
+import os
+import re
+import subprocess
+import sys
+
+import pytest
+
+from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, kill_group
+from tests.unit.docs.console import ROOT
+
+SOURCES = {
+    path.relative_to(ROOT).as_posix().removeprefix("server/"): path
+    for package in ("kafkaproto", "server/mockcontroller")
+    for path in (ROOT / package).rglob("*.py")
+    if path.parent != ROOT / "kafkaproto/messages"
+}
+
+POSIX_MODULES = {"curses", "fcntl", "grp", "posix", "pty", "pwd", "readline", "resource", "syslog", "termios", "tty"}
+
+DIFFERENT_ON_WINDOWS = re.compile(r"\b(?:os\.(?:read|write|dup|kill|exec[lv]p?e?)|select\.select)\b")
+"""Windows has these, so mypy accepts them. But its sockets are not file descriptors, and it has no exec or kill."""
+
+REVIEWED_CALLS = {
+    ("mockcontroller/command/process.py", "os.read"): "reads stdin",
+    ("mockcontroller/command/real_kafka.py", "os.execv"): "Windows runs a subprocess instead",
+    ("mockcontroller/listener/response_queue.py", "os.write"): "only under SocketWatch, on Linux",
+    ("mockcontroller/listener/session.py", "os.read"): "only under SocketWatch, on Linux",
+    ("mockcontroller/logs/stdio.py", "os.dup"): "only in Output, which Windows does not use",
+    ("mockcontroller/logs/stdio.py", "os.write"): "only in Output, which Windows does not use",
+    ("mockcontroller/logs/stdio.py", "select.select"): "only in Output, which Windows does not use",
+    ("mockcontroller/storage/segments.py", "os.write"): "writes a file",
+}
+
+
+@pytest.mark.parametrize("platform", ["win32", "darwin"])
+def test_the_code_type_checks(platform: str) -> None:
+    # A cache for each platform, so that the cache of `make lint` stays valid.
+    options = ["--platform", platform, "--cache-dir", f".mypy_cache/{platform}"]
+    # Guarded code is unreachable on some platforms.
+    options += ["--no-warn-unreachable", "--no-warn-unused-ignores"]
+    command = [sys.executable, "-m", "mypy", *options, "kafkaproto", "server/mockcontroller"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_no_module_always_imports_a_posix_module() -> None:
+    """mypy has stubs of these modules for Windows too, and rejects only the use of their members."""
+    imports = set()
+    for name, path in SOURCES.items():
+        for statement in ast.parse(path.read_bytes()).body:
+            if isinstance(statement, ast.Import):
+                imports.update((name, alias.name) for alias in statement.names)
+            elif isinstance(statement, ast.ImportFrom):
+                imports.add((name, statement.module))
+    assert {(name, module) for name, module in imports if module in POSIX_MODULES} == set()
+
+
+def test_calls_that_differ_on_windows_are_reviewed() -> None:
+    calls = {
+        (name, call) for name, path in SOURCES.items() for call in DIFFERENT_ON_WINDOWS.findall(path.read_text("utf-8"))
+    }
+    assert calls == set(REVIEWED_CALLS)
+
+
+def test_without_process_groups_the_leader_is_killed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(os, "killpg")
+    with subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE, **IN_NEW_GROUP) as process:
+        kill_group(process)
+        assert process.wait() < 0
