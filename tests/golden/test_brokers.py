@@ -99,7 +99,7 @@ async def _broker(*others: int) -> AsyncIterator[_Broker]:
 
 _DATA_PLANE = {0, 11, 14, 24, 78, 79, 88, 93}
 """APIs that need records or group members, which the mock rejects without validating the request."""
-_COORDINATOR_APIS = {8, 9, 10, 13, 15, 42, 47, 65, 69, 77, 89}
+_COORDINATOR_APIS = {8, 9, 10, 13, 15, 42, 47, 65, 69, 77, 89, 90, 92}
 """The recorded broker was not a coordinator yet (errors 15 and 16), while the mock is one from the start.
 
 The broker differential test compares these with a loaded coordinator.
