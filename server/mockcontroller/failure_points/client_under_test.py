@@ -31,7 +31,7 @@ _OUTPUT_BYTES = 20_000
 """How much of the end of a command's output is kept."""
 _CONNECTIONS_END_WITHIN_S = 1.0
 _NEEDS_ASYNCIO = re.compile("no (running|current) event loop|unrecognized yield message")
-_NEEDS_TRIO = re.compile("must be called from async context|Task got bad yield")
+_NEEDS_TRIO = re.compile("must be called from async context|Task got bad yield|requires trio; with asyncio")
 
 
 class AsyncLibraryError(Exception):
