@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 from importlib import import_module
 from pathlib import Path
 
@@ -20,5 +21,6 @@ def render_cli_page() -> str:
         for command, module in COMMANDS.items()
         for action in import_module(module).build_parser()._actions  # noqa: SLF001 - argparse has no public list
         if action.option_strings and action.dest not in ("help", "version") and not action.help.startswith(shared)
+        if action.help != argparse.SUPPRESS
     ]
     return CLI_PAGE.read_text("utf-8").partition(_HEADER)[0] + _HEADER + "".join(rows)
