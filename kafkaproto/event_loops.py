@@ -16,10 +16,15 @@ def find_running_loop() -> Literal["trio", "asyncio"] | None:
     with suppress(KeyError, RuntimeError):
         sys.modules["trio"].lowlevel.current_task()
         return "trio"
+    return "asyncio" if is_asyncio_running() else None
+
+
+def is_asyncio_running() -> bool:
+    """Whether this thread has a running asyncio loop, even if trio runs inside it."""
     with suppress(KeyError, RuntimeError):
         sys.modules["asyncio"].get_running_loop()
-        return "asyncio"
-    return None
+        return True
+    return False
 
 
 def require_trio(name: str, remedy: str) -> None:

@@ -14,6 +14,7 @@ from typing import IO, TYPE_CHECKING, Any, NamedTuple, Protocol
 
 import trio
 
+from kafkaproto.event_loops import is_asyncio_running
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.options.table import OptionError
@@ -129,7 +130,7 @@ class Function:
         self._function = function
         self._is_async = inspect.iscoroutinefunction(function)
         # Inside an asyncio loop, a first run in trio would leave the function's tasks in that blocked loop.
-        self._in_trio = self._is_async and not _is_asyncio_running()
+        self._in_trio = self._is_async and not is_asyncio_running()
         self._is_library_known = not self._is_async
 
     def cluster(self, plan: Plan, nursery: trio.Nursery) -> AnyCluster:
@@ -174,14 +175,6 @@ class Function:
             found.close()
             return ClientResult(1, "pass the async function itself, not a function that calls it")
         return ClientResult(0, value=found)
-
-
-def _is_asyncio_running() -> bool:
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
-        return False
-    return True
 
 
 def _failed(error: BaseException) -> ClientResult:
