@@ -42,7 +42,7 @@ class SocketWatch:
 
     def __init__(self) -> None:
         if sys.platform != "linux":
-            raise NotImplementedError
+            raise NotImplementedError("SocketWatch needs epoll, which only Linux has")
         self._epoll: Any = select.epoll()
         self._watched: dict[int, WatchedSocket] = {}
 
@@ -54,7 +54,7 @@ class SocketWatch:
     def watch(self, descriptor: int, watched: WatchedSocket) -> None:
         """Have ``watched`` read when there are bytes."""
         if sys.platform != "linux":
-            raise NotImplementedError
+            raise NotImplementedError("SocketWatch needs epoll, which only Linux has")
         self._epoll.register(descriptor, select.EPOLLIN)
         self._watched[descriptor] = watched
 

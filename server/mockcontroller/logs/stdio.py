@@ -127,7 +127,7 @@ class Output:
 
     def _next_piece(self) -> bytes:
         if sys.platform == "win32":
-            raise NotImplementedError
+            raise NotImplementedError("non-blocking output needs POSIX")
         with self._lock:
             if not self._waiting and self._left_out:
                 self._waiting += self._left_out_line(self._left_out).encode(self._encoding, "backslashreplace")
@@ -144,7 +144,7 @@ def _without_waiting_by(descriptor: int) -> Callable[[bytes], int]:
     change it for other processes that share it.
     """
     if sys.platform == "win32":
-        raise NotImplementedError
+        raise NotImplementedError("non-blocking output needs POSIX")
     if stat.S_ISSOCK(os.fstat(descriptor).st_mode):
         return partial(_send, socket.socket(fileno=os.dup(descriptor)))
     try:
@@ -157,5 +157,5 @@ def _without_waiting_by(descriptor: int) -> Callable[[bytes], int]:
 
 def _send(stream: socket.socket, data: bytes) -> int:
     if sys.platform == "win32":
-        raise NotImplementedError
+        raise NotImplementedError("non-blocking output needs POSIX")
     return stream.send(data, socket.MSG_DONTWAIT)
