@@ -102,7 +102,8 @@ _DATA_PLANE = {0, 11, 14, 24, 78, 79, 88, 93}
 _COORDINATOR_APIS = {8, 9, 10, 13, 15, 42, 47, 65, 69, 77, 89, 90, 92}
 """The recorded broker was not a coordinator yet (errors 15 and 16), while the mock is one from the start.
 
-The broker differential test compares these with a loaded coordinator.
+The broker differential test compares these with a loaded coordinator, except 90 and 92. Their measured responses are in
+``tests/unit/broker_role/test_releases.py``.
 """
 _VARYING = {"sessionId", "host", "port", "topicId", "leaderEpoch", "finalizedFeaturesEpoch"}
 _OWN_WORDS = {"errorMessage", "documentation"}

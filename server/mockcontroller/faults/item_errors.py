@@ -27,7 +27,7 @@ class ItemErrors:
     """A request, split into the results of its failed items and the ``remainder`` to handle.
 
     ``results`` holds the response array, position and JSON form of each. It is empty if the response has no error per
-    item.
+    item, or if no item matches any more. The caller then fails the whole request.
     """
 
     def __init__(

@@ -20,6 +20,7 @@ def order_restarts(situation: Situation, restarts: Iterable[Restart]) -> list[Re
     """The preferred order, except that a voter is postponed while the majority depends on it."""
     preferred = _sort_by_preference(situation, restarts)
     # The voters of a dynamic quorum share one voter set, which no restart changes. So each order is equally safe.
+    # If the kind of quorum is unknown, the rule cannot rate any order, and the step is reported as not verified.
     if situation.facts.quorum.is_dynamic is not False:
         return preferred
     starts = [restart for restart in preferred if situation.members[restart.node_id].is_down]

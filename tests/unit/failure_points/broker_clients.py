@@ -20,8 +20,11 @@ def read_metadata(mock, *topics):
 
 
 def wait_until_dead_brokers_are_fenced(mock):
-    brokers = lambda: mock.cluster.state.committed.brokers  # noqa: E731
-    mock.wait_for(lambda: all(brokers()[node_id].fenced for node_id in mock.cluster.raft.dead))
+    def are_fenced():
+        brokers = mock.cluster.state.committed.brokers
+        return all(brokers[node_id].fenced for node_id in mock.cluster.raft.dead)
+
+    mock.wait_for(are_fenced)
 
 
 def list_offset(mock):
