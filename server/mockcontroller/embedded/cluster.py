@@ -38,6 +38,10 @@ class Nodes(_Handle, Generic[N]):
     def __init__(self, plan: Plan, in_its_run: Portal) -> None:
         self._received = {node.node_id: ReceivedRequests() for node in plan.nodes}
         self._all_received = ReceivedRequests()
+        # The handle of a single node is all that its user has, so it shows the proxies' requests too.
+        self._histories_of_proxies = [self._all_received, *(() if plan.several else self._received.values())]
+        for received in self._histories_of_proxies:
+            received.proxied_ids = plan.proxied_ids
         super().__init__(Cluster(plan, on_request=self._note), in_its_run)
 
     def limit_request_history(self, limit: int) -> None:
@@ -131,8 +135,12 @@ class Nodes(_Handle, Generic[N]):
         self.release_commits()
 
     def _note(self, node_id: int, context: RequestContext) -> None:
-        for received in (self._received[node_id], self._all_received):
-            received.note(context, self._cluster.nodes[node_id].controller.state)
+        if context.client.proxied:
+            for received in self._histories_of_proxies:
+                received.note_proxied(context, node_id)
+        else:
+            for received in (self._received[node_id], self._all_received):
+                received.note(context, self._cluster.nodes[node_id].controller.state)
         self._cluster.changes.happened()
 
 

@@ -37,7 +37,7 @@ class FaultNotTriggeredError(AssertionError):
 
 
 class FaultFailedError(AssertionError):
-    """A fault's edit failed, so the client got UNKNOWN_SERVER_ERROR instead of the intended response."""
+    """A fault triggered, but its action failed, so the client did not get the intended response."""
 
 
 class _Handle:
@@ -83,12 +83,12 @@ class _Handle:
     def check_faults(self) -> None:
         """Raise `FaultNotTriggeredError`, once per fault, if one that is not ``optional`` never triggered.
 
-        If its edit failed, raise `FaultFailedError`. Each test and each block of ``running`` ends with this check.
+        If its action failed, raise `FaultFailedError`. Each test and each block of ``running`` ends with this check.
         """
         failed = self._in_its_run(self._cluster.take_failed_faults)
         untriggered = self._in_its_run(self._cluster.take_unmet_faults)
         if failed:
-            error = FaultFailedError(f"the edit failed in the fault {', and in '.join(failed)}")
+            error = FaultFailedError(f"the action failed in the fault {', and in '.join(failed)}")
             for fault in untriggered:
                 error.add_note(f"no request triggered the fault {fault}")
             raise error
@@ -234,6 +234,11 @@ class _AnyFault:
     def hits(self) -> int:
         """How often it has triggered."""
         return self._fault.hits
+
+    @property
+    def warning(self) -> str | None:
+        """Why it cannot reach some requests that it selects, and the option that it needs; or ``None``."""
+        return self._fault.warning
 
     def release(self) -> None:
         """Release the requests that it holds, and stop holding later ones."""

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypedDict
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.removed_versions import schemas_for
 from kafkaproto.sets import SchemaSet
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.metadata.image import Image
@@ -37,8 +38,16 @@ class ClusterShape(_Eviction):
     node_id: int
 
 
-class FaultShape(TypedDict):
-    """A fault. ``words`` holds its parameters."""
+class _FaultProblems(TypedDict, total=False):
+    warning: str
+    failure: str
+
+
+class FaultShape(_FaultProblems):
+    """A fault. ``words`` holds its parameters.
+
+    ``warning`` says why it cannot reach some requests that it selects, and ``failure`` why its action failed.
+    """
 
     id: int
     hits: int
@@ -137,7 +146,12 @@ def cluster_shape(number: int, cluster: Cluster) -> ClusterShape:
 
 def fault_shape(fault: Fault) -> FaultShape:
     """A fault, and how often it triggered."""
-    return {"id": fault.id, "hits": fault.hits, "words": dict(fault.words)}
+    shape: FaultShape = {"id": fault.id, "hits": fault.hits, "words": dict(fault.words)}
+    if fault.warning is not None:
+        shape["warning"] = fault.warning
+    if fault.failure is not None:
+        shape["failure"] = fault.failure
+    return shape
 
 
 def request_shape(offset: int, one: ReceivedRequest) -> RequestShape:
@@ -197,6 +211,7 @@ def _summarize_topic(topic: Topic, _: None) -> TopicShape:
 
 def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str, Any]:
     """The request's bytes, encoded again. A request of an unsupported version has none."""
+    schema_set = schemas_for(schema_set, one.api_key, one.api_version)
     try:
         frame = schema_set.encode_request(one.body, one.api_version, client_id=one.client_id)
     except KafkaProtoError as error:

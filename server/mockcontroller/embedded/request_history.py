@@ -2,25 +2,27 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+from collections.abc import Collection
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.frames import with_length
+from kafkaproto.protocol.frames import Request, with_length
+from mockcontroller.embedded.retained_records import RetainedRecords
 from mockcontroller.exchange.received import Completion, ReceivedRequest
-from mockcontroller.exchange.requests import POLLING_APIS
+from mockcontroller.exchange.requests import POLLING_APIS, Client, RequestContext
+from mockcontroller.faults.routes import is_broker_client_id
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
-    from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.state.node import NodeState
 
 
 class ReceivedRequests(list[ReceivedRequest]):
     """The requests that one node received, or all. It leaves out the polling of nodes unless ``with_polling`` is set.
 
-    A forwarded request follows the Envelope that carried it.
+    A forwarded request follows the Envelope that carried it, unless the history has it from a proxy already.
     """
 
     with_polling = False
@@ -33,21 +35,37 @@ class ReceivedRequests(list[ReceivedRequest]):
     """How many were dropped because of the limit, which is also the offset of the oldest one."""
     records_since = 0
     """The offset of the first record since the history was cleared."""
+    proxied_ids: Collection[int] = ()
+    """The brokers whose proxies report to this history."""
+    _retained: RetainedRecords | None = None
 
     def note(self, context: RequestContext, node: NodeState) -> None:
         """Add a request that the node gets now."""
-        request, client = context.request, context.client
-        completion = None
-        if self.with_completions:
-            completion = Completion()
-            context.on_response = completion.finish
+        request = context.request
+        completion = self._track(context)
         if self.with_polling or not _is_polling(request.body, node):
-            self.append(ReceivedRequest.of(request, client, node.node_id, completion))
-        if request.api_key == ApiKey.ENVELOPE:
-            # The inner request may be malformed, which the response reports.
-            with suppress(KafkaProtoError):
-                inner = node.schema_set.decode_request(with_length(request.body.request_data))  # type: ignore[attr-defined]
-                self.append(ReceivedRequest.of(inner, client, node.node_id, completion))
+            self._add(request, context.client, node.node_id, completion)
+        if request.api_key == ApiKey.ENVELOPE and not is_broker_client_id(request.client_id, self.proxied_ids):
+            inner = _read_forwarded(context, node)
+            if inner is not None:
+                self._add(inner.request, inner.client, node.node_id, completion)
+
+    def note_proxied(self, context: RequestContext, broker_id: int) -> None:
+        """Add a request that a proxy gets now. A consumer's Fetch is not the polling of a node."""
+        self._add(context.request, context.client, broker_id, self._track(context))
+
+    def _track(self, context: RequestContext) -> Completion | None:
+        if not self.with_completions:
+            return None
+        completion = Completion()
+        context.on_response = completion.finish
+        return completion
+
+    def _add(self, request: Request, client: Client, node_id: int, completion: Completion | None) -> None:
+        if request.api_key == ApiKey.PRODUCE:
+            self._retained = self._retained or RetainedRecords()
+            request = replace(request, body=self._retained.retain(request.body))
+        self.append(ReceivedRequest.of(request, client, node_id, completion))
         if 0 < self.limit < len(self):
             self.evicted += len(self) - self.limit
             del self[: -self.limit]
@@ -60,7 +78,23 @@ class ReceivedRequests(list[ReceivedRequest]):
         """Clear the history at that log end offset."""
         self.clear()
         self.evicted = 0
+        self._retained = None
         self.records_since = end_offset
+
+
+def _read_forwarded(context: RequestContext, node: NodeState) -> RequestContext | None:
+    """The request inside an Envelope, if it is readable. Only an accepted Envelope vouches for its principal."""
+    # Imported lazily, since most mocks get no Envelope.
+    from mockcontroller.handlers.envelope import find_forwarded
+
+    forwarded = find_forwarded(node, context)
+    if forwarded is not None:
+        return forwarded.context
+    frame = with_length(context.request.body.request_data)  # type: ignore[attr-defined]
+    try:
+        return RequestContext(node.schema_set.decode_request(frame), context.client)
+    except KafkaProtoError:
+        return None
 
 
 def _is_polling(body: Message, node: NodeState) -> bool:

@@ -59,6 +59,8 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``broker_rack`` RACK: broker.rack of a node with a broker listener
     * ``api_versions`` API=VERSIONS,...: serve only these versions of an API
     * ``real_brokers`` N: start this many real Kafka brokers, for producers and consumers
+    * ``proxy_brokers``: put a listener of the mock in front of each real broker, so that faults and the request history
+      cover all client requests
     * ``real_broker_property`` NAME=VALUE: a server property of the real brokers
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
@@ -156,6 +158,8 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``broker_rack`` RACK: broker.rack of a node with a broker listener
     * ``api_versions`` API=VERSIONS,...: serve only these versions of an API
     * ``real_brokers`` N: start this many real Kafka brokers, for producers and consumers
+    * ``proxy_brokers``: put a listener of the mock in front of each real broker, so that faults and the request history
+      cover all client requests
     * ``real_broker_property`` NAME=VALUE: a server property of the real brokers
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config

@@ -35,6 +35,7 @@ class Client(NamedTuple):
     * ``listener`` is the listener's name, and ``kind`` is controller or broker.
     * ``principal`` is a string such as ``User:alice``, or ``User:ANONYMOUS`` on PLAINTEXT.
     * ``forwarded`` is set if a broker sent the request on the client's behalf.
+    * ``proxied`` is set if the listener is a proxy in front of a real broker.
     """
 
     peer: str
@@ -43,6 +44,7 @@ class Client(NamedTuple):
     principal: str = ANONYMOUS
     forwarded: bool = False
     kind: ListenerKind = "controller"
+    proxied: bool = False
 
 
 def format_api(key: int) -> str:
@@ -97,6 +99,11 @@ class Reply:
         """``NONE``, or the names of the body's errors, computed once for the log and the request history."""
         self._outcome = self._outcome or summarize_errors(self.body)
         return self._outcome
+
+
+@dataclass(slots=True, eq=False)
+class NoResponse(Reply):
+    """The result of a Produce request with acks=0. Its empty body is only for the log."""
 
 
 @dataclass(slots=True, eq=False)

@@ -12,7 +12,7 @@ import trio
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.exchange.errors import error_response
-from mockcontroller.exchange.requests import Reply, RequestContext
+from mockcontroller.exchange.requests import NoResponse, Reply, RequestContext
 from mockcontroller.faults.item_errors import ItemErrors
 from mockcontroller.faults.response_edits import edit_response
 from mockcontroller.faults.response_faults import apply_response_fault
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 logger = logging.getLogger("mockcontroller.faults")
 
 _MESSAGE = "error injected by the mock"
+_RESPONSE_ALTERATIONS = ("edit", "corrupt", "truncate")
 
 
 class Quorum(Protocol):
@@ -42,7 +43,7 @@ class Quorum(Protocol):
 
 
 class Responder(Protocol):
-    """The interface by which a fault reaches a node's controller."""
+    """The interface by which a fault reaches a node's controller, or a real broker."""
 
     @property
     def node_id(self) -> int: ...
@@ -74,7 +75,12 @@ class FaultActions:
             reply = await self._interfere_with_commit(fault, context)
         else:
             reply = await self._respond(context)
-        if fault["edit"] is not None:
+        alterations = [action for action in _RESPONSE_ALTERATIONS if fault[action] is not None]
+        if alterations and isinstance(reply, NoResponse):
+            reason = f"{alterations[0]} needs a response, and a Produce request with acks=0 has none"
+            logger.error("%s: %s", fault, reason)
+            fault.fail(reason)
+        elif fault["edit"] is not None:
             reply = self._edit(fault, context, reply)
         return apply_response_fault(reply, fault)
 

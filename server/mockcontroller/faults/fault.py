@@ -35,7 +35,9 @@ class Fault:
         self.find_topic: TopicLookup = find_no_topic
         """Lets a topic's name in a pattern match its id."""
         self.failure: str | None = None
-        """Why its edit first failed, if it did."""
+        """Why its action first failed, if it did."""
+        self.warning: str | None = None
+        """Why it cannot reach some requests that it selects, if that is so."""
         self._fitted = 0
         self._api_key = api_keys().get(self["api"])
         self._released = trio.Event()
@@ -44,7 +46,7 @@ class Fault:
         self.on_end: Callable[[], None] = lambda: None
         """Called when it is removed."""
         self.on_failure: Callable[[], None] = lambda: None
-        """Called when its edit first fails."""
+        """Called when its action first fails."""
 
     @classmethod
     def parse(cls, said: str | Mapping[str, object]) -> Self:
@@ -79,7 +81,7 @@ class Fault:
         self.on_hit()
 
     def fail(self, reason: str) -> None:
-        """Record that the client got another response than the intended one."""
+        """Record that the client did not get the intended response."""
         if self.failure is None:
             self.failure = reason
             self.on_failure()

@@ -6,7 +6,7 @@ A request is recorded in ``received`` before any fault applies, and the log name
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Collection
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -14,6 +14,8 @@ from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.exchange.requests import Reply, RequestContext
 from mockcontroller.faults.actions import FaultActions, Quorum, Responder
 from mockcontroller.faults.envelopes import wrap_response
+from mockcontroller.faults.registry import Layer
+from mockcontroller.faults.routes import Route, is_broker_client_id
 from mockcontroller.handlers.envelope import find_forwarded
 
 if TYPE_CHECKING:
@@ -26,19 +28,25 @@ logger = logging.getLogger("mockcontroller.faults")
 
 
 class FaultInjector:
-    """Wraps the controller of one node.
+    """Wraps the controller of one node, or a real broker behind its proxy.
 
     ``envelope_reader`` handles the requests inside Envelopes, to which no ``--overlay`` applies. Without it, faults see
-    only the Envelope.
+    only the Envelope. ``proxied_ids`` are the brokers of ``--proxy-brokers``.
     """
 
     def __init__(
-        self, controller: Responder, faults: FaultRegistry, quorum: Quorum, envelope_reader: Controller | None = None
+        self,
+        controller: Responder,
+        faults: FaultRegistry,
+        quorum: Quorum,
+        envelope_reader: Controller | None = None,
+        proxied_ids: Collection[int] = (),
     ) -> None:
         self._controller = controller
         self._faults = faults
         self._quorum = quorum
         self._envelope_reader = envelope_reader
+        self._proxied_ids = proxied_ids
 
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
         """Pass the request to the controller, unless it triggers a fault."""
@@ -50,7 +58,11 @@ class FaultInjector:
             lag.hit()
         reader = self._envelope_reader
         forwarded = None if reader is None else find_forwarded(reader.state, context)
-        layers = [request] if forwarded is None else [request, self._describe(forwarded.context)]
+        route = self._find_route(context)
+        layers = [Layer(request, route)]
+        if forwarded is not None:
+            inner_route = Route.FORWARDED if route is Route.INTERNAL else Route.DIRECT
+            layers.append(Layer(self._describe(forwarded.context), inner_route))
         trigger = self._faults.find_trigger(layers)
         if trigger is None:
             return self._controller.answer(context)
@@ -60,6 +72,11 @@ class FaultInjector:
         if forwarded is None or matched is request:
             return FaultActions(self._controller, self._quorum).apply(fault, context)
         return self._apply_inside_envelope(fault, context, forwarded)
+
+    def _find_route(self, context: RequestContext) -> Route:
+        if context.client.proxied:
+            return Route.PROXIED
+        return Route.INTERNAL if is_broker_client_id(context.request.client_id, self._proxied_ids) else Route.DIRECT
 
     def _describe(self, context: RequestContext) -> ReceivedRequest:
         return ReceivedRequest.of(context.request, context.client, self._controller.node_id)

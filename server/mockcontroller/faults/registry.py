@@ -10,7 +10,15 @@ from typing import NamedTuple
 
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.faults.fault import Fault
+from mockcontroller.faults.routes import Route
 from mockcontroller.options.faults import check_nodes
+
+
+class Layer(NamedTuple):
+    """A request, or the one that it forwards."""
+
+    request: ReceivedRequest
+    route: Route = Route.DIRECT
 
 
 class Trigger(NamedTuple):
@@ -68,14 +76,15 @@ class FaultRegistry(Mapping[int, Fault]):
 
     def whose_turn(self, request: ReceivedRequest, *, lag: bool = False) -> Fault | None:
         """The fault that this request triggers, if any. Faults with ``lag`` apply in addition to the others."""
-        trigger = self.find_trigger([request], lag=lag)
+        trigger = self.find_trigger([Layer(request)], lag=lag)
         return None if trigger is None else trigger.fault
 
-    def find_trigger(self, layers: Sequence[ReceivedRequest], *, lag: bool = False) -> Trigger | None:
-        """``layers`` are a request and the one that it forwards. A fault counts only the first that it matches."""
+    def find_trigger(self, layers: Sequence[Layer], *, lag: bool = False) -> Trigger | None:
+        """The oldest fault that is due. A fault counts only the first layer that it matches."""
         due = []
         for fault in self._by_id.values():
-            request = next(filter(fault.matches, layers), None) if fault["lag"] == lag else None
+            admitted = [layer.request for layer in layers if fault["lag"] == lag and layer.route.admits(fault)]
+            request = next(filter(fault.matches, admitted), None)
             if request is not None and fault.count_match():
                 due.append(Trigger(fault, request))
         return due[0] if due else None
@@ -93,6 +102,6 @@ class FaultRegistry(Mapping[int, Fault]):
         return untriggered
 
     def take_failed(self) -> list[Fault]:
-        """The required faults whose edit failed, each once, even if it has been removed since."""
+        """The required faults that failed, each once, even if it has been removed since."""
         failed, self._failed = self._failed, []
         return failed

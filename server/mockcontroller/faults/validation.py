@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -11,9 +11,9 @@ from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.overlay import load_overlay
 
 
-def check_fault(words: Mapping[str, Any], nodes: Sequence[NodeConfig]) -> None:
+def check_fault(words: Mapping[str, Any], nodes: Sequence[NodeConfig], proxied_ids: Collection[int] = ()) -> None:
     """Raise `OptionError` if a fault names a node that this cluster lacks, or has an invalid edit."""
-    check_nodes(words, [node.node_id for node in nodes])
+    check_nodes(words, [*(node.node_id for node in nodes), *proxied_ids])
     if isinstance(words.get("edit"), Mapping):
         from kafkaproto.sets import SchemaSet
         from mockcontroller.faults.edit_validation import EditValidator

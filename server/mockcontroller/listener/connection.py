@@ -240,7 +240,8 @@ class Connection:
             return self._missing(arrived, _LENGTH_BYTES) if self._ended else NEED_DATA
         (length,) = _LENGTH.unpack_from(buffer, position)
         if not 0 < length <= self.max_frame:
-            return self._close(self._reject_length(length, bytes(buffer[position : position + _LENGTH_BYTES])))
+            prefix = bytes(buffer[position : position + _LENGTH_BYTES])
+            return self._close(describe_invalid_length(prefix, self.max_frame))
         if arrived < _LENGTH_BYTES + length:
             return self._missing(arrived, _LENGTH_BYTES + length) if self._ended else NEED_DATA
         return self._close(f"a frame of {length} bytes is too short for a request header")
@@ -258,7 +259,7 @@ class Connection:
                     f"{format_api(key)} version {version} is not supported ({lowest} to {highest} are)"
                 )
             # This isn't kept in `_readers`, since a client could fill the memory with versions that don't exist.
-            return partial(self._unknown_api_versions, version)
+            return self._read_unknown_api_versions
         read, check = self._schema_set.request_decoder(frame), self._check_of(key)
         if check is not None:
             read = partial(_read_and_check, read, check)
@@ -275,13 +276,10 @@ class Connection:
             self._buffer, self._position = b"", 0
         return frame
 
-    def _unknown_api_versions(self, version: int, frame: bytes) -> Request:
-        # The body can't be read. The header is taken to be flexible if the version is too new, but not if it is
-        # negative.
-        header_version = 2 if version >= _FIRST_FLEXIBLE_API_VERSIONS else 1
-        header, offset = self._schema_set.decode_request_header(frame, header_version)
+    def _read_unknown_api_versions(self, frame: bytes) -> Request:
+        request = read_unknown_api_versions(self._schema_set, frame)
         self.unsupported_version = True
-        return Request(header, header_version, ApiVersionsRequest(), len(frame) - offset)
+        return request
 
     def _close(self, reason: str, *, by_peer: bool = False) -> Closed:
         self._state = _CLOSED
@@ -295,13 +293,25 @@ class Connection:
         of = f"{arrived} of {wanted} bytes" if wanted > _LENGTH_BYTES else f"{arrived} bytes"
         return self._close(f"the peer disconnected in the middle of a frame, after {of}")
 
-    def _reject_length(self, length: int, start: bytes) -> str:
-        if length > self.max_frame:
-            reason = f"frame length {length} is over the limit of {self.max_frame} bytes"
-        else:
-            reason = f"frame length {length} is not positive"
-        protocol = detect_protocol(start)
-        return f"{reason}; it looks like {protocol}" if protocol else reason
+
+def read_unknown_api_versions(schema_set: SchemaSet, frame: bytes) -> Request:
+    """An ApiVersions request of an unsupported version. Its body cannot be read, so it has defaults."""
+    _, version = _KIND.unpack_from(frame, _LENGTH_BYTES)
+    # The header is taken to be flexible if the version is too new, but not if it is negative.
+    header_version = 2 if version >= _FIRST_FLEXIBLE_API_VERSIONS else 1
+    header, offset = schema_set.decode_request_header(frame, header_version)
+    return Request(header, header_version, ApiVersionsRequest(), len(frame) - offset)
+
+
+def describe_invalid_length(prefix: bytes, max_frame: int) -> str:
+    """Why a frame that begins with these four bytes is rejected."""
+    (length,) = _LENGTH.unpack(prefix)
+    if length > max_frame:
+        reason = f"frame length {length} is over the limit of {max_frame} bytes"
+    else:
+        reason = f"frame length {length} is not positive"
+    protocol = detect_protocol(prefix)
+    return f"{reason}; it looks like {protocol}" if protocol else reason
 
 
 def detect_protocol(start: bytes) -> str | None:

@@ -25,6 +25,31 @@ class RequestHandler(Protocol):
     def scram_keys(self, user: str, mechanism: int, /) -> ScramKeys | None: ...
 
 
+class Session(Protocol):
+    """One client's connection, as the server sees it. ``peer`` is the client's name in logs."""
+
+    peer: str
+
+    @property
+    def is_new(self) -> bool:
+        """Whether the client has neither authenticated nor sent a request."""
+
+    async def run(self) -> None:
+        """Serve until the peer or the server ends it, then close the stream. Raises nothing but trio.Cancelled."""
+
+    def stop(self) -> None:
+        """Stop after responding to the received requests."""
+
+    async def make_room(self, why: str) -> None:
+        """Close the connection, so that another one can come in. Returns once that is done."""
+
+    def close_if_idle(self, now: float) -> float:
+        """Close the connection if the peer has neither sent nor read anything for too long.
+
+        Returns when this has to be called again. Both times are trio's.
+        """
+
+
 AnswerFunction = Callable[[RequestContext], Reply | Awaitable[Reply]]
 RequestObserver = Callable[[RequestContext], None]
 """Called with each request before the controller gets it."""

@@ -13,7 +13,7 @@ import os
 import socket
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Generic, NamedTuple, TypeVar
 
 import trio
 
@@ -22,7 +22,7 @@ from mockcontroller.listener.limits import Limits, is_reserved
 from mockcontroller.options.listener_config import for_lookup
 
 if TYPE_CHECKING:
-    from mockcontroller.listener.interfaces import AnswerFunction, RequestHandler, RequestObserver
+    from mockcontroller.listener.interfaces import AnswerFunction, RequestHandler, RequestObserver, Session
     from mockcontroller.listener.session import ClientSession
     from mockcontroller.listener.sockets import SocketWatch
     from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
@@ -34,6 +34,8 @@ _OUT_OF_RESOURCES = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.E
 _ACCEPT_RETRY_S = 0.1
 _ACCEPTED_AT_A_STRETCH = 64
 _BIND_TRIES = 10
+
+S = TypeVar("S", bound="Session")
 
 
 class OpenListener(NamedTuple):
@@ -53,44 +55,22 @@ class OpenListener(NamedTuple):
         return self._replace(sockets=[trio.SocketListener(listener.dup()) for listener in sockets])
 
 
-class Server:
-    """Serves the clients of a controller, which may have several listeners. After `stop`, it can't be started again."""
+class SessionServer(Generic[S]):
+    """Runs a session for each connection to its listeners. After `stop`, it can't be started again."""
 
-    def __init__(
-        self,
-        controller: RequestHandler,
-        *,
-        limits: Limits | None = None,
-        access: Mapping[str, ListenerSecurity] = MappingProxyType({}),
-        on_request: RequestObserver | None = None,
-    ) -> None:
-        """``access`` has the security of each secured listener, by name. ``on_request`` sees each request first."""
-        self.limits = limits or Limits()
-        self._controller = controller
-        self._response: AnswerFunction = controller.answer
-        self._access = access
-        self._on_request = on_request
-        self._sessions: set[ClientSession] = set()
-        self._perhaps_new: dict[ClientSession, None] = {}
+    def __init__(self, limits: Limits) -> None:
+        self.limits = limits
+        self._sessions: set[S] = set()
+        self._perhaps_new: dict[S, None] = {}
         """Candidates for eviction, oldest first."""
         self._waiting_for_ends = trio.lowlevel.ParkingLot()
         self._accepting = trio.CancelScope()
-        self._watch: SocketWatch | None = None
 
-    def answer_by(self, answer: AnswerFunction) -> None:
-        """Route all further requests to that function, including those of open connections.
-
-        At first it is the controller's.
-        """
-        self._response = answer
-        for session in self._sessions:
-            session.answer = answer
-
-    def hang_up(self, kind: ListenerKind) -> None:
-        """Close the connections to listeners of that kind after their pending responses. Clients may reconnect."""
-        for session in self._sessions:
-            if session.kind == kind:
-                session.stop()
+    def _create_session(
+        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, beside: trio.Nursery | None
+    ) -> S:
+        """``beside``, if given, is a nursery for tasks that serve this and other streams."""
+        raise NotImplementedError
 
     @property
     def connections(self) -> int:
@@ -156,31 +136,15 @@ class Server:
 
     async def _admit(
         self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, beside: trio.Nursery | None = None
-    ) -> ClientSession | None:
-        """Start a session, or return ``None`` at the connection limit.
-
-        With ``beside``, a nursery, one watch may serve this and other streams.
-        """
+    ) -> S | None:
+        """Start a session, or return ``None`` at the connection limit."""
         full = self._full(stream)
         if full and not await self._make_room(full):
             logger.warning("%s: rejected: %s", peer, full)
             return None
         if full and isinstance(stream, trio.SocketStream):
             stream = _with_lowest_number(stream)
-        # Imported at the first connection, since it pulls in the codec.
-        from mockcontroller.listener.session import ClientSession
-
-        session = ClientSession(
-            self._controller,
-            stream,
-            peer,
-            limits=self.limits,
-            listener=listener,
-            access=self._access.get(listener.name),
-            on_request=self._on_request,
-            watch=None if beside is None else self._started_watch(beside),
-        )
-        session.answer = self._response
+        session = self._create_session(stream, peer, listener, beside)
         self._sessions.add(session)
         self._perhaps_new[session] = None
         return session
@@ -203,7 +167,7 @@ class Server:
                 return True
         return False
 
-    async def _converse(self, session: ClientSession) -> None:
+    async def _converse(self, session: S) -> None:
         try:
             await session.run()
         finally:
@@ -218,16 +182,6 @@ class Server:
             # A connection that comes meanwhile can't reach its timeout before that.
             latest = now + self.limits.idle_timeout
             await trio.sleep_until(min((session.close_if_idle(now) for session in self._sessions), default=latest))
-
-    def _started_watch(self, beside: trio.Nursery) -> SocketWatch | None:
-        """The watch for all sockets, which is started with the first client."""
-        if self._watch is None:
-            from mockcontroller.listener.sockets import SocketWatch
-
-            self._watch = SocketWatch.made()
-            if self._watch is not None:
-                beside.start_soon(self._watch.run)
-        return self._watch
 
     async def _accept(
         self,
@@ -269,6 +223,70 @@ class Server:
                 await trio.aclose_forcefully(stream)
             else:
                 connections.start_soon(self._converse, session)
+
+
+class Server(SessionServer["ClientSession"]):
+    """Serves the clients of a controller, which may have several listeners."""
+
+    def __init__(
+        self,
+        controller: RequestHandler,
+        *,
+        limits: Limits | None = None,
+        access: Mapping[str, ListenerSecurity] = MappingProxyType({}),
+        on_request: RequestObserver | None = None,
+    ) -> None:
+        """``access`` has the security of each secured listener, by name. ``on_request`` sees each request first."""
+        super().__init__(limits or Limits())
+        self._controller = controller
+        self._response: AnswerFunction = controller.answer
+        self._access = access
+        self._on_request = on_request
+        self._watch: SocketWatch | None = None
+
+    def answer_by(self, answer: AnswerFunction) -> None:
+        """Route all further requests to that function, including those of open connections.
+
+        At first it is the controller's.
+        """
+        self._response = answer
+        for session in self._sessions:
+            session.answer = answer
+
+    def hang_up(self, kind: ListenerKind) -> None:
+        """Close the connections to listeners of that kind after their pending responses. Clients may reconnect."""
+        for session in self._sessions:
+            if session.kind == kind:
+                session.stop()
+
+    def _create_session(
+        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, beside: trio.Nursery | None
+    ) -> ClientSession:
+        # Imported at the first connection, since it pulls in the codec.
+        from mockcontroller.listener.session import ClientSession
+
+        session = ClientSession(
+            self._controller,
+            stream,
+            peer,
+            limits=self.limits,
+            listener=listener,
+            access=self._access.get(listener.name),
+            on_request=self._on_request,
+            watch=None if beside is None else self._started_watch(beside),
+        )
+        session.answer = self._response
+        return session
+
+    def _started_watch(self, beside: trio.Nursery) -> SocketWatch | None:
+        """The watch for all sockets, which is started with the first client."""
+        if self._watch is None:
+            from mockcontroller.listener.sockets import SocketWatch
+
+            self._watch = SocketWatch.made()
+            if self._watch is not None:
+                beside.start_soon(self._watch.run)
+        return self._watch
 
 
 def _accept_at_once(listener: trio.abc.Listener[trio.abc.Stream]) -> trio.SocketStream | None:

@@ -125,7 +125,7 @@ class ClientSession:
         self._woken_for: _Pause | PeerGoneError = None
 
     async def run(self) -> None:
-        """Serve until the peer or the server ends it, then close the stream. Raises nothing but trio.Cancelled."""
+        """See `Session.run`."""
         try:
             async with trio.open_nursery() as nursery:
                 with self._scope:
@@ -146,27 +146,24 @@ class ClientSession:
 
     @property
     def is_new(self) -> bool:
-        """Whether the client has neither authenticated nor sent a request."""
+        """See `Session.is_new`."""
         return self._client.principal == ANONYMOUS and self._awaited is None and self._responses.made_none
 
     async def make_room(self, why: str) -> None:
-        """Close the connection, so that another one can come in. Returns once that is done."""
+        """See `Session.make_room`."""
         logger.warning("%s: closed: it had sent no request, and was evicted for a new connection: %s", self.peer, why)
         self._ended = trio.Event()
         self._scope.cancel()
         await self._ended.wait()
 
     def stop(self) -> None:
-        """Stop after responding to the received requests."""
+        """See `Session.stop`."""
         self._stopping = True
         if self._listening:
             self._scope.cancel()
 
     def close_if_idle(self, now: float) -> float:
-        """Close the connection if the peer has neither sent nor read anything for too long.
-
-        Returns when this has to be called again. Both times are trio's.
-        """
+        """See `Session.close_if_idle`."""
         sending = self._responses.sending
         if self._awaited is not None and not sending:
             # A peer that awaits a response is not idle, but must still read the earlier ones.

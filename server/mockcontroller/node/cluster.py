@@ -7,6 +7,7 @@ connections at once, and neither leads nor acknowledges until it restarts; the o
 from __future__ import annotations
 
 import contextlib
+import logging
 import os
 import random
 import socket
@@ -34,6 +35,8 @@ if TYPE_CHECKING:
     from mockcontroller.state.node import NodeState
     from mockcontroller.state.raft import Raft
 
+
+logger = logging.getLogger("mockcontroller.faults")
 
 _PORTS_TRIED = 1000
 
@@ -173,8 +176,9 @@ class Cluster:
             # Imported only here, because most mocks have none.
             from mockcontroller.faults.registry import FaultRegistry
 
+            broker_ids = () if self.plan.real_brokers is None else self.plan.real_brokers.node_ids
             self._faults = FaultRegistry(
-                [node.node_id for node in self.plan.nodes],
+                [*(node.node_id for node in self.plan.nodes), *broker_ids],
                 changed=self._route,
                 hit=self._changed,
                 prepare=self._prepare_fault,
@@ -182,20 +186,27 @@ class Cluster:
         return self._faults
 
     def _prepare_fault(self, fault: Fault) -> None:
-        from mockcontroller.faults.validation import check_fault
-
-        check_fault(fault.words, self.plan.nodes)
+        self.plan.check_fault(fault.words)
+        fault.warning = self.plan.describe_fault_reach().find_warning(fault.words)
+        if fault.warning is not None:
+            logger.warning("the fault %s may not reach its requests: %s", fault, fault.warning)
         fault.find_topic = lambda topic_id: self.state.committed.topics.get(uuid_from_text(topic_id))
         if fault["lag"] and self.raft.members:
             fault.image = self.state.committed.clone()
 
+    def note_request(self, node_id: int, context: RequestContext) -> None:
+        """Report a request to ``on_request``."""
+        if self._on_request is not None:
+            self._on_request(node_id, context)
+
     def take_failed_faults(self) -> list[str]:
-        """The required faults whose edit failed since the last call, as text with the reason."""
+        """The required faults that failed since the last call, as text with the reason."""
         return [] if self._faults is None else [f"{fault} ({fault.failure})" for fault in self._faults.take_failed()]
 
     def take_unmet_faults(self) -> list[str]:
-        """Remove the required faults that never triggered, and return them as text."""
-        return [] if self._faults is None else [str(fault) for fault in self._faults.take_unmet()]
+        """Remove the required faults that never triggered, and return them as text with their warnings."""
+        unmet = [] if self._faults is None else self._faults.take_unmet()
+        return [str(fault) if fault.warning is None else f"{fault} ({fault.warning})" for fault in unmet]
 
     def committer_of(self, node_id: int) -> HeldCommitter:
         """The committer that can hold or fail that node's commits.
@@ -410,7 +421,9 @@ class Cluster:
             if self._faults:
                 from mockcontroller.faults.injector import FaultInjector
 
-                injector = FaultInjector(node.handler, self._faults, self, envelope_reader=node.controller)
+                injector = FaultInjector(
+                    node.handler, self._faults, self, envelope_reader=node.controller, proxied_ids=self.plan.proxied_ids
+                )
                 node.server.answer_by(injector.answer)
             else:
                 node.server.answer_by(node.handler.answer)

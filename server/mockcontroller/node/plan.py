@@ -7,7 +7,7 @@ and write a disk are imported only for ``--data-dir`` and for copies of other cl
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.protocol.addresses import parse_addresses
@@ -22,6 +22,7 @@ from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig
+    from mockcontroller.faults.reach import FaultReach
     from mockcontroller.node.real_broker_config import RealBrokerConfig
     from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.storage.startup import StorageOptions
@@ -62,6 +63,29 @@ class Plan(NamedTuple):
     killed: tuple[int, ...] = ()
     real_brokers: RealBrokerConfig | None = None
 
+    @property
+    def proxied_ids(self) -> tuple[int, ...]:
+        """The brokers of ``--proxy-brokers``."""
+        brokers = self.real_brokers
+        return brokers.node_ids if brokers is not None and brokers.proxies else ()
+
+    def describe_fault_reach(self) -> FaultReach:
+        """Which requests the faults of this mock can reach."""
+        from mockcontroller.faults.reach import FaultReach
+
+        brokers = self.real_brokers
+        if brokers is None:
+            return FaultReach(self.nodes, self.listeners)
+        release = next(node.facts for node in self.nodes if node.facts.full == brokers.version)
+        return FaultReach(self.nodes, self.listeners, brokers.node_ids, release, is_proxied=bool(brokers.proxies))
+
+    def check_fault(self, parameters: Mapping[str, Any]) -> None:
+        """Raise `OptionError` if the fault does not fit this mock."""
+        from mockcontroller.faults.validation import check_fault
+
+        self.describe_fault_reach().check(parameters)
+        check_fault(parameters, self.nodes, self.proxied_ids)
+
     def quorum(self) -> Raft:
         """The initial quorum: a new one at each call, unless the log is on disk."""
         if self.store is not None and self.store.disk_log is not None:
@@ -98,14 +122,6 @@ class Plan(NamedTuple):
         nodes, store = _stored(given, first.name) if STORED & given.keys() else (_nodes(given, first.name), None)
         nodes = tuple(node._replace(configs=node.configs._replace(properties=properties)) for node in nodes)
         killed = ids_of(given.get("killed", ()), "--killed")
-        mock_brokers = len(nodes) if any(listener.kind == "broker" for listener in listeners) else 0
-        try:
-            _check_nodes(faults, killed, nodes)
-            check_replicas(nodes[0].configs.topics, given.get("real_brokers") or mock_brokers)
-        except OptionError:
-            if store is not None:
-                store.close()
-            raise
         if nodes[0].listener_name not in {listener.name for listener in listeners}:
             # The log knows the listener of controllers by another name.
             named = first._replace(name=nodes[0].listener_name)
@@ -128,7 +144,14 @@ class Plan(NamedTuple):
         if given.get("real_brokers"):
             from mockcontroller.node.real_broker_config import add_real_brokers
 
-            return add_real_brokers(plan, given["real_brokers"], given.get("real_broker_property", ()))
+            entries, proxied = given.get("real_broker_property", ()), given.get("proxy_brokers", False)
+            plan = add_real_brokers(plan, given["real_brokers"], entries, proxied=proxied)
+        try:
+            _check_against_nodes(plan)
+        except OptionError:
+            if store is not None:
+                store.close()
+            raise
         return plan
 
 
@@ -150,17 +173,19 @@ def _faults(given: Any) -> tuple[Mapping[str, Any], ...]:
     return tuple(map(parse_fault, [given] if isinstance(given, str | Mapping) else given))
 
 
-def _check_nodes(faults: Iterable[Mapping[str, Any]], killed: Iterable[int], nodes: Sequence[NodeConfig]) -> None:
-    """Raise `OptionError` if a fault or ``--killed`` does not fit these nodes."""
-    node_ids = [node.node_id for node in nodes]
-    for node_id in killed:
+def _check_against_nodes(plan: Plan) -> None:
+    """Raise `OptionError` if ``--killed``, a fault or a topic's replicas do not fit the nodes."""
+    node_ids = [node.node_id for node in plan.nodes]
+    for node_id in plan.killed:
         if node_id not in node_ids:
             raise OptionError(f"--killed {node_id}: the nodes are {', '.join(map(str, node_ids))}")
-    if faults:
-        from mockcontroller.faults.validation import check_fault
-
-        for words in faults:
-            check_fault(words, nodes)
+    for parameters in plan.faults:
+        plan.check_fault(parameters)
+    if plan.real_brokers is not None:
+        broker_count = len(plan.real_brokers.node_ids)
+    else:
+        broker_count = len(node_ids) if any(listener.kind == "broker" for listener in plan.listeners) else 0
+    check_replicas(plan.nodes[0].configs.topics, broker_count)
 
 
 def _nodes(given: Mapping[str, Any], listener_name: str) -> tuple[NodeConfig, ...]:

@@ -16,6 +16,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.config.node_listeners import build_config_prefix
+from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.levels import SCRAM_LEVEL
 from kafkaproto.protocol.scram import MECHANISMS
 from kafkaproto.security.jaas import SETTING as JAAS
@@ -44,10 +45,18 @@ USER = "real-broker"
 """The brokers' SASL user. Its password is random."""
 
 
+class BrokerAddresses(NamedTuple):
+    """The addresses of one listener of a broker."""
+
+    bound: Address
+    advertised: Address
+
+
 class RealBrokerConfig(NamedTuple):
     """All brokers have the same ``properties``. ``scram_passwords`` are by mechanism and user.
 
-    ``client_properties`` connect to the inter-broker listener, as a broker does.
+    ``client_properties`` connect to the inter-broker listener, as a broker does. ``hosts`` are those that the
+    listeners bind, by name. ``proxies`` are the listeners of ``--proxy-brokers``, which clients use in their place.
     """
 
     version: str
@@ -55,9 +64,23 @@ class RealBrokerConfig(NamedTuple):
     properties: Settings
     scram_passwords: Mapping[int, Settings]
     client_properties: Mapping[str, str] = MappingProxyType({})
+    hosts: Mapping[str, str] = MappingProxyType({})
+    proxies: tuple[ListenerConfig, ...] = ()
+
+    def build_properties(self, proxied: Mapping[str, BrokerAddresses]) -> Settings:
+        """The properties of one broker. A listener without a proxy binds any free port, and registers it."""
+        any_port = {name: Address(host, 0) for name, host in self.hosts.items()}
+        addresses = {name: proxied.get(name, BrokerAddresses(own, own)) for name, own in any_port.items()}
+        return Settings(
+            {
+                **self.properties,
+                "listeners": ",".join(f"{name}://{pair.bound}" for name, pair in addresses.items()),
+                "advertised.listeners": ",".join(f"{name}://{pair.advertised}" for name, pair in addresses.items()),
+            }
+        )
 
 
-def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str]) -> Plan:
+def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str], *, proxied: bool = False) -> Plan:
     """The plan with that many real brokers. Raises `OptionError` if they could not join it."""
     controller, node = plan.listeners[0], plan.nodes[0]
     if controller.advertised.host not in (controller.listen.host, "localhost", "127.0.0.1", "::1"):
@@ -66,7 +89,13 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str]) -> P
             "machine; add --advertise 127.0.0.1:0"
         )
     listeners = [listener for listener in plan.listeners if listener.kind == "broker"]
+    proxies = tuple(listeners) if proxied else ()
     properties = _configure_internal_security(plan)
+    if proxied:
+        plan = _make_room_for_proxies(plan)
+        # An incremental Fetch omits partitions, so a fault could not select them. Failing one would leave the client
+        # and the broker with different fetch sessions.
+        properties["max.incremental.fetch.session.cache.slots"] = "0"
     scram_passwords: dict[int, Settings] = {}
     for listener in listeners:
         settings = _copy_settings(plan, listener)
@@ -91,16 +120,13 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str]) -> P
             "allow.everyone.if.no.acl.found": str(authorizer.allow_everyone_if_no_acl_found).lower(),
         }
     listeners.append(controller._replace(name=INTER_BROKER))
-    # A broker registers the ports that it bound. A certificate may name localhost alone.
-    addresses = ",".join(
-        f"{listener.name}://{'localhost' if listener.advertised.host == 'localhost' else '127.0.0.1'}:0"
-        for listener in listeners
-    )
+    # A certificate may name localhost alone.
+    hosts = {
+        listener.name: "localhost" if listener.advertised.host == "localhost" else "127.0.0.1" for listener in listeners
+    }
     heartbeat_ms = choose_heartbeat_interval_ms(node.values["broker_session_timeout_ms"])
     properties |= {
         **size_internal_topics(number),
-        "listeners": addresses,
-        "advertised.listeners": addresses,
         "inter.broker.listener.name": INTER_BROKER,
         "listener.security.protocol.map": ",".join(
             f"{listener.name}:{listener.protocol}" for listener in (controller, *listeners)
@@ -118,9 +144,22 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str]) -> P
     node_ids = tuple(islice((node_id for node_id in count(first_id) if node_id not in taken), number))
     version = min((member.facts.full for member in plan.nodes), key=parse_version)
     client_properties = _build_client_properties(controller.protocol, properties)
-    return plan._replace(
-        real_brokers=RealBrokerConfig(version, node_ids, properties, scram_passwords, client_properties)
-    )
+    config = RealBrokerConfig(version, node_ids, properties, scram_passwords, client_properties, hosts, proxies)
+    return plan._replace(real_brokers=config)
+
+
+def _make_room_for_proxies(plan: Plan) -> Plan:
+    """Move the mock's own broker listeners to free ports. They only hand over the partitions of ``--topic``."""
+    listeners = []
+    for listener in plan.listeners:
+        is_proxied = listener.kind == "broker"
+        if is_proxied and listener.protocol.endswith("SSL"):
+            raise OptionError(
+                f"--proxy-brokers: listener {listener.name} uses {listener.protocol}, and the proxy cannot read TLS; "
+                "use PLAINTEXT or SASL_PLAINTEXT"
+            )
+        listeners.append(listener._replace(listen=Address("127.0.0.1", 0), advertise=None) if is_proxied else listener)
+    return plan._replace(listeners=tuple(listeners))
 
 
 def _build_client_properties(protocol: str, broker_properties: Mapping[str, str]) -> Settings:

@@ -20,6 +20,8 @@ from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
 from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable
 
 if TYPE_CHECKING:
+    from mockcontroller.metadata.brokers import BrokerRegistration
+    from mockcontroller.node.broker_proxies import BrokerProxies
     from mockcontroller.node.real_broker_config import RealBrokerConfig
 
 _POLL_S = 0.1
@@ -37,15 +39,21 @@ class RealBrokers:
         self._config = config
         self._watching = trio.CancelScope()
         self._ready_offset = 0
+        self._proxies: BrokerProxies | None = None
         self.brokers: list[SupervisedBroker] = []
 
     async def start(self, nursery: trio.Nursery) -> None:
-        """Return once all are unfenced and know one another. Raises `RealBrokerError`."""
+        """Return once all are unfenced and know one another. Raises `RealBrokerError` or ``ListenError``."""
+        if self._config.proxies:
+            from mockcontroller.node.broker_proxies import BrokerProxies
+
+            self._proxies = BrokerProxies(self._cluster, self._config)
+            await self._proxies.open()
         try:
             await trio.to_thread.run_sync(KafkaTools, self._config.version, abandon_on_cancel=True)
             quorum = self._describe_quorum()
             await self._write_credentials()
-            self._launch(quorum)
+            self._launch(quorum, nursery)
         except (KafkaUnavailable, OSError) as error:
             raise RealBrokerError(str(error)) from error
         timeout = READY_TIMEOUT_S + _TIMEOUT_PER_BROKER_S * len(self.brokers)
@@ -66,6 +74,8 @@ class RealBrokers:
         for broker in self.brokers:
             broker.terminate()
         with trio.CancelScope(shield=True):
+            if self._proxies is not None:
+                await self._proxies.aclose()
             for broker in self.brokers:
                 await trio.to_thread.run_sync(broker.end)
 
@@ -92,7 +102,7 @@ class RealBrokers:
             controller = self._cluster.nodes[self._cluster.active_id].controller
             await controller.append(data_batch(controller.state, *records))
 
-    def _launch(self, quorum: Quorum) -> None:
+    def _launch(self, quorum: Quorum, nursery: trio.Nursery) -> None:
         config = self._config
         if self._watching.cancel_called:
             raise RealBrokerError("the mock has stopped")
@@ -100,7 +110,8 @@ class RealBrokers:
         if running + len(config.node_ids) > MAX_REAL_BROKERS:
             raise RealBrokerError(f"this process already runs {running}, and the limit is {MAX_REAL_BROKERS}")
         for node_id in config.node_ids:
-            broker = SupervisedBroker(config.version, quorum, node_id, config.properties)
+            proxied = {} if self._proxies is None else self._proxies.start(node_id, nursery)
+            broker = SupervisedBroker(config.version, quorum, node_id, config.build_properties(proxied))
             self.brokers.append(broker)
             broker.format()
             broker.launch()
@@ -110,10 +121,7 @@ class RealBrokers:
         registration = self._cluster.state.committed.brokers.get(broker.node_id)
         if registration is None or registration.fenced:
             return False
-        addresses = {endpoint.name: Address(endpoint.host, endpoint.port) for endpoint in registration.endpoints}
-        broker.host, broker.port = next(
-            addresses[listener.name] for listener in self._cluster.plan.listeners if listener.kind == "broker"
-        )
+        broker.host, broker.port = self._find_client_address(registration)
         # The broker must have replayed that all are unfenced, and that the mock's own brokers have left.
         state = self._cluster.state
         unfenced = {other.broker_id for other in state.committed.brokers.values() if not other.fenced}
@@ -123,6 +131,12 @@ class RealBrokers:
         leader = self._cluster.nodes.get(self._cluster.active_id)
         session = None if leader is None else leader.controller.state.sessions.of(registration, state.raft.epoch)
         return session is not None and session.offset >= self._ready_offset
+
+    def _find_client_address(self, registration: BrokerRegistration) -> Address:
+        if self._proxies is not None:
+            return self._proxies.find_address(registration.broker_id)
+        addresses = {endpoint.name: Address(endpoint.host, endpoint.port) for endpoint in registration.endpoints}
+        return next(addresses[listener.name] for listener in self._cluster.plan.listeners if listener.kind == "broker")
 
     async def _run(self) -> None:
         requester = InternalTopicRequester(self._cluster, self._config)
@@ -139,6 +153,8 @@ class RealBrokers:
             for broker in [broker for broker in running if not broker.alive and not self._watching.cancel_called]:
                 running.remove(broker)
                 broker.kill()
+                if self._proxies is not None:
+                    self._proxies.stop(broker.node_id)
                 _log.error("real broker %d exited; its log is %s", broker.node_id, broker.log_file)
 
 

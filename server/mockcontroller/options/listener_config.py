@@ -51,8 +51,11 @@ class ListenerAddresses(NamedTuple):
     advertise: Address | None
     said_by: tuple[str, str]
 
-    def config(self, kind: ListenerKind, *, several_nodes: bool) -> ListenerConfig:
-        """The listener, as plaintext. Raises ``OptionError`` if its address cannot be advertised."""
+    def config(self, kind: ListenerKind, *, several_nodes: bool, nodes_option: str = "--nodes") -> ListenerConfig:
+        """The listener, as plaintext. Raises ``OptionError`` if its address cannot be advertised.
+
+        ``nodes_option`` is the option that asks for the several nodes.
+        """
         found = ListenerConfig(self.name, kind, self.listen, self.advertise)
         by, advertise_by = self.said_by
         if is_wildcard(found.advertised.host):
@@ -61,7 +64,7 @@ class ListenerAddresses(NamedTuple):
         if several_nodes and self.advertise is not None and self.advertise.port:
             host = self.advertise.host
             raise OptionError(
-                f"{advertise_by}: each of --nodes advertises its own port; give only the host, as in {host}:0"
+                f"{advertise_by}: each of {nodes_option} advertises its own port; give only the host, as in {host}:0"
             )
         return found
 

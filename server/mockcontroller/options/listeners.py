@@ -46,7 +46,11 @@ def listeners_of(said: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
                 raise OptionError(f"{flag(advertise)} requires {flag(listen)} HOST:PORT")
             by = places[0].said_by[0], flag(advertise)
             places[0] = places[0]._replace(advertise=_address(said, advertise), said_by=by)
-        found += [place.config(kind, several_nodes="nodes" in said) for place in places]
+        if kind == "broker" and said.get("proxy_brokers"):
+            several_nodes, nodes_option = said["real_brokers"] > 1, "--real-brokers"
+        else:
+            several_nodes, nodes_option = "nodes" in said, "--nodes"
+        found += [place.config(kind, several_nodes=several_nodes, nodes_option=nodes_option) for place in places]
     listeners = tuple(found if settings is None else settings.secured(found))
     for kind, listen, _ in _SHORT_FORMS:
         wanted = _prefix(said, listen)

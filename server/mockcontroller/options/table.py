@@ -156,6 +156,12 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             NUMBER, scope=S, default=0, lowest=0,
         ),
         Option(
+            "proxy_brokers", "",
+            "put a listener of the mock in front of each real broker, so that faults and the request history cover "
+            "all client requests; --broker-listen and --broker-advertise then set these addresses; not with TLS",
+            SWITCH, scope=S, default=False,
+        ),
+        Option(
             "real_broker_property", "NAME=VALUE",
             "a server property of the real brokers; may be repeated; node.id sets their lowest id",
             REPEATED, scope=S, otherwise="none",
@@ -596,11 +602,18 @@ def check(said: Mapping[str, Any]) -> None:
         _check_real_brokers(said)
     elif "real_broker_property" in said:
         raise OptionError("--real-broker-property requires --real-brokers")
+    elif said.get("proxy_brokers"):
+        raise OptionError("--proxy-brokers requires --real-brokers")
 
 
 def _check_real_brokers(given: Mapping[str, Any]) -> None:
     if given["real_brokers"] > MAX_REAL_BROKERS:
         raise OptionError(f"--real-brokers: expected at most {MAX_REAL_BROKERS}, got {given['real_brokers']}")
+    if given.get("proxy_brokers") and "api_versions" in given:
+        raise OptionError(
+            "--api-versions cannot be used with --proxy-brokers, since real brokers serve their own versions; edit "
+            "their ApiVersions response with a fault instead"
+        )
     if given.get("static_configs"):
         raise OptionError("--real-brokers cannot be used with --static-configs, whose records they cannot read")
     for name in given:

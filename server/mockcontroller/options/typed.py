@@ -15,6 +15,7 @@ class ServerOptions(TypedDict, total=False):
     broker_listen: str
     broker_advertise: str
     real_brokers: int
+    proxy_brokers: bool
     real_broker_property: str | Iterable[str]
     config: str | PathLike[str]
     override: str | Iterable[str]

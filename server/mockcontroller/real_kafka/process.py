@@ -65,6 +65,20 @@ def free_port() -> int:
         return port
 
 
+def reserve_port() -> int:
+    """A port of 127.0.0.1 for a node that is about to start.
+
+    A closed connection leaves the port in TIME_WAIT, for a minute on Linux. The system gives it to nobody who asks for
+    any port, but Kafka can bind it, because it sets SO_REUSEADDR.
+    """
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        port: int = server.getsockname()[1]
+        with socket.create_connection(("127.0.0.1", port)):
+            # The side that closes first stays in TIME_WAIT.
+            server.accept()[0].close()
+    return port
+
+
 class RealNode:
     """One process of a real Kafka node, formatted by the real storage tool. A context manager, for one use."""
 

@@ -1,0 +1,37 @@
+"""Bounds the record data that a request history keeps, since a producer sends any amount of it."""
+
+from __future__ import annotations
+
+import copy
+from collections import deque
+from typing import Any
+
+MAX_RETAINED_BYTES = 16 * 2**20
+
+
+class RetainedRecords:
+    """The partitions of the newest Produce requests. In older ones, ``records`` becomes ``None``."""
+
+    def __init__(self) -> None:
+        self._partitions: deque[tuple[Any, int]] = deque()
+        self._size = 0
+
+    def retain(self, request: Any) -> Any:
+        """A copy of a Produce request's body. The original must keep its records while a fault holds it."""
+        retained = copy.copy(request)
+        retained.topic_data = [copy.copy(topic) for topic in request.topic_data]
+        for topic in retained.topic_data:
+            topic.partition_data = [copy.copy(partition) for partition in topic.partition_data]
+            for partition in topic.partition_data:
+                self._add(partition)
+        return retained
+
+    def _add(self, partition: Any) -> None:
+        if not partition.records:
+            return
+        self._partitions.append((partition, len(partition.records)))
+        self._size += len(partition.records)
+        while self._size > MAX_RETAINED_BYTES:
+            oldest, size = self._partitions.popleft()
+            oldest.records = None
+            self._size -= size

@@ -1,0 +1,147 @@
+"""Which requests the faults of a cluster can reach, so that no fault is accepted and then ignored in silence.
+
+A fault that cannot work with ``--proxy-brokers`` is rejected. Any other that cannot reach its requests only gets a
+warning, because released programs may inject it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
+
+from kafkaproto.protocol.api_keys import ApiKey
+from mockcontroller.broker_role.forwarding import FORWARDED
+from mockcontroller.exchange.requests import ANONYMOUS
+from mockcontroller.options.api_versions import list_api_versions
+from mockcontroller.options.faults import api_keys
+from mockcontroller.options.table import OptionError
+
+if TYPE_CHECKING:
+    from kafkaproto.protocol.releases import ReleaseFacts
+    from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
+    from mockcontroller.options.node import NodeConfig
+
+_VersionRange = tuple[int, int]
+_AUTHENTICATION_APIS = (ApiKey.API_VERSIONS, ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE)
+_WITH_PROXY = "--real-brokers 1 --proxy-brokers"
+
+
+@dataclass(frozen=True)
+class FaultReach:
+    """The nodes and listeners of a cluster, and its real brokers. ``broker_release`` is ``None`` without any."""
+
+    nodes: Sequence[NodeConfig]
+    listeners: Sequence[ListenerConfig]
+    broker_ids: Sequence[int] = ()
+    broker_release: ReleaseFacts | None = None
+    is_proxied: bool = False
+
+    @property
+    def proxied_ids(self) -> Sequence[int]:
+        """The brokers whose client requests the mock sees."""
+        return self.broker_ids if self.is_proxied else ()
+
+    def check(self, parameters: Mapping[str, Any]) -> None:
+        """Raise `OptionError` for a fault that asks of a real broker what only a mock node can do."""
+        for action in ("elect", "kill"):
+            node_id = parameters.get(action)
+            if node_id is not True and node_id in self.broker_ids:
+                raise OptionError(f"fault: {action}={node_id}: that is a real broker, and {action} needs a controller")
+        node_id = parameters.get("node")
+        if node_id in self.broker_ids and not self.is_proxied:
+            raise OptionError(f"fault: node={node_id}: that is a real broker, which needs --proxy-brokers")
+        if not self.is_proxied:
+            return
+        controller_id = self.nodes[0].node_id
+        if "lag" in parameters:
+            raise OptionError(
+                "fault: lag cannot be used with --proxy-brokers, since a real broker responds from its own metadata; "
+                f"hold its replication instead: Fetch node={controller_id} hold times=always"
+            )
+        if "commit" in parameters and node_id in self.broker_ids:
+            raise OptionError(f"fault: commit cannot be used with node={node_id}, since only a controller commits")
+        key = api_keys().get(parameters.get("api", ""))
+        if "commit" in parameters and key in self._real_broker_apis and key not in FORWARDED:
+            raise OptionError(
+                f"fault: commit cannot be used with {parameters['api']}, which a real broker handles without the "
+                "controller; use hold, error or drop"
+            )
+
+    def find_warning(self, parameters: Mapping[str, Any]) -> str | None:
+        """Why the fault misses requests that it selects, with the option that it needs."""
+        return next(self._list_warnings(parameters), None)
+
+    def _list_warnings(self, parameters: Mapping[str, Any]) -> Iterator[str]:
+        if "lag" in parameters and self.broker_ids:
+            yield "lag does not apply to real brokers; use --broker-listen without --real-brokers"
+        if "lag" in parameters and "broker" not in self._listener_kinds:
+            yield "lag applies to broker listeners, so it needs --broker-listen"
+        is_secured = any(listener.protocol != "PLAINTEXT" for listener in self.listeners)
+        if parameters.get("principal", ANONYMOUS) != ANONYMOUS and not is_secured:
+            yield f"every client is {ANONYMOUS}, so principal needs --sasl-user or client certificates"
+        if "api" in parameters:
+            yield from self._list_api_warnings(parameters["api"], parameters.get("version"), parameters.get("node"))
+        elif self.broker_ids and not self.is_proxied and "node" not in parameters:
+            yield "it matches the real brokers' own requests; the requests of their clients need --proxy-brokers"
+
+    def _list_api_warnings(self, api: str, version: int | None, node_id: int | None) -> Iterator[str]:
+        key = api_keys()[api]
+        at_mock = self._list_mock_ranges(key, node_id)
+        at_proxy = self._list_proxy_ranges(key, node_id)
+        is_for_controller = node_id is not None and bool(at_mock)
+        stays_at_broker = key in self._real_broker_apis and key not in FORWARDED
+        if stays_at_broker and not self.is_proxied and not is_for_controller:
+            note = ", and it matches their replication of the metadata log" if key == ApiKey.FETCH else ""
+            yield f"{api} requests to the real brokers need --proxy-brokers{note}"
+        ranges = at_mock + at_proxy
+        if not ranges:
+            yield self._explain_missing_api(api, key, node_id)
+        is_served = version is None or any(lowest <= version <= highest for lowest, highest in ranges)
+        # ApiVersions gets a response in any version.
+        if not is_served and key != ApiKey.API_VERSIONS:
+            served = ", ".join(f"{lowest}-{highest}" for lowest, highest in sorted(set(ranges)))
+            yield f"the served versions of {api} are {served}; see --release and --api-versions"
+        has_sasl = any(listener.protocol.startswith("SASL_") for listener in self.listeners)
+        if key in _AUTHENTICATION_APIS and has_sasl and not at_proxy:
+            yield f"on a SASL listener of the mock, faults apply only after authentication; {api} needs {_WITH_PROXY}"
+        if at_proxy and stays_at_broker and self._is_inter_broker(key):
+            yield f"brokers send {api} to one another directly, so only a client's request can match"
+
+    def _explain_missing_api(self, api: str, key: int, node_id: int | None) -> str:
+        if node_id is not None and self._list_mock_ranges(key, None) + self._list_proxy_ranges(key, None):
+            return f"node {node_id} does not serve {api}"
+        if "broker" not in self._listener_kinds and any(key in gates["broker"] for gates in self._gates.values()):
+            return f"a controller listener does not serve {api}; it needs --broker-listen, or {_WITH_PROXY}"
+        return f"no listener serves {api}; see --release and --api-versions"
+
+    def _list_mock_ranges(self, key: int, node_id: int | None) -> list[_VersionRange]:
+        selected = [gates for owner, gates in self._gates.items() if node_id in (None, owner)]
+        return [gates[kind][key] for gates in selected for kind in self._listener_kinds if key in gates[kind]]
+
+    def _list_proxy_ranges(self, key: int, node_id: int | None) -> list[_VersionRange]:
+        if self.is_proxied and node_id in (None, *self.broker_ids) and key in self._real_broker_apis:
+            return [self._real_broker_apis[key]]
+        return []
+
+    def _is_inter_broker(self, key: int) -> bool:
+        return self.broker_release is not None and self.broker_release.apis[key].cluster_action
+
+    @cached_property
+    def _listener_kinds(self) -> set[ListenerKind]:
+        """The kinds of the mock nodes' listeners that clients know. The proxies take the broker listeners' place."""
+        return {"controller"} if self.is_proxied else {listener.kind for listener in self.listeners}
+
+    @cached_property
+    def _gates(self) -> dict[int, dict[ListenerKind, Mapping[int, _VersionRange]]]:
+        return {node.node_id: node.list_api_versions() for node in self.nodes}
+
+    @cached_property
+    def _real_broker_apis(self) -> Mapping[int, _VersionRange]:
+        release = self.broker_release
+        if release is None:
+            return {}
+        # Unlike a mock node, Kafka 3.9 serves the versions that 4.0 removed.
+        keys = list_api_versions(release, listener="broker")
+        return {key: (release.apis[key].min, release.apis[key].max) for key in keys}

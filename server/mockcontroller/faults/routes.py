@@ -1,0 +1,54 @@
+"""Where a fault applies when ``--proxy-brokers`` lets the mock see both a client's request and its broker's traffic.
+
+A request must trigger a fault once, although it passes the proxy and may then be forwarded to the controller. And a
+fault for clients must not disturb the broker's replication of the metadata log.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Collection
+from typing import TYPE_CHECKING
+
+from kafkaproto.protocol.releases import RELEASES, release_facts
+from mockcontroller.options.faults import api_keys
+
+if TYPE_CHECKING:
+    from mockcontroller.faults.fault import Fault
+
+_CONTROLLER_ONLY_APIS = frozenset(
+    key for key, api in release_facts(RELEASES[-1]).apis.items() if "broker" not in api.listeners
+)
+
+
+class Route(enum.Enum):
+    """How a request came to the mock."""
+
+    DIRECT = enum.auto()
+    """To a listener of a mock node, without a proxied broker."""
+    PROXIED = enum.auto()
+    """From a client to the proxy."""
+    INTERNAL = enum.auto()
+    """From a proxied broker to the controller: replication, heartbeats and Envelopes."""
+    FORWARDED = enum.auto()
+    """Inside a proxied broker's Envelope."""
+
+    def admits(self, fault: Fault) -> bool:
+        """Whether the fault may match requests that came this way."""
+        names_node = fault["node"] is not None
+        # Only the controller commits, so such a fault lets its request pass the proxy.
+        needs_controller = fault["commit"] is not None
+        match self:
+            case Route.DIRECT:
+                return True
+            case Route.PROXIED:
+                return not needs_controller
+            case Route.FORWARDED:
+                return names_node or needs_controller
+            case Route.INTERNAL:
+                return names_node or api_keys().get(fault["api"]) in _CONTROLLER_ONLY_APIS
+
+
+def is_broker_client_id(client_id: str | None, broker_ids: Collection[int]) -> bool:
+    """Whether one of these brokers uses that client id at the controller, for its Raft client or its other requests."""
+    return client_id is not None and any(client_id.removeprefix("raft-client-") == str(node) for node in broker_ids)

@@ -1,0 +1,1 @@
+"""The listeners of ``--proxy-brokers``, which stand between clients and real brokers."""

@@ -1,0 +1,95 @@
+"""One request on its way to a real broker, and the response on its way back.
+
+Both travel as their original bytes unless a fault replaces them, so the proxy loses nothing that the codec ignores.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from kafkaproto.messages import ProduceRequest
+from kafkaproto.messages.base import Message
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.frames import LENGTH_BYTES, Request, detect_response_version, peek
+from kafkaproto.removed_versions import api_versions, schemas_for
+from kafkaproto.sets import SchemaSet
+from mockcontroller.exchange.requests import Client, NoResponse, Reply, RequestContext
+from mockcontroller.listener.connection import read_unknown_api_versions
+from mockcontroller.proxy.broker_connection import BrokerConnection
+
+_VERSION_START = LENGTH_BYTES + 2
+_VERSION_END = _VERSION_START + 2
+_UNSUPPORTED_VERSION = (2**15 - 1).to_bytes(2, "big")
+_FLEXIBLE_API_VERSIONS = 3
+
+
+class BrokerExchange:
+    """The `Responder` by which faults reach a real broker. Raises ``KafkaProtoError`` for an unreadable request.
+
+    ``on_response`` gets the request and the broker's own response, before a fault alters it.
+    """
+
+    def __init__(
+        self,
+        node_id: int,
+        broker: BrokerConnection,
+        client: Client,
+        frame: bytes,
+        on_response: Callable[[Request, Message], None],
+    ) -> None:
+        self.node_id = node_id
+        self._broker = broker
+        self._request_frame = frame
+        self._on_response = on_response
+        self._response: Message | None = None
+        self._response_frame = b""
+        key, version = peek(frame)
+        # A broker of Kafka 3.9 still serves the versions that 4.0 removed.
+        self.schema_set = schemas_for(SchemaSet.bundled(), key, version)
+        is_unknown_api_versions = key == ApiKey.API_VERSIONS and version not in api_versions(self.schema_set, key)
+        if is_unknown_api_versions:
+            request = read_unknown_api_versions(self.schema_set, frame)
+        else:
+            request = self.schema_set.decode_request(frame)
+        self.context = RequestContext(request, client, is_unknown_api_versions)
+
+    @property
+    def expects_response(self) -> bool:
+        """False for Produce with acks=0."""
+        body = self.context.request.body
+        return body.NAME != ProduceRequest.NAME or body.acks != 0  # type: ignore[attr-defined]
+
+    async def answer(self, context: RequestContext) -> Reply:
+        """Forward the request, which a fault may have replaced. Raises `BrokerGoneError`."""
+        request = context.request
+        await self._broker.send(self._encode_request(context))
+        if not self.expects_response:
+            return NoResponse(self.schema_set.response(request.api_key)(), request.api_version)
+        frame = await self._broker.receive()
+        version = detect_response_version(frame, request.api_key, request.api_version)
+        response = self.schema_set.decode_response(frame, request.api_key, version).body
+        self._response, self._response_frame = response, frame
+        self._on_response(request, response)
+        return Reply(response, version)
+
+    def encode_response(self, reply: Reply) -> bytes:
+        """The frame for the client."""
+        if reply.body is self._response:
+            return self._response_frame
+        correlation_id = self.context.request.correlation_id
+        return self.schema_set.encode_response(reply.body, reply.version, correlation_id=correlation_id)
+
+    def _encode_request(self, context: RequestContext) -> bytes:
+        request = context.request
+        if context.unsupported_version and not self.context.unsupported_version:
+            # A fault asks for UNSUPPORTED_VERSION. Only the broker knows the range that belongs in that response.
+            frame = self._encode_in_version(request, _FLEXIBLE_API_VERSIONS)
+            return frame[:_VERSION_START] + _UNSUPPORTED_VERSION + frame[_VERSION_END:]
+        if request is self.context.request:
+            return self._request_frame
+        return self._encode_in_version(request, request.api_version)
+
+    def _encode_in_version(self, request: Request, version: int) -> bytes:
+        return self.schema_set.encode_request(
+            request.body, version, correlation_id=request.correlation_id, client_id=request.client_id
+        )
