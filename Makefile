@@ -158,7 +158,7 @@ nodes-test: setup ## real nodes of each release at the mock, and at a real contr
 clients-test: setup ## clients in five languages at the mock, as docs/clients.md has them (needs Go, Node and Rust)
 	$(BIN)/python -m tests.clients
 
-suites-test: setup ## the integration suites of kafka-python and franz-go, with --real-brokers and on real Kafka (needs Go)
+suites-test: setup ## the integration suites of kafka-python and franz-go, with --real-brokers, its proxy and real Kafka (needs Go)
 	$(BIN)/python -u -m tests.clients.suites
 
 failure-points: setup ## how clients handle every fault, into docs/client-fault-results.md (needs Go, Node and Rust)

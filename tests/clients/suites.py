@@ -1,6 +1,7 @@
-"""Runs client libraries' own integration suites with --real-brokers and on real Kafka: ``make suites-test``.
+"""Runs client libraries' own integration suites with --real-brokers, through its proxy, and on real Kafka.
 
-It fails if a test passes only on real Kafka. The suites are downloaded into build/suites, which also gets their logs.
+``make suites-test`` fails if a test passes on real Kafka, but not in both other setups. The suites are downloaded into
+build/suites, which also gets their logs.
 Only the tests selected here connect solely to the given server, so review the selection when changing a version.
 """
 
@@ -108,14 +109,25 @@ SUITES = {"kafka-python": KafkaPython, "franz-go": FranzGo}
 
 
 @contextmanager
-def start_mock():
+def start_mock(*options):
     command = [
         sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1", "--num-partitions=4",
         "--authorizer=standard", "--super-users=User:ANONYMOUS", "--end-with-stdin", "--log-level=warning",
-        *(f"--real-broker-property={name}={value}" for name, value in BROKER_PROPERTIES.items()),
+        *(f"--real-broker-property={name}={value}" for name, value in BROKER_PROPERTIES.items()), *options,
     ]  # fmt: skip
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as mock:
         yield json.loads(mock.stdout.readline())["bootstrap_server"]
+
+
+@contextmanager
+def start_proxy():
+    address = f"127.0.0.1:{free_port()}"
+    with start_mock("--proxy-brokers", f"--broker-listen={address}") as server:
+        assert server == address
+        yield address
+
+
+MOCK_SETUPS = {"mock": start_mock, "proxy": start_proxy}
 
 
 @contextmanager
@@ -159,9 +171,10 @@ def main():
     problems = []
     for name in [only] if only else SUITES:
         suite = SUITES[name]()
-        at_mock = find_passing(suite, start_mock, f"{name}-mock")
         at_kafka = find_passing(suite, start_kafka, f"{name}-kafka")
-        problems += [f"{name}: passes only on real Kafka: {test}" for test in sorted(at_kafka - at_mock)]
+        for setup, start in MOCK_SETUPS.items():
+            missing = at_kafka - find_passing(suite, start, f"{name}-{setup}")
+            problems += [f"{name}: passes on real Kafka, but not with the {setup}: {test}" for test in sorted(missing)]
         if not at_kafka:
             problems.append(f"{name}: nothing passes on real Kafka; see {BUILD}")
     return "\n".join(problems) or None

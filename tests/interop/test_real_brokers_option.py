@@ -29,10 +29,11 @@ def produce_and_consume(settings):
     consumer.close()
 
 
-def test_documentation(tmp_path, kafka_tools):
+@pytest.mark.parametrize("page", ["real-brokers.md", "broker-faults.md"])
+def test_documentation(tmp_path, kafka_tools, page):
     kafka_tools("4.4.0")
     with Session(tmp_path) as session:
-        Reader(tmp_path, session).read((ROOT / "docs/real-brokers.md").read_text("utf-8"))
+        Reader(tmp_path, session).read((ROOT / "docs" / page).read_text("utf-8"))
 
 
 def test_secured_cluster(make_mock_cluster, kafka_tools):

@@ -137,3 +137,9 @@ async def test_an_envelope_without_permission_triggers_no_fault_of_its_content()
     async with arunning_cluster(nodes="3000=4.4", authorizer="standard") as cluster:
         fault = cluster.fault("CreateTopics error=POLICY_VIOLATION optional")
         assert ((await send_envelope(cluster, "a")).error_code, fault.hits) == (31, 0)
+
+
+async def test_the_history_shows_a_forwarded_request_with_its_own_principal(cluster):
+    await send_envelope(cluster, "a")
+    principals = [(request.api, request.principal) for request in cluster.received]
+    assert principals == [("Envelope", "User:ANONYMOUS"), ("CreateTopics", "User:alice")]

@@ -3,16 +3,17 @@
 import os
 import select
 import signal
+import socket
 import subprocess
 import sys
 
 import pytest
 
 from mockcontroller import every_fault, running
-from mockcontroller.node.cluster import RealBrokerError
+from mockcontroller.node.cluster import ListenError, RealBrokerError
 from mockcontroller.node.plan import Plan
 from mockcontroller.options.table import OptionError
-from mockcontroller.real_kafka.process import running_nodes
+from mockcontroller.real_kafka.process import free_port, running_nodes
 from tests.unit.control.harness import control_port
 
 COMMAND = [sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1"]
@@ -52,6 +53,11 @@ def install_java(tmp_path, monkeypatch):
         ({"advertise": "kafka.invalid:0"}, "would connect to kafka.invalid"),
         ({"authorizer": "standard"}, "connect as User:ANONYMOUS"),
         ({"authorizer": "standard", "tls": "auto", "override": "ssl.client.auth=required"}, "as User:CN=mock-contr"),
+        ({"real_brokers": 0, "proxy_brokers": True}, "--proxy-brokers requires --real-brokers"),
+        ({"proxy_brokers": True, "tls": "auto"}, "--proxy-brokers: listener .* uses SSL"),
+        ({"proxy_brokers": True, "tls": "auto", "sasl_user": "alice=x"}, "--proxy-brokers: listener .* uses SASL_SSL"),
+        ({"proxy_brokers": True, "api_versions": "Fetch=4"}, "--api-versions cannot be used with --proxy-brokers"),
+        ({"proxy_brokers": True, "real_brokers": 2, "broker_advertise": "kafka:9092"}, "each of --real-brokers"),
         ({"sasl_user": "real-broker=x"}, "is reserved"),
         ({"sasl_user": "alice=x", "metadata_version": "3.3"}, "SCRAM requires metadata.version 11"),
     ],
@@ -74,6 +80,25 @@ def test_brokers_fit_the_cluster():
     assert "wonderland" not in repr(config)
     config = Plan.of({"real_brokers": 2, "real_broker_property": ["node.id=0", "num.partitions=7"]}).real_brokers
     assert (config.node_ids, config.properties["num.partitions"]) == ((0, 1), "7")
+
+
+def test_a_taken_proxy_port_is_reported_before_java_is_needed(install_java):
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        address = f"127.0.0.1:{taken.getsockname()[1]}"
+        with (
+            pytest.raises(ListenError, match=f"can't listen on {address}"),
+            running(real_brokers=1, proxy_brokers=True, broker_listen=address),
+        ):
+            pass
+
+
+def test_proxy_ports_are_closed_after_a_failed_start(install_java):
+    install_java("exit 1")
+    port = free_port()
+    with pytest.raises(RealBrokerError), running(real_brokers=1, proxy_brokers=True, broker_listen=f"127.0.0.1:{port}"):
+        pass
+    with pytest.raises(ConnectionRefusedError):
+        socket.create_connection(("127.0.0.1", port))
 
 
 def test_missing_java(install_java):

@@ -1,0 +1,109 @@
+"""Faults that cannot reach their requests."""
+
+import pytest
+
+from mockcontroller import running
+from mockcontroller.embedded.handle import FaultNotTriggeredError
+from mockcontroller.node.plan import Plan
+from mockcontroller.options.faults import api_keys, parse_fault
+from mockcontroller.options.table import OptionError
+from tests.unit.control.harness import control_port
+
+MOCK_BROKER = {"broker_listen": "127.0.0.1:0"}
+REAL = {"real_brokers": 1}
+PROXIED = {"real_brokers": 1, "proxy_brokers": True}
+SASL = {"sasl_user": "alice=wonderland"}
+
+
+def find_warning(options, fault):
+    return Plan.of(options).describe_fault_reach().find_warning(parse_fault(fault))
+
+
+@pytest.mark.parametrize(
+    ("options", "fault", "warning"),
+    [
+        ({}, "Produce hold", "needs --broker-listen, or --real-brokers 1 --proxy-brokers"),
+        ({}, "lag", "needs --broker-listen"),
+        ({}, "DescribeCluster version=99 hold", "the served versions of DescribeCluster are 0-"),
+        ({}, "principal=User:alice hold", "needs --sasl-user"),
+        ({"api_versions": "CreateTopics=none"}, "CreateTopics hold", "--api-versions"),
+        ({"release": "3.9", **MOCK_BROKER}, "StreamsGroupHeartbeat hold", "--release"),
+        (SASL, "SaslAuthenticate hold", "only after authentication"),
+        (REAL, "Produce hold", "Produce requests to the real brokers need --proxy-brokers"),
+        (REAL, "Metadata hold", "need --proxy-brokers"),
+        (REAL, "Fetch hold", "it matches their replication"),
+        (REAL, "lag", "does not apply to real brokers"),
+        (REAL, "hold", "the real brokers' own requests"),
+        (PROXIED, "Produce node=3000 hold", "node 3000 does not serve Produce"),
+        (PROXIED, "BrokerHeartbeat node=1 hold", "node 1 does not serve BrokerHeartbeat"),
+        (PROXIED, "Produce version=2 hold", "the served versions of Produce are 3-"),
+        (PROXIED, "WriteTxnMarkers hold", "to one another directly"),
+    ],
+)
+def test_the_warning_names_what_is_missing(options, fault, warning):
+    assert warning in find_warning(options, fault)
+
+
+@pytest.mark.parametrize(
+    ("options", "fault"),
+    [
+        ({}, "hold"),
+        ({}, "UnregisterController hold"),
+        ({}, "ApiVersions version=99 hold"),
+        (SASL, "principal=User:alice hold"),
+        (MOCK_BROKER, "lag"),
+        (MOCK_BROKER, "Produce hold"),
+        (REAL, "CreateTopics hold"),
+        (REAL, "Fetch node=3000 hold"),
+        (REAL, "BrokerHeartbeat hold"),
+        (PROXIED, "hold"),
+        (PROXIED, "Fetch hold"),
+        (PROXIED, "EndTxn node=1 hold"),
+        (PROXIED, "CreateTopics commit=fail"),
+        ({**PROXIED, "release": "3.9"}, "Produce version=2 hold"),
+        ({**PROXIED, **SASL}, "SaslAuthenticate hold"),
+    ],
+)
+def test_a_fault_that_reaches_its_requests_has_no_warning(options, fault):
+    assert find_warning(options, fault) is None
+
+
+def test_an_api_has_a_warning_exactly_if_the_controller_does_not_serve_it():
+    plan = Plan.of({})
+    served = plan.nodes[0].list_api_versions()["controller"]
+    reach = plan.describe_fault_reach()
+    warned = {key for api, key in api_keys().items() if reach.find_warning(parse_fault(f"{api} hold"))}
+    assert warned == set(api_keys().values()) - served.keys()
+
+
+@pytest.mark.parametrize(
+    ("options", "fault", "message"),
+    [
+        (REAL, "node=1 hold", "node=1: that is a real broker, which needs --proxy-brokers"),
+        (PROXIED, "lag", "lag cannot be used with --proxy-brokers"),
+        (PROXIED, "kill=1", "kill=1: that is a real broker"),
+        (PROXIED, "elect=1", "elect=1: that is a real broker"),
+        (PROXIED, "Produce commit=fail", "commit cannot be used with Produce"),
+        (PROXIED, "CreateTopics node=1 commit=hold", "commit cannot be used with node=1"),
+        (PROXIED, "node=2 hold", "the nodes are 3000, 1"),
+    ],
+)
+def test_an_action_that_cannot_work_at_a_real_broker_is_rejected(options, fault, message):
+    with pytest.raises(OptionError, match=message):
+        Plan.of({**options, "fault": fault})
+
+
+def test_the_warning_is_logged_and_explains_the_untriggered_fault(caplog):
+    with running() as mock:
+        fault = mock.fault("Produce hold")
+        assert "--broker-listen" in fault.warning
+        assert fault.warning in caplog.text
+        with pytest.raises(FaultNotTriggeredError, match="needs --broker-listen"):
+            mock.check_faults()
+
+
+def test_the_control_port_shows_the_warning():
+    with control_port() as port:
+        path = f"/clusters/{port.make()['id']}/faults"
+        assert "--broker-listen" in port.ask("POST", path, {"api": "Produce", "hold": True}).body["warning"]
+        assert "warning" not in port.ask("POST", path, {"api": "DescribeCluster", "hold": True}).body

@@ -1,0 +1,1 @@
+"""The proxy of --proxy-brokers."""

@@ -1,0 +1,75 @@
+"""A proxy between two sockets of a test, which plays both the client and the broker."""
+
+from contextlib import asynccontextmanager
+from typing import NamedTuple
+
+import trio
+
+from kafkaproto import SchemaSet
+from kafkaproto.protocol.addresses import Address
+from mockcontroller import arunning_cluster
+from mockcontroller.embedded.request_history import ReceivedRequests
+from mockcontroller.faults.injector import FaultInjector
+from mockcontroller.listener.limits import Limits
+from mockcontroller.listener.server import open_listeners
+from mockcontroller.node.cluster import listen_for
+from mockcontroller.options.listener_config import ListenerConfig
+from mockcontroller.proxy.frame_reader import FrameReader
+from mockcontroller.proxy.server import BrokerProxy
+from mockcontroller.proxy.session import ProxyHooks
+
+CODEC = SchemaSet.bundled()
+BROKER_ID = 1
+ANY_PORT = Address("127.0.0.1", 0)
+
+
+class Peer:
+    """One end of a connection."""
+
+    def __init__(self, stream):
+        self.stream = stream
+        self.send = stream.send_all
+        self.read = FrameReader(stream, 2**30).read
+
+
+class Link(NamedTuple):
+    client: Peer
+    broker: Peer
+
+    async def exchange(self, request, response):
+        """Pass a request and its response through the proxy, and check that both arrive unchanged."""
+        await self.client.send(request)
+        assert await self.broker.read() == request
+        await self.broker.send(response)
+        assert await self.client.read() == response
+
+
+class ProxyHarness:
+    def __init__(self, mock, received, address, broker_listener):
+        self.mock = mock
+        self.received = received
+        self.address = address
+        self.broker_listener = broker_listener
+
+    @asynccontextmanager
+    async def connect(self):
+        async with await trio.open_tcp_stream(*self.address) as client, await self.broker_listener.accept() as broker:
+            yield Link(Peer(client), Peer(broker))
+
+
+@asynccontextmanager
+async def run_proxy(**limits):
+    """The faults are those of an ordinary mock."""
+    received = ReceivedRequests()
+    received.with_completions = True
+    (broker_listener,), broker_port = await open_listeners(ANY_PORT)
+    listeners = (await listen_for([BROKER_ID], [ListenerConfig("PLAINTEXT", "broker", ANY_PORT)]))[BROKER_ID]
+    async with broker_listener, arunning_cluster(nodes="3000=4.4") as mock, trio.open_nursery() as nursery:
+        hooks = ProxyHooks(
+            on_request=lambda context: received.note_proxied(context, BROKER_ID),
+            answer=lambda broker, context: FaultInjector(broker, mock.cluster.faults, mock.cluster).answer(context),
+        )
+        proxy = BrokerProxy(BROKER_ID, {"PLAINTEXT": ANY_PORT._replace(port=broker_port)}, Limits(**limits), hooks)
+        await nursery.start(proxy.serve, listeners)
+        yield ProxyHarness(mock, received, listeners[0].config.listen, broker_listener)
+        nursery.cancel_scope.cancel()

@@ -1,0 +1,62 @@
+"""The principal of a client that authenticates through the proxy."""
+
+import pytest
+
+from kafkaproto import messages
+from kafkaproto.protocol.frames import with_length
+from tests.unit.proxy.harness import CODEC, run_proxy
+
+LOGINS = [
+    ("PLAIN", [b"\0alice\0secret"], "User:alice"),
+    ("PLAIN", ["zoë\0zoë\0secret".encode()], "User:zoë"),
+    ("SCRAM-SHA-256", [b"n,,n=alice,r=nonce", b"c=biws,r=nonce,p=proof"], "User:alice"),
+    ("SCRAM-SHA-512", [b"n,a=a=2Cb=3D2C,n=a=2Cb=3D2C,r=nonce", b"c=biws,r=nonce,p=proof"], "User:a,b=2C"),
+]
+
+
+async def exchange(link, request, response, version):
+    await link.exchange(
+        CODEC.encode_request(request, version), CODEC.encode_response(response, version, correlation_id=0)
+    )
+
+
+async def send_handshake(link, mechanism, version):
+    await exchange(link, messages.SaslHandshakeRequest(mechanism=mechanism), messages.SaslHandshakeResponse(), version)
+
+
+async def send_token(link, token, error_code=0):
+    response = messages.SaslAuthenticateResponse(error_code=error_code)
+    await exchange(link, messages.SaslAuthenticateRequest(auth_bytes=token), response, 2)
+
+
+async def find_principal(proxy, link):
+    await exchange(link, messages.HeartbeatRequest(), messages.HeartbeatResponse(), 4)
+    return proxy.received[-1].principal
+
+
+@pytest.mark.parametrize(("mechanism", "tokens", "principal"), LOGINS)
+async def test_the_principal_is_read_from_sasl_authenticate(mechanism, tokens, principal):
+    async with run_proxy() as proxy, proxy.connect() as link:
+        await send_handshake(link, mechanism, 1)
+        for token in tokens:
+            await send_token(link, token)
+        assert {request.principal for request in proxy.received} == {"User:ANONYMOUS"}
+        assert await find_principal(proxy, link) == principal
+
+
+@pytest.mark.parametrize(("mechanism", "tokens", "principal"), LOGINS)
+async def test_the_principal_is_read_from_raw_tokens(mechanism, tokens, principal, caplog):
+    async with run_proxy() as proxy, proxy.connect() as link:
+        await send_handshake(link, mechanism, 0)
+        for token in tokens:
+            await link.exchange(with_length(token), with_length(b""))
+        assert await find_principal(proxy, link) == principal
+    assert caplog.text == ""
+
+
+async def test_a_rejected_proof_gives_no_principal():
+    async with run_proxy() as proxy, proxy.connect() as link:
+        await send_handshake(link, "SCRAM-SHA-256", 1)
+        await send_token(link, b"n,,n=alice,r=nonce")
+        await send_token(link, b"c=biws,r=nonce,p=wrong", error_code=58)
+        assert await find_principal(proxy, link) == "User:ANONYMOUS"

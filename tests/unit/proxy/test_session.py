@@ -1,0 +1,222 @@
+"""What a client and a broker see of each other through the proxy."""
+
+import pytest
+import trio
+import trio.testing
+
+from kafkaproto import messages
+from kafkaproto.messages.produce_request import PartitionProduceData, TopicProduceData
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_fields import errors_of
+from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
+from kafkaproto.removed_versions import removed_schemas
+from mockcontroller.embedded.handle import FaultFailedError
+from tests.unit.proxy.harness import BROKER_ID, CODEC, Peer, run_proxy
+
+PRODUCE_VERSION = 9
+
+
+@pytest.fixture
+async def proxy():
+    async with run_proxy() as harness:
+        yield harness
+
+
+@pytest.fixture
+async def link(proxy):
+    async with proxy.connect() as connected:
+        yield connected
+
+
+def build_heartbeat(correlation_id=1):
+    return CODEC.encode_request(messages.HeartbeatRequest(group_id="g"), 4, correlation_id=correlation_id)
+
+
+def build_heartbeat_response(correlation_id=1, error_code=0):
+    return CODEC.encode_response(messages.HeartbeatResponse(error_code=error_code), 4, correlation_id=correlation_id)
+
+
+def build_produce(*topics, acks):
+    partitions = [PartitionProduceData(index=0, records=b"record batch")]
+    topic_data = [TopicProduceData(name=name, partition_data=partitions) for name in topics]
+    return CODEC.encode_request(messages.ProduceRequest(acks=acks, topic_data=topic_data), PRODUCE_VERSION)
+
+
+def append_bytes(frame):
+    return with_length(frame[LENGTH_BYTES:] + b"ignored by the codec")
+
+
+async def test_frames_pass_with_their_original_bytes(proxy, link):
+    await link.exchange(append_bytes(build_heartbeat()), append_bytes(build_heartbeat_response(error_code=27)))
+    (request,) = proxy.received
+    assert (request.api, request.node_id, request.listener) == ("Heartbeat", BROKER_ID, "broker")
+    assert request.completion.outcome == "REBALANCE_IN_PROGRESS"
+
+
+async def test_an_injected_response_keeps_its_place_among_pipelined_requests(proxy, link):
+    proxy.mock.fault("Heartbeat skip=1 error=NOT_COORDINATOR")
+    await link.client.send(b"".join(map(build_heartbeat, (1, 2, 3))))
+    for correlation_id in (1, 3):
+        assert await link.broker.read() == build_heartbeat(correlation_id)
+        await link.broker.send(build_heartbeat_response(correlation_id))
+    responses = [await link.client.read() for _ in range(3)]
+    assert responses == [build_heartbeat_response(1), build_heartbeat_response(2, 16), build_heartbeat_response(3)]
+
+
+async def test_a_pending_response_does_not_stall_another_client(proxy, link):
+    await link.client.send(build_heartbeat())
+    assert await link.broker.read() == build_heartbeat()
+    async with proxy.connect() as other:
+        await other.exchange(build_heartbeat(), build_heartbeat_response())
+
+
+async def test_a_held_request_reaches_the_broker_after_its_client_has_gone(proxy, link):
+    fault = proxy.mock.fault("Heartbeat hold")
+    await link.client.send(build_heartbeat())
+    await fault.wait()
+    await link.client.stream.aclose()
+    fault.release()
+    assert await link.broker.read() == build_heartbeat()
+
+
+async def test_acks_0_gets_no_response_and_does_not_block_the_next_request(link):
+    await link.client.send(build_produce("orders", acks=0))
+    assert await link.broker.read() == build_produce("orders", acks=0)
+    await link.exchange(build_heartbeat(), build_heartbeat_response())
+
+
+async def test_acks_0_requests_are_forwarded_although_the_client_closes_at_once(link):
+    await link.client.send(build_produce("orders", acks=0) * 3)
+    await link.client.stream.aclose()
+    assert [await link.broker.read() for _ in range(4)] == [*[build_produce("orders", acks=0)] * 3, None]
+
+
+async def test_an_error_with_acks_0_closes_the_connection(proxy, link):
+    proxy.mock.fault("Produce error=NOT_LEADER_OR_FOLLOWER")
+    await link.client.send(build_produce("orders", acks=0))
+    assert (await link.client.read(), await link.broker.read()) == (None, None)
+
+
+async def test_an_item_error_with_acks_0_forwards_the_other_items_and_closes(proxy, link):
+    proxy.mock.fault("Produce item=a error=NOT_LEADER_OR_FOLLOWER")
+    await link.client.send(build_produce("a", "b", acks=0))
+    assert await link.broker.read() == build_produce("b", acks=0)
+    assert await link.client.read() is None
+
+
+@pytest.mark.parametrize("action", ['edit={"throttleTimeMs":1}', "corrupt=1", "truncate=1"])
+async def test_altering_the_response_of_acks_0_fails_the_fault(proxy, link, action):
+    proxy.mock.fault(f"Produce {action}")
+    await link.client.send(build_produce("orders", acks=0))
+    await link.broker.read()
+    await link.exchange(build_heartbeat(), build_heartbeat_response())
+    with pytest.raises(FaultFailedError, match="acks=0 has none"):
+        proxy.mock.check_faults()
+
+
+async def test_drop_before_keeps_the_request_from_the_broker(proxy, link):
+    proxy.mock.fault("Heartbeat drop=before")
+    await link.client.send(build_heartbeat())
+    assert (await link.client.read(), await link.broker.read()) == (None, None)
+    assert [request.completion.outcome for request in proxy.received] == [None]
+
+
+@pytest.mark.parametrize(("drop", "delivered_share"), [("after", 0), ("within", 0.5)])
+async def test_a_dropped_response_was_handled_by_the_broker(proxy, link, drop, delivered_share):
+    proxy.mock.fault("Heartbeat", drop=drop)
+    await link.client.send(build_heartbeat())
+    assert await link.broker.read() == build_heartbeat()
+    response = build_heartbeat_response()
+    await link.broker.send(response)
+    delivered = b"".join([data async for data in link.client.stream])
+    assert delivered == response[: int(len(response) * delivered_share)]
+
+
+async def test_a_throttled_connection_is_muted_for_the_reported_time(proxy, link, autojump_clock):
+    autojump_clock.autojump_threshold = float("inf")
+    proxy.mock.fault("Heartbeat throttle_time_ms=5000")
+    await link.client.send(build_heartbeat(1) + build_heartbeat(2))
+    await link.broker.read()
+    await link.broker.send(build_heartbeat_response(1))
+    assert CODEC.decode_response(await link.client.read(), ApiKey.HEARTBEAT, 4).body.throttle_time_ms == 5000
+    await trio.testing.wait_all_tasks_blocked()
+    assert len(proxy.received) == 1
+    autojump_clock.jump(5)
+    assert await link.broker.read() == build_heartbeat(2)
+
+
+async def test_the_client_is_disconnected_when_the_broker_closes_between_requests(link):
+    await link.exchange(build_heartbeat(), build_heartbeat_response())
+    await link.broker.stream.aclose()
+    assert await link.client.read() is None
+
+
+async def test_the_last_response_of_a_closing_broker_reaches_the_client(link):
+    await link.client.send(build_heartbeat(1) + build_heartbeat(2))
+    await link.broker.read()
+    await link.broker.send(build_heartbeat_response(1))
+    await link.broker.stream.send_eof()
+    assert [await link.client.read(), await link.client.read()] == [build_heartbeat_response(1), None]
+
+
+async def test_a_client_is_disconnected_if_the_broker_accepts_no_connection(proxy):
+    await proxy.broker_listener.aclose()
+    async with await trio.open_tcp_stream(*proxy.address) as stream:
+        assert await Peer(stream).read() is None
+
+
+@pytest.mark.parametrize("payload", [b"", b"\x00", b"\x7f\x00\x00\x00", build_heartbeat()[LENGTH_BYTES:-3]])
+async def test_the_broker_decides_about_an_unreadable_request(proxy, link, payload, caplog):
+    await link.exchange(with_length(payload), with_length(b"the broker's response"))
+    assert proxy.received == []
+    assert "an unreadable request is forwarded" in caplog.text
+
+
+async def test_tls_is_named_and_never_reaches_the_broker(link, caplog):
+    await link.client.send(b"\x16\x03\x01\x02\x00")
+    assert (await link.client.read(), await link.broker.read()) == (None, None)
+    assert "it looks like TLS" in caplog.text
+
+
+async def test_a_failing_predicate_closes_only_its_connection(proxy, link):
+    fault = proxy.mock.fault("Heartbeat hold optional", where=lambda request: 1 / 0)
+    await link.client.send(build_heartbeat())
+    assert await link.client.read() is None
+    fault.remove()
+    async with proxy.connect() as other:
+        await other.exchange(build_heartbeat(), build_heartbeat_response())
+
+
+async def test_an_unknown_api_versions_version_is_recorded_and_rejected_by_the_broker(proxy, link):
+    frame = CODEC.encode_request(messages.ApiVersionsRequest(), 3)
+    rejection = CODEC.encode_response(messages.ApiVersionsResponse(error_code=35), 0, correlation_id=0)
+    await link.exchange(frame[:6] + b"\x00\x63" + frame[8:], rejection)
+    assert [(request.api_version, request.completion.outcome) for request in proxy.received] == [
+        (99, "UNSUPPORTED_VERSION")
+    ]
+
+
+async def test_a_version_that_kafka_4_removed_triggers_faults(proxy, link):
+    codec = removed_schemas()
+    fields = {"acks": 1, "timeoutMs": 1, "topicData": [{"name": "a", "partitionData": [{"index": 0, "records": ""}]}]}
+    proxy.mock.fault("Produce error=NOT_LEADER_OR_FOLLOWER", where={"acks": 1})
+    await link.client.send(codec.encode_request(codec.from_json("ProduceRequest", 2, fields), 2))
+    assert errors_of(codec.decode_response(await link.client.read(), ApiKey.PRODUCE, 2).body) == [6]
+
+
+async def test_only_a_client_that_awaits_no_response_is_idle(autojump_clock):
+    autojump_clock.autojump_threshold = float("inf")
+    async with run_proxy(idle_timeout=10) as proxy, proxy.connect() as idle, proxy.connect() as polling:
+        await polling.client.send(build_heartbeat())
+        await polling.broker.read()
+        await trio.testing.wait_all_tasks_blocked()
+        autojump_clock.jump(11)
+        assert await idle.client.read() is None
+        await polling.broker.send(build_heartbeat_response())
+        assert await polling.client.read() == build_heartbeat_response()
+
+
+async def test_a_silent_connection_makes_room_at_the_connection_limit():
+    async with run_proxy(max_connections=1) as proxy, proxy.connect() as silent, proxy.connect() as active:
+        await active.exchange(build_heartbeat(), build_heartbeat_response())
+        assert await silent.client.read() is None
