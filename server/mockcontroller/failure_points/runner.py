@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-import pprint
 from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
@@ -16,22 +15,15 @@ from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import Request
-from mockcontroller.embedded.json_views import request_shape
 from mockcontroller.embedded.portal import unwrap_exception_group
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
-from mockcontroller.failure_points.broker_apis import LEADER_APIS
+from mockcontroller.failure_points.client_runs import ClientRun, ClientRunner
 from mockcontroller.failure_points.client_under_test import AsyncLibraryError
 from mockcontroller.failure_points.cluster_state import (
-    Comparison,
-    State,
-    capture_state,
-    omit_partitions,
-    wait_until_fenced,
     wait_until_idle,
 )
-from mockcontroller.failure_points.offline_partitions import list_offline_partitions
-from mockcontroller.failure_points.output_comparison import OutputComparison, normalize_output
+from mockcontroller.failure_points.judge import Judge
 from mockcontroller.failure_points.points import (
     DEFAULT_FAULTS,
     BaselineRequest,
@@ -42,6 +34,7 @@ from mockcontroller.failure_points.points import (
     sample_pairs,
 )
 from mockcontroller.failure_points.report import Outcome, Report, Result
+from mockcontroller.failure_points.slots import Slots
 from mockcontroller.faults.fault import Fault
 from mockcontroller.options.table import OptionError
 
@@ -55,8 +48,6 @@ T = TypeVar("T")
 
 _TRIES = 3
 """Runs of a failing case. Some clients pick a node at random, and fail only sometimes."""
-_QUIET_S = 0.1
-"""A client that stops sending requests for this long counts as waiting."""
 _REJECTIONS = frozenset({ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_LEADER_OR_FOLLOWER})
 
 
@@ -88,14 +79,6 @@ class Progress(NamedTuple):
     done: int
     total: int
     wrong: int
-
-
-class _Run(NamedTuple):
-    ended: ClientResult
-    requests: Sequence[ReceivedRequest]
-    before: State
-    after: State
-    lines: Sequence[str]
 
 
 async def run_every_fault(
@@ -174,23 +157,20 @@ class _Trial:
         self._subject = subject
         self._plan = plan
         self._settings = settings
-        self._places = _Places(settings.jobs or subject.usual_jobs, subject.most_waiting)
+        self._client = ClientRunner(subject, settings.timeout, compare_output=settings.compare_output)
+        self._slots = Slots(settings.jobs or subject.usual_jobs, subject.most_waiting)
         self._report = report
-        self._before = self._wanted = State()
-        self._outputs = OutputComparison([])
-        self._baseline_requests: Sequence[ReceivedRequest] = ()
-        self._comparison = Comparison(self._before, self._wanted)
 
     async def run(self) -> Report:
         began = trio.current_time()
-        points = await _retry_in_other_library(self._undisturbed)
+        points, judge = await _retry_in_other_library(self._run_baseline)
         todo = build_cases(self._settings.faults, points)
         if self._settings.pairs:
             todo += sample_pairs(todo, self._settings.pairs, self._plan.seed)
         results: dict[int, Result] = {}
 
         async def one(number: int, case: Case) -> None:
-            results[number] = await self._case(case)
+            results[number] = await self._case(case, judge)
             self._report(Progress(len(results), len(todo), sum(not result.right for result in results.values())))
 
         self._report(Progress(0, len(todo), 0))
@@ -200,19 +180,15 @@ class _Trial:
         seconds = trio.current_time() - began
         ordered = [results[number] for number in range(len(todo))]
         sent = [request.point for request in points]
-        return Report(sent, ordered, seconds, self._changes_state, self._settings.compare_output)
+        return Report(sent, ordered, seconds, judge.changes_state, self._settings.compare_output)
 
-    @property
-    def _changes_state(self) -> bool:
-        return not self._comparison.same(self._before, self._wanted)
-
-    async def _undisturbed(self) -> list[BaselineRequest]:
-        """Run the client twice without faults. Returns its requests."""
-        runs: list[_Run] = []
+    async def _run_baseline(self) -> tuple[list[BaselineRequest], Judge]:
+        """Run the client twice without faults. Returns its requests, and the judge that compares with these runs."""
+        runs: list[ClientRun] = []
         seen: list[BaselineRequest] = []
         for _ in range(2):
             async with self._cluster() as cluster:
-                run = await self._run(cluster)
+                run = await self._client.run(cluster)
                 _check_success(run.ended, "without any fault it")
                 seen = [
                     BaselineRequest(point, await _rejection(cluster.cluster, request), request.listener == "broker")
@@ -220,172 +196,48 @@ class _Trial:
                 ]
             runs.append(run)
         first, second = runs
-        self._comparison = Comparison(first.after, second.after)
-        self._before, self._wanted = first.before, first.after
-        self._baseline_requests = first.requests
-        if not self._comparison.same(first.after, second.after):
-            lines = "\n".join(self._comparison.difference(second.after, first.after))
+        judge = Judge(self._client, first, second)
+        if not judge.comparison.same(first.after, second.after):
+            lines = "\n".join(judge.comparison.difference(second.after, first.after))
             raise BaselineFailedError(f"without any fault, two runs left different states:\n{lines}")
-        self._outputs = OutputComparison(first.lines, second.lines)
-        if lines := "\n".join(self._outputs.difference(second.lines)):
+        if lines := "\n".join(judge.outputs.difference(second.lines)):
             raise BaselineFailedError(f"--compare-output: without any fault, two runs had different output:\n{lines}")
         if not seen:
             raise BaselineFailedError("it sent no request to the cluster")
-        return seen
+        return seen, judge
 
-    async def _case(self, case: Case) -> Result:
+    async def _case(self, case: Case, judge: Judge) -> Result:
         found: list[Result] = []
         while len(found) < self._settings.repeat or (
             len(found) < _TRIES and any(not result.right or result.outcome is Outcome.NOT_MET for result in found)
         ):
-            found.append(await self._once(case))
+            found.append(await self._once(case, judge))
         met = [result for result in found if result.outcome is not Outcome.NOT_MET]
         wrong = [outcome for outcome in met if not outcome.right]
         judged = [result for result in met if not result.offline]
         return next(iter((*wrong, *judged, *met, *found)))._replace(wrong=len(wrong), tries=len(met) or len(found))
 
-    async def _once(self, case: Case) -> Result:
-        killed = any(injection.kills for injection in case)
+    async def _once(self, case: Case, judge: Judge) -> Result:
         async with self._cluster() as cluster:
             faults = [Fault(injection.words) for injection in case]
             for fault in faults:
                 cluster.cluster.faults.add(fault)
-            run = await self._run(cluster)
-            requested = [request_shape(number, request) for number, request in enumerate(run.requests)]
-            difference = self._comparison.difference(run.after, self._wanted, killed=killed)
-            exit_code, output = run.ended.exit, run.ended.output
-            if not all(fault.hits for fault in faults):
-                return Result(case, Outcome.NOT_MET, 0, 1, exit_code, output, requested, difference)
-            outcome = self._outcome(run, killed=killed)
-            result = Result(case, outcome, 0, 1, exit_code, output, requested, difference)
-            is_permanent = any(injection.lasts for injection in case)
+            run = await self._client.run(cluster)
+            all_triggered = all(fault.hits for fault in faults)
             for fault in faults:
                 fault.remove()
-            if outcome is Outcome.SAME:
-                return await self._judge_output(cluster, run, result)
-            if outcome is Outcome.CLEAN_FAILURE and is_permanent:
-                return result
-            return await self._judge_failure(cluster, run, result, killed=killed)
-
-    async def _judge_output(self, cluster: AnyCluster, run: _Run, result: Result) -> Result:
-        """Output must match the baseline, or show the cluster as the fault left it, such as with another leader."""
-        if self._outputs.matches(run.lines):
-            return result
-        if self._can_rerun_as_reference(cluster.cluster):
-            await wait_until_fenced(cluster.cluster)
-            again = await self._run(cluster, earlier=run.requests)
-            if again.ended.exit == 0 and OutputComparison(*self._outputs.references, again.lines).matches(run.lines):
-                return result
-        return result._replace(outcome=Outcome.WRONG_OUTPUT, wrong=1, difference=self._outputs.difference(run.lines))
-
-    def _can_rerun_as_reference(self, cluster: Cluster) -> bool:
-        """A rerun of a write has other output. One that reads an offline partition would be just as incomplete."""
-        reads = [request for request in self._baseline_requests if request.api in LEADER_APIS]
-        return not self._changes_state and not list_offline_partitions(cluster, reads)
-
-    async def _judge_failure(self, cluster: AnyCluster, run: _Run, result: Result, *, killed: bool) -> Result:
-        """Run the client again without faults, and decide whether the failure is the client's."""
-        offline = list_offline_partitions(cluster.cluster, [*self._baseline_requests, *run.requests])
-        again = await self._run(cluster, earlier=run.requests)
-        is_done = self._comparison.same(again.after, self._wanted, killed=killed)
-        result = result._replace(rerun=is_done, rerun_exit=again.ended.exit)
-        if offline and self._is_explained_by(offline, run, rerun_succeeds=is_done and again.ended.exit == 0):
-            return result._replace(offline=[f"{topic}-{index}" for topic, index in offline])
-        return result._replace(wrong=1)
-
-    def _is_explained_by(self, offline: Sequence[tuple[str, int]], run: _Run, *, rerun_succeeds: bool) -> bool:
-        """Whether these offline partitions can be the cause of the run's outcome."""
-        if run.ended.exit == 0:
-            # They are no reason to report success for any other change that was not made.
-            found, wanted = omit_partitions(run.after, offline), omit_partitions(self._wanted, offline)
-            return self._comparison.same(found, wanted, killed=True)
-        # A rerun that does all the work shows that the client does not need them.
-        is_unchanged = self._comparison.same(run.after, self._before, killed=True)
-        return not (is_unchanged and rerun_succeeds)
-
-    def _outcome(self, run: _Run, *, killed: bool) -> Outcome:
-        def now_like(state: State) -> bool:
-            return self._comparison.same(run.after, state, killed=killed)
-
-        if run.ended.exit is None:
-            return Outcome.HUNG
-        if run.ended.exit == 0:
-            return Outcome.SAME if now_like(self._wanted) else Outcome.FALSE_SUCCESS
-        if now_like(self._before):
-            return Outcome.CLEAN_FAILURE
-        return Outcome.FALSE_FAILURE if now_like(self._wanted) else Outcome.HALF_DONE
-
-    async def _run(self, cluster: AnyCluster, earlier: Sequence[ReceivedRequest] = ()) -> _Run:
-        """Let the client run, and everything come to rest. ``earlier`` are its previous requests to this cluster."""
-        cluster.received.clear()
-        cluster.received.with_completions = True
-        base = cluster.cluster.raft.image
-        before = capture_state(cluster.cluster, base, earlier)
-        ended = await self._subject.run(cluster, self._settings.timeout)
-        requests = list(cluster.received)
-        await wait_until_idle(cluster.cluster)
-        after = capture_state(cluster.cluster, base, [*earlier, *requests])
-        lines = _read_output(ended, cluster.cluster) if self._settings.compare_output else []
-        return _Run(ended, requests, before, after, lines)
+            return await judge.judge(case, cluster, run, all_triggered=all_triggered)
 
     @asynccontextmanager
     async def _cluster(self) -> AsyncIterator[AnyCluster]:
         with unwrap_exception_group():
-            async with self._places.one() as place, trio.open_nursery() as nursery:
+            async with self._slots.acquire() as slot, trio.open_nursery() as nursery:
                 cluster = self._subject.cluster(self._plan, nursery)
                 await cluster.start_in(nursery)
                 await wait_until_idle(cluster.cluster)
-                nursery.start_soon(place.give_back_when_idle, cluster.received)
+                nursery.start_soon(slot.release_when_idle, cluster.received)
                 yield cluster
                 nursery.cancel_scope.cancel()
-
-
-class _Place:
-    """A slot to use a CPU."""
-
-    def __init__(self, free: trio.Semaphore, *, shared: bool) -> None:
-        self._free = free
-        self._shared = shared
-        self._held = True
-
-    async def give_back_when_idle(self, received: Sequence[object]) -> None:
-        """Give it back as soon as the client only waits, unless the others must wait for its end."""
-        known = 0
-        while self._shared and self._held:
-            await trio.sleep(_QUIET_S)
-            if len(received) == known > 0:
-                self.give_back()
-            known = len(received)
-
-    def give_back(self) -> None:
-        if self._held:
-            self._held = False
-            self._free.release()
-
-
-class _Places:
-    """Limits the number of busy clients. With one slot, clients never overlap."""
-
-    def __init__(self, jobs: int, most_waiting: int) -> None:
-        self._shared = jobs > 1
-        self._at_work = trio.Semaphore(jobs)
-        self._here = trio.Semaphore(jobs + most_waiting if self._shared else 1)
-
-    @asynccontextmanager
-    async def one(self) -> AsyncIterator[_Place]:
-        async with self._here:
-            await self._at_work.acquire()
-            place = _Place(self._at_work, shared=self._shared)
-            try:
-                yield place
-            finally:
-                place.give_back()
-
-
-def _read_output(ended: ClientResult, cluster: Cluster) -> list[str]:
-    text = ended.value if isinstance(ended.value, str) else pprint.pformat(ended.value)
-    ports = [listener.listen.port for listeners in cluster.listeners.values() for listener in listeners]
-    return normalize_output(text, ports)
 
 
 def _points(requests: Sequence[ReceivedRequest]) -> list[Point]:

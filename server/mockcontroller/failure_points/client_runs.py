@@ -1,0 +1,53 @@
+"""One run of the client under test, with its requests and the cluster's state before and after it."""
+
+from __future__ import annotations
+
+import pprint
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.cluster_state import State, capture_state, wait_until_idle
+from mockcontroller.failure_points.output_comparison import normalize_output
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.client_under_test import AnyCluster, ClientResult, ClientUnderTest
+    from mockcontroller.node.cluster import Cluster
+
+
+class ClientRun(NamedTuple):
+    """``lines`` is the normalized output. It is empty unless outputs are compared."""
+
+    ended: ClientResult
+    requests: Sequence[ReceivedRequest]
+    before: State
+    after: State
+    lines: Sequence[str]
+
+
+class ClientRunner:
+    """Runs one client, for at most ``timeout`` seconds each time."""
+
+    def __init__(self, subject: ClientUnderTest, timeout: float, *, compare_output: bool) -> None:
+        self._subject = subject
+        self._timeout = timeout
+        self._compare_output = compare_output
+
+    async def run(self, cluster: AnyCluster, earlier: Sequence[ReceivedRequest] = ()) -> ClientRun:
+        """Run the client, and wait until the cluster is idle. ``earlier`` are its previous requests to this cluster."""
+        cluster.received.clear()
+        cluster.received.with_completions = True
+        base = cluster.cluster.raft.image
+        before = capture_state(cluster.cluster, base, earlier)
+        ended = await self._subject.run(cluster, self._timeout)
+        requests = list(cluster.received)
+        await wait_until_idle(cluster.cluster)
+        after = capture_state(cluster.cluster, base, [*earlier, *requests])
+        lines = _read_output(ended, cluster.cluster) if self._compare_output else []
+        return ClientRun(ended, requests, before, after, lines)
+
+
+def _read_output(ended: ClientResult, cluster: Cluster) -> list[str]:
+    text = ended.value if isinstance(ended.value, str) else pprint.pformat(ended.value)
+    ports = [listener.listen.port for listeners in cluster.listeners.values() for listener in listeners]
+    return normalize_output(text, ports)

@@ -1,0 +1,98 @@
+"""Decides whether a client behaved correctly under a fault, by comparing its run with two runs without faults."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from mockcontroller.embedded.json_views import request_shape
+from mockcontroller.failure_points.broker_apis import LEADER_APIS
+from mockcontroller.failure_points.cluster_state import Comparison, State, omit_partitions, wait_until_fenced
+from mockcontroller.failure_points.offline_partitions import list_offline_partitions
+from mockcontroller.failure_points.output_comparison import OutputComparison
+from mockcontroller.failure_points.report import Outcome, Result
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.client_runs import ClientRun, ClientRunner
+    from mockcontroller.failure_points.client_under_test import AnyCluster
+    from mockcontroller.failure_points.points import Case
+    from mockcontroller.node.cluster import Cluster
+
+
+class Judge:
+    """``first`` and ``second`` are the runs without faults. Some verdicts need another run of the ``client``."""
+
+    def __init__(self, client: ClientRunner, first: ClientRun, second: ClientRun) -> None:
+        self.comparison = Comparison(first.after, second.after)
+        self.outputs = OutputComparison(first.lines, second.lines)
+        self._client = client
+        self._before = first.before
+        self._wanted = first.after
+        self._baseline_requests = first.requests
+
+    @property
+    def changes_state(self) -> bool:
+        """Whether the client changes the cluster when no fault interferes."""
+        return not self.comparison.same(self._before, self._wanted)
+
+    async def judge(self, case: Case, cluster: AnyCluster, run: ClientRun, *, all_triggered: bool) -> Result:
+        """The result of one run. The case's faults must have been removed from the cluster."""
+        killed = any(injection.kills for injection in case)
+        is_permanent = any(injection.lasts for injection in case)
+        requests = [request_shape(offset, request) for offset, request in enumerate(run.requests)]
+        difference = self.comparison.difference(run.after, self._wanted, killed=killed)
+        outcome = self._classify(run, killed=killed) if all_triggered else Outcome.NOT_MET
+        result = Result(case, outcome, 0, 1, run.ended.exit, run.ended.output, requests, difference)
+        if outcome is Outcome.SAME:
+            return await self._judge_output(cluster, run, result)
+        if outcome is Outcome.NOT_MET or (outcome is Outcome.CLEAN_FAILURE and is_permanent):
+            return result
+        return await self._judge_failure(cluster, run, result, killed=killed)
+
+    async def _judge_output(self, cluster: AnyCluster, run: ClientRun, result: Result) -> Result:
+        """Output must match the baseline, or show the cluster as the fault left it, such as with another leader."""
+        if self.outputs.matches(run.lines):
+            return result
+        if self._can_rerun_as_reference(cluster.cluster):
+            await wait_until_fenced(cluster.cluster)
+            again = await self._client.run(cluster, earlier=run.requests)
+            if again.ended.exit == 0 and OutputComparison(*self.outputs.references, again.lines).matches(run.lines):
+                return result
+        return result._replace(outcome=Outcome.WRONG_OUTPUT, wrong=1, difference=self.outputs.difference(run.lines))
+
+    def _can_rerun_as_reference(self, cluster: Cluster) -> bool:
+        """A rerun of a write has other output. One that reads an offline partition would be just as incomplete."""
+        reads = [request for request in self._baseline_requests if request.api in LEADER_APIS]
+        return not self.changes_state and not list_offline_partitions(cluster, reads)
+
+    async def _judge_failure(self, cluster: AnyCluster, run: ClientRun, result: Result, *, killed: bool) -> Result:
+        """Run the client again without faults, and decide whether the failure is the client's."""
+        offline = list_offline_partitions(cluster.cluster, [*self._baseline_requests, *run.requests])
+        again = await self._client.run(cluster, earlier=run.requests)
+        is_done = self.comparison.same(again.after, self._wanted, killed=killed)
+        result = result._replace(rerun=is_done, rerun_exit=again.ended.exit)
+        if offline and self._is_explained_by(offline, run, rerun_succeeds=is_done and again.ended.exit == 0):
+            return result._replace(offline=[f"{topic}-{index}" for topic, index in offline])
+        return result._replace(wrong=1)
+
+    def _is_explained_by(self, offline: Sequence[tuple[str, int]], run: ClientRun, *, rerun_succeeds: bool) -> bool:
+        """Whether these offline partitions can be the cause of the run's outcome."""
+        if run.ended.exit == 0:
+            # They are no reason to report success for any other change that was not made.
+            found, wanted = omit_partitions(run.after, offline), omit_partitions(self._wanted, offline)
+            return self.comparison.same(found, wanted, killed=True)
+        # A rerun that does all the work shows that the client does not need them.
+        is_unchanged = self.comparison.same(run.after, self._before, killed=True)
+        return not (is_unchanged and rerun_succeeds)
+
+    def _classify(self, run: ClientRun, *, killed: bool) -> Outcome:
+        def now_like(state: State) -> bool:
+            return self.comparison.same(run.after, state, killed=killed)
+
+        if run.ended.exit is None:
+            return Outcome.HUNG
+        if run.ended.exit == 0:
+            return Outcome.SAME if now_like(self._wanted) else Outcome.FALSE_SUCCESS
+        if now_like(self._before):
+            return Outcome.CLEAN_FAILURE
+        return Outcome.FALSE_FAILURE if now_like(self._wanted) else Outcome.HALF_DONE
