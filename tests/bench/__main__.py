@@ -14,10 +14,10 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.bench import clusters, codec, inspection, peers, planner, scale, serving, starting, targets
+from tests.bench import clusters, codec, inspection, peers, planner, proxy, scale, serving, starting, targets
 from tests.bench.rows import Row
 
-_PARTS = ("codec", "start", "server", "clusters", "scale", inspection.PART, planner.PART)
+_PARTS = ("codec", "start", "server", "clusters", "scale", inspection.PART, planner.PART, proxy.PART)
 
 
 def main() -> int:
@@ -33,7 +33,7 @@ def main() -> int:
         rows.append(row)
         figures = f"{row.own:>12,.2f} {row.yardstick:>12,.2f} {row.ratio:>7.3f}×"
         print(f"{row.what:<72} {figures}  {row.unit}{' against ' + row.against if row.against else ''}", flush=True)
-    verdicts = targets.report(rows, options.only or _PARTS, (*inspection.TARGETS, *planner.TARGETS))
+    verdicts = targets.report(rows, options.only or _PARTS, (*inspection.TARGETS, *planner.TARGETS, *proxy.TARGETS))
     print("", *verdicts, sep="\n")
     if options.json:
         found = {
@@ -61,6 +61,8 @@ def _measured(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[Row]:
         yield from inspection.rows()
     if planner.PART in parts:
         yield from planner.rows()
+    if proxy.PART in parts:
+        yield from proxy.rows()
 
 
 if __name__ == "__main__":

@@ -1,0 +1,76 @@
+"""Producing and consuming through --proxy-brokers, beside a real broker without it. Times are wall times."""
+
+import json
+import statistics
+import subprocess
+import sys
+import time
+from contextlib import ExitStack, contextmanager
+
+from confluent_kafka import Consumer, Producer, TopicPartition
+
+from mockcontroller import running
+from tests.bench.rows import Row
+from tests.bench.targets import Target
+
+PART = "proxy"
+DIRECT = "a direct connection"
+TARGETS = (
+    Target(
+        "100 MB through the proxy against directly", PART, DIRECT, ("records",), max, 1.5, None, most=True, part=PART
+    ),
+)
+RECORD_COUNT, RECORD_BYTES = 100_000, 1000
+_TOPIC = "records"
+_WARM_UP_ROUNDS, _ROUNDS = 4, 9
+_TIMEOUT_S = 120
+
+
+def rows():
+    for where, start in (("own process", _start_process), ("the client's process", _start_embedded)):
+        with ExitStack() as stack:
+            servers = {proxied: stack.enter_context(start(proxied)) for proxied in (True, False)}
+            times = {proxied: [] for proxied in servers}
+            for number in range(_WARM_UP_ROUNDS + _ROUNDS):
+                for proxied, server in servers.items():
+                    times[proxied].append(_produce_and_consume(server, first_offset=number * RECORD_COUNT))
+        medians = {proxied: statistics.median(values[_WARM_UP_ROUNDS:]) * 1000 for proxied, values in times.items()}
+        what = f"produce and consume 100 MB, mock in {where}"
+        yield Row(what, "ms", medians[True], medians[False], DIRECT, "records", PART)
+
+
+@contextmanager
+def _start_process(proxied):
+    command = [sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1", "--end-with-stdin"]
+    command += [f"--topic={_TOPIC}", *(["--proxy-brokers"] if proxied else [])]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as mock:
+        yield json.loads(mock.stdout.readline())["bootstrap_server"]
+
+
+@contextmanager
+def _start_embedded(proxied):
+    with running(real_brokers=1, proxy_brokers=proxied, topic=_TOPIC) as mock:
+        yield mock.bootstrap_server
+
+
+def _produce_and_consume(server, first_offset):
+    """The seconds that it takes. Both clients are connected before, since their retry timers would hide the proxy."""
+    settings = {"bootstrap.servers": server, "log_level": 0}
+    producer = Producer({**settings, "queue.buffering.max.messages": RECORD_COUNT})
+    # By default the consumer pauses for a second whenever its queue is full.
+    consumer = Consumer({**settings, "group.id": "g", "enable.auto.commit": False, "fetch.queue.backoff.ms": 1})
+    for client in (producer, consumer):
+        client.list_topics(_TOPIC, timeout=_TIMEOUT_S)
+    value = bytes(RECORD_BYTES)
+    start = time.perf_counter()
+    for _ in range(RECORD_COUNT):
+        producer.produce(_TOPIC, value, partition=0)
+    assert producer.flush(_TIMEOUT_S) == 0
+    consumer.assign([TopicPartition(_TOPIC, 0, first_offset)])
+    consumed_bytes = 0
+    for _ in range(RECORD_COUNT // 1000):
+        consumed_bytes += sum(map(len, consumer.consume(1000, _TIMEOUT_S)))
+    seconds = time.perf_counter() - start
+    assert consumed_bytes == RECORD_COUNT * RECORD_BYTES
+    consumer.close()
+    return seconds
