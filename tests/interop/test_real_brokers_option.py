@@ -10,6 +10,7 @@ from kafkaproto.client.connect import open_connection, open_stream
 from kafkaproto.config.static import read_properties
 from kafkaproto.messages import FindCoordinatorRequest, FindCoordinatorResponse
 from mockcontroller import arunning
+from mockcontroller.node import broker_probe
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
@@ -113,3 +114,17 @@ async def test_the_fixed_address_finds_coordinators(kafka_tools, security):
             coordinator = await find_coordinator(key_type)
             assert f"{coordinator.host}:{coordinator.port}" == mock.bootstrap_server
         await connection.aclose()
+
+
+@pytest.mark.parametrize(("release", "security"), [("4.4", "plaintext"), ("4.4", "sasl"), ("3.9", "plaintext")])
+async def test_a_broker_reports_its_offset_without_a_heartbeat(kafka_tools, monkeypatch, release, security):
+    kafka_tools({"4.4": "4.4.0", "3.9": "3.9.1"}[release])
+    # A slow machine must not fail the probe.
+    monkeypatch.setattr(broker_probe, "_TIMEOUT_S", TIMEOUT_S)
+    async with arunning(
+        real_brokers=1, release=release, quorum="static", topic="orders:3", **SECURITY[security]
+    ) as mock:
+        image, settings = mock.cluster.state.committed, mock.cluster.plan.real_brokers.client_properties
+        broker = image.brokers[1]
+        assert await broker_probe.has_applied(settings, broker, broker.epoch + 1, image.topics)
+        assert not await broker_probe.has_applied(settings, broker, 2**40, image.topics)

@@ -11,6 +11,7 @@ from kafkaproto.messages import UserScramCredentialRecord
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.scram import ScramKeys
 from mockcontroller.decisions.broker_records import data_batch
+from mockcontroller.node.broker_probe import has_applied
 from mockcontroller.node.cluster import Cluster, RealBrokerError
 from mockcontroller.node.internal_topics import InternalTopicRequester
 from mockcontroller.options.table import MAX_REAL_BROKERS
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from mockcontroller.node.broker_proxies import BrokerProxies
     from mockcontroller.node.real_broker_config import RealBrokerConfig
 
-_POLL_S = 0.1
+_POLL_S = 0.02
 _WATCH_S = 1.0
 _TIMEOUT_PER_BROKER_S = 20.0
 
@@ -59,7 +60,7 @@ class RealBrokers:
         timeout = READY_TIMEOUT_S + _TIMEOUT_PER_BROKER_S * len(self.brokers)
         deadline = trio.current_time() + timeout
         for broker in self.brokers:
-            while not self._is_ready(broker):
+            while not await self._is_ready(broker):
                 for other in self.brokers:
                     if not other.alive:
                         raise RealBrokerError(_describe_failure(other, "exited"))
@@ -117,7 +118,7 @@ class RealBrokers:
             broker.launch()
             _log.info("starting real broker %d (Kafka %s); its log is %s", node_id, config.version, broker.log_file)
 
-    def _is_ready(self, broker: SupervisedBroker) -> bool:
+    async def _is_ready(self, broker: SupervisedBroker) -> bool:
         registration = self._cluster.state.committed.brokers.get(broker.node_id)
         if registration is None or registration.fenced:
             return False
@@ -130,7 +131,10 @@ class RealBrokers:
         self._ready_offset = self._ready_offset or state.committed.end_offset - 1
         leader = self._cluster.nodes.get(self._cluster.active_id)
         session = None if leader is None else leader.controller.state.sessions.of(registration, state.raft.epoch)
-        return session is not None and session.offset >= self._ready_offset
+        if session is not None and session.offset >= self._ready_offset:
+            return True
+        settings = self._config.client_properties
+        return await has_applied(settings, registration, self._ready_offset, state.committed.topics)
 
     def _find_client_address(self, registration: BrokerRegistration) -> Address:
         if self._proxies is not None:

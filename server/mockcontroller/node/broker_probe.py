@@ -1,0 +1,58 @@
+"""Asks a real broker how far it has applied the metadata log.
+
+Its next heartbeat reports the same, but up to an interval later. A shorter interval is no alternative, because a 4.4
+broker also uses it as the timeout of its registration and heartbeats.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from kafkaproto.messages import ListOffsetsRequest, ListOffsetsResponse
+from kafkaproto.messages.list_offsets_request import ListOffsetsPartition, ListOffsetsTopic
+from mockcontroller.node.peer_client import probe_api_versions, send_request
+from mockcontroller.node.real_broker_config import INTER_BROKER
+
+if TYPE_CHECKING:
+    from mockcontroller.metadata.brokers import BrokerRegistration
+    from mockcontroller.metadata.topics import Topics
+
+_TIMEOUT_S = 0.5
+"""Short, since the heartbeat arrives in the meantime."""
+_CONSUMER_REPLICA_ID = -1
+_EARLIEST_TIMESTAMP = -2
+
+
+async def has_applied(settings: Mapping[str, str], broker: BrokerRegistration, offset: int, topics: Topics) -> bool:
+    """Whether the broker has the metadata up to that offset, and serves the partitions that it leads in ``topics``.
+
+    ``settings`` connect to the inter-broker listener. False without a response.
+    """
+    endpoint = next(endpoint for endpoint in broker.endpoints if endpoint.name == INTER_BROKER)
+    versions = await probe_api_versions(settings, endpoint.host, endpoint.port, _TIMEOUT_S)
+    # A broker reports the offset of its metadata cache as this epoch.
+    if versions is None or versions.finalized_features_epoch < offset:
+        return False
+    # It updates that cache before it becomes the leader of its partitions.
+    request = _build_list_offsets(broker.broker_id, topics)
+    if not request.topics:
+        return True
+    response = await send_request(settings, endpoint.host, endpoint.port, _TIMEOUT_S, request, ListOffsetsResponse)
+    if response is None:
+        return False
+    return not any(partition.error_code for topic in response.topics for partition in topic.partitions)
+
+
+def _build_list_offsets(leader_id: int, topics: Topics) -> ListOffsetsRequest:
+    """A request for all partitions of that leader."""
+    requested_topics = []
+    for topic in topics.all():
+        partitions = [
+            ListOffsetsPartition(partition_index=index, timestamp=_EARLIEST_TIMESTAMP)
+            for index, partition in topic.partitions.items()
+            if partition.leader == leader_id
+        ]
+        if partitions:
+            requested_topics.append(ListOffsetsTopic(name=topic.name, partitions=partitions))
+    return ListOffsetsRequest(replica_id=_CONSUMER_REPLICA_ID, topics=requested_topics)

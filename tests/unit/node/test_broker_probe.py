@@ -1,0 +1,44 @@
+"""What a broker must respond before it counts as ready."""
+
+import uuid
+from types import SimpleNamespace
+
+import pytest
+
+from kafkaproto.messages import ApiVersionsResponse, PartitionRecord, TopicRecord
+from mockcontroller.metadata.topics import Topics
+from mockcontroller.node import broker_probe
+from mockcontroller.node.real_broker_config import INTER_BROKER
+
+BROKER = SimpleNamespace(broker_id=1, endpoints=[SimpleNamespace(name=INTER_BROKER, host="127.0.0.1", port=1)])
+OFFSET = 20
+NOT_LEADER_OR_FOLLOWER = 6
+
+
+@pytest.mark.parametrize(
+    ("epoch", "leader", "error_code", "applied"),
+    [
+        (OFFSET, 1, 0, True),
+        (OFFSET - 1, 1, 0, False),
+        (None, 1, 0, False),
+        (OFFSET, 1, NOT_LEADER_OR_FOLLOWER, False),
+        (OFFSET, 1, None, False),
+        (OFFSET, 2, NOT_LEADER_OR_FOLLOWER, True),
+    ],
+)
+async def test_a_broker_must_have_the_offset_and_serve_its_partitions(monkeypatch, epoch, leader, error_code, applied):
+    """``None`` is no response."""
+
+    async def respond_to_api_versions(*_):
+        return None if epoch is None else ApiVersionsResponse(finalized_features_epoch=epoch)
+
+    async def respond_to_list_offsets(*_):
+        topic = SimpleNamespace(partitions=[SimpleNamespace(error_code=error_code)])
+        return None if error_code is None else SimpleNamespace(topics=[topic])
+
+    monkeypatch.setattr(broker_probe, "probe_api_versions", respond_to_api_versions)
+    monkeypatch.setattr(broker_probe, "send_request", respond_to_list_offsets)
+    topics, topic_id = Topics(), uuid.UUID(int=7)
+    topics.add_topic(TopicRecord(name="orders", topic_id=topic_id))
+    topics.set_partition(PartitionRecord(topic_id=topic_id, partition_id=0, replicas=[1, 2], isr=[1, 2], leader=leader))
+    assert await broker_probe.has_applied({}, BROKER, OFFSET, topics) == applied
