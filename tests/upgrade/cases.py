@@ -9,13 +9,14 @@ import trustme
 
 from kafkaproto.client import ClientConfig
 from kafkaproto.config.static import read_properties
+from mockcontroller.real_kafka.tools import KafkaTools
 from tests.certificates import Certificates
 from tests.interop.real_kafka import free_port
 from tests.interop.secured import jaas, password
 
 from .case_table import OLD_NODES, THREE_VOTERS, CaseTable, declare_gone
 from .network import format_host_name
-from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, VOTERS, shared_classes
+from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, VERSIONS, VOTERS
 from .planner import explain
 from .polling import eventually
 from .security import AUTHORIZER, allow_on_cluster
@@ -338,7 +339,7 @@ def _start_zookeeper(cluster):
         "admin.enableServer=false\n"
     )
     main, log = "org.apache.zookeeper.server.ZooKeeperServerMain", cluster.directory / "zookeeper.log"
-    command = shared_classes("3.9").command(main, str(config), log_level="info")
+    command = KafkaTools(VERSIONS["3.9"]).command(main, str(config), log_level="info")
     process = cluster.enter_context(subprocess.Popen(command, stderr=cluster.enter_context(log.open("w"))))
     cluster.callback(process.kill)
     eventually(lambda: "ContainerManager" in log.read_text(), "ZooKeeper has started")

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-import copy
-import tempfile
 import time
-from functools import cache
-from pathlib import Path
 
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.interop.real_kafka import CLUSTER_ID, NodeFailedError, RealNode
 
-from .network import Network, format_host_name, format_ip
-from .polling import TIMEOUT_S, eventually
+from .network import format_host_name, format_ip
+from .polling import eventually
 
 _PATCH_RELEASES = "3.3.2 3.4.1 3.5.2 3.6.2 3.7.2 3.8.1 3.9.1 4.0.2 4.1.2 4.2.1 4.3.1 4.4.0"
 VERSIONS = {version.rpartition(".")[0]: version for version in _PATCH_RELEASES.split()}
@@ -33,26 +29,6 @@ _SMALL = {
     "broker.session.timeout.ms": "6000",
     "controller.quorum.fetch.timeout.ms": str(FETCH_TIMEOUT_MS),
 }
-
-
-@cache
-def shared_classes(release):
-    """The release's tools with a class-data archive, which makes each start cheaper."""
-    tools = KafkaTools(VERSIONS[release])
-    archive = tools.distribution.folder / "node.jsa"
-    if not archive.exists():
-        with tempfile.TemporaryDirectory(dir=archive.parent) as scratch, Network() as network:
-            node = Node(Path(scratch), network, 1, release, COMBINED)
-            network.callback(node.kill)
-            node.settings[VOTERS] = node.voter
-            node.prepare(tools)
-            node.tools.jvm_options.append(f"-XX:ArchiveClassesAtExit={scratch}/node.jsa")
-            RealNode.launch(node)
-            node.wait_until_ready()
-            node.stop(TIMEOUT_S)
-            Path(scratch, "node.jsa").rename(archive)
-    tools.jvm_options = [f"-XX:SharedArchiveFile={archive}", "-Xlog:disable"]
-    return tools
 
 
 class Node(RealNode):
@@ -103,7 +79,7 @@ class Node(RealNode):
     def format_options(self):
         return self.storage_options
 
-    def prepare(self, tools=None):
+    def prepare(self):
         """Write the node's files, and format its directory if it has none."""
         if self.log_file.exists():
             self.log_file.rename(self.folder / f"node-{time.time_ns()}.log")
@@ -111,8 +87,8 @@ class Node(RealNode):
         hosts = self.folder / "hosts"
         hosts.write_text(self._network.format_hosts_file(self.node_id))
         self.version = VERSIONS[self.release]
-        self.tools = copy.copy(tools or shared_classes(self.release))
-        self.tools.jvm_options = [*self.tools.jvm_options, f"-Djdk.net.hosts.file={hosts}", *self.jvm_options]
+        self.tools = KafkaTools(self.version)
+        self.tools.jvm_options = [f"-Djdk.net.hosts.file={hosts}", *self.jvm_options]
         if not self.data_folder.exists() and "process.roles" in self.settings:
             self.format_data()
 

@@ -67,6 +67,7 @@ class RealBrokers:
                 if trio.current_time() > deadline:
                     raise RealBrokerError(_describe_failure(broker, f"is not ready after {timeout:.0f} s"))
                 await trio.sleep(_POLL_S)
+        self.brokers[0].tools.prepare_class_archive()
         nursery.start_soon(self._run)
 
     async def stop(self) -> None:

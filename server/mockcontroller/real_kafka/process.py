@@ -186,14 +186,15 @@ class RealNode:
 
     def launch(self) -> None:
         """Start the process on the formatted directory, and return at once."""
+        env = java_environment()
         command = self.tools.command(
             main_class("kafka-server-start", self.version), str(self.folder / "server.properties"),
-            heap_mb=self.heap_mb, log_level="info", log_times=True,
+            heap_mb=self.heap_mb, log_level="info", log_times=True, env=env,
         )  # fmt: skip
         self._launched = time.monotonic()
         with self.log_file.open("ab") as log:
             self._process = self._spawn(
-                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder, env=java_environment()
+                command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder, env=env
             )
         _running[self._process.pid] = self
 
@@ -214,6 +215,7 @@ class RealNode:
                 state = str(error)
             if not state:
                 self.ready_after_s = time.monotonic() - self._launched
+                self.tools.prepare_class_archive()
                 return
             time.sleep(POLL_S)
         raise NodeFailedError(f"{self} wasn't ready after {READY_TIMEOUT_S:.0f} s ({state}):\n{self.log_tail(60)}")

@@ -29,9 +29,9 @@ class SupervisedBroker(JoiningNode):
         if sys.platform == "win32":
             # There SIGTERM cannot be handled, so it would end the supervisor and leave the broker running.
             return super()._spawn(command, **options)
-        prefix = [sys.executable, "-I", "-S", supervisor.__file__, str(os.getpid()), str(self.folder)]
+        supervised = supervisor.build_command(os.getpid(), self.folder, command)
         # In its own session, the supervisor survives a signal to our process group, and cleans up.
-        return super()._spawn([*prefix, *command], **IN_NEW_GROUP, **options)
+        return super()._spawn(supervised, **IN_NEW_GROUP, **options)
 
     def kill(self) -> None:
         self.terminate()

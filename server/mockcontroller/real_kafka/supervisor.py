@@ -2,6 +2,8 @@
 
 SIGTERM kills the node. So does the owner's death, after which the node's directory is removed too. The owner is polled:
 its forked children would keep a pipe open, and a parent-death signal exists only on Linux.
+
+SIGINT asks the node to shut down in order.
 """
 
 import os
@@ -15,10 +17,16 @@ import time
 POLL_S = 0.2
 
 
+def build_command(owner_pid: int, directory: os.PathLike[str], command: list[str]) -> list[str]:
+    """The command line that runs ``command`` under this script."""
+    return [sys.executable, "-I", "-S", __file__, str(owner_pid), os.fspath(directory), *command]
+
+
 def supervise(owner_pid: int, directory: str, command: list[str]) -> None:
     """Run the command, and return when it has exited."""
     node = subprocess.Popen(command)
     signal.signal(signal.SIGTERM, lambda *_: node.kill())
+    signal.signal(signal.SIGINT, lambda *_: node.terminate())
 
     def watch_owner() -> None:
         while os.getppid() == owner_pid:

@@ -7,8 +7,7 @@
 A release's jars are downloaded once per cache directory, even by concurrent processes. A missing prerequisite raises
 `KafkaUnavailable`.
 
-No node is started here, and the caller judges what a tool prints and its exit code. Calls block, so trio code makes
-them in a worker thread.
+The caller judges what a tool prints and its exit code. Calls block, so trio code makes them in a worker thread.
 """
 
 from __future__ import annotations
@@ -21,11 +20,13 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import TypedDict, Unpack
+
+from mockcontroller.real_kafka.class_archive import JVM_OPTION_VARIABLES, ClassArchive, is_archive_allowed
 
 __all__ = [
     "Completed",
@@ -76,7 +77,7 @@ _MAIN_CLASSES: Mapping[str, Sequence[tuple[tuple[int, int], str]]] = {
 }
 
 # Each of these makes the JVM print a line of its own on stderr, or changes how wide a help text is laid out.
-_DISTURBING_VARIABLES = ("JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS", "CLASSPATH", "COLUMNS")
+_DISTURBING_VARIABLES = (*JVM_OPTION_VARIABLES, "CLASSPATH", "COLUMNS")
 
 _POM = """\
 <project xmlns="http://maven.apache.org/POM/4.0.0">
@@ -180,24 +181,24 @@ def find_java(env: Mapping[str, str] | None = None) -> Path:
         found = shutil.which("java", path=env.get("PATH", ""))
         if found is None:
             raise KafkaUnavailable("java", f"not on the PATH, and JAVA_HOME is not set; {_WANTED_JAVA}")
-    release = _java_feature_release(found)
+    release = _parse_java_version(_read_java_version(found))
+    if release is None:
+        raise KafkaUnavailable("java", f"{found} -version doesn't say which version it is")
     if release < JAVA_FEATURE_RELEASE:
         raise KafkaUnavailable("java", f"{found} is Java {release}; {_WANTED_JAVA}")
     return Path(found)
 
 
 @cache
-def _java_feature_release(java: str) -> int:
+def _read_java_version(java: str) -> str:
     try:
         done = subprocess.run(
-            [java, "-version"], capture_output=True, text=True, errors="replace", timeout=60, check=False
-        )
+            [java, "-version"], env=java_environment(), capture_output=True, text=True, errors="replace", timeout=60,
+            check=False,
+        )  # fmt: skip
     except (OSError, subprocess.TimeoutExpired) as error:
         raise KafkaUnavailable("java", f"{java} can't be run: {error}") from error
-    release = _parse_java_version(done.stderr + done.stdout)
-    if release is None:
-        raise KafkaUnavailable("java", f"{java} -version doesn't say which version it is")
-    return release
+    return done.stderr + done.stdout
 
 
 def _parse_java_version(text: str) -> int | None:
@@ -358,10 +359,35 @@ class KafkaTools:
     def __repr__(self) -> str:
         return f"KafkaTools({self.version!r})"
 
+    @property
+    def class_archive(self) -> ClassArchive:
+        """The class data sharing archive of this release and JVM."""
+        java_version = _read_java_version(str(self.java))
+        return ClassArchive.locate(self.distribution.folder, self.distribution.jars, self.java, java_version)
+
+    def prepare_class_archive(self) -> None:
+        """Start to write the archive in the background, if it is due.
+
+        Call it after a start, with which the writer would otherwise compete for the processor.
+        """
+        if is_archive_allowed((), java_environment()) and self.class_archive.is_due():
+            # Imported only here, because most starts find an archive.
+            from mockcontroller.real_kafka.archive_writer import start_writing
+
+            # No thread can be started at a thread limit, or while the interpreter exits.
+            with suppress(RuntimeError):
+                start_writing(self)
+
     def command(
-        self, main: str, *args: str, heap_mb: int = 256, log_level: str = "warn", log_times: bool = False
-    ) -> list[str]:
-        """The command line that runs a main class. What it logs at `log_level` or above goes to stderr."""
+        self, main: str, *args: str, heap_mb: int = 256, log_level: str = "warn", log_times: bool = False,
+        env: Mapping[str, str] | None = None,
+    ) -> list[str]:  # fmt: skip
+        """The command line that runs a main class. What it logs at `log_level` or above goes to stderr.
+
+        `env` is the whole environment in which it will run; this process's unless given.
+        """
+        use_archive = is_archive_allowed(self.jvm_options, os.environ if env is None else env)
+        archive_options = self.class_archive.build_jvm_options() if use_archive else []
         return [
             str(self.java),
             # A tool runs for about a second, too short for an optimizing JIT or parallel GC.
@@ -370,7 +396,7 @@ class KafkaTools:
             f"-Dorg.slf4j.simpleLogger.defaultLogLevel={log_level}",
             f"-Dorg.slf4j.simpleLogger.showDateTime={str(log_times).lower()}",
             "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd HH:mm:ss,SSS",
-            *self.jvm_options, "-cp", self.distribution.classpath, main, *args,
+            *archive_options, *self.jvm_options, "-cp", self.distribution.classpath, main, *args,
         ]  # fmt: skip
 
     def run(self, main: str, *args: str, **options: Unpack[RunOptions]) -> Completed:
@@ -379,12 +405,15 @@ class KafkaTools:
         If it takes longer than `timeout`, it is killed, and subprocess.TimeoutExpired has the output so far.
         """
         timeout = options.get("timeout", TOOL_TIMEOUT_S)
+        env = java_environment(options.get("env"))
         start = time.monotonic()
         done = subprocess.run(
-            self.command(main, *args), input=options.get("stdin", ""), env=java_environment(options.get("env")),
+            self.command(main, *args, env=env), input=options.get("stdin", ""), env=env,
             timeout=timeout, capture_output=True, text=True, encoding="utf-8", errors="replace", check=False,
         )  # fmt: skip
-        return Completed((main, *args), done.returncode, done.stdout, done.stderr, time.monotonic() - start)
+        seconds = time.monotonic() - start
+        self.prepare_class_archive()
+        return Completed((main, *args), done.returncode, done.stdout, done.stderr, seconds)
 
     def _tool(self, tool: str, args: Sequence[str], options: RunOptions) -> Completed:
         return self.run(main_class(tool, self.version), *args, **options)

@@ -26,6 +26,7 @@ def install_java(tmp_path, monkeypatch):
     for name in ("kafka_2.13", "kafka-tools", "kafka-clients"):
         (tmp_path / f"kafka-4.4.0/lib/{name}-4.4.0.jar").touch()
     monkeypatch.setenv("KAFKAPROTO_CACHE", str(tmp_path))
+    monkeypatch.setenv("KAFKAPROTO_NO_CLASS_ARCHIVE", "1")
     monkeypatch.setenv("JAVA_HOME", str(tmp_path))
     monkeypatch.setenv("TMPDIR", str(tmp_path / "tmp"))
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "tmp"))

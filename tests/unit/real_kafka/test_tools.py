@@ -255,6 +255,7 @@ printf '%s|' "$@"; cat; echo "$MINE"; echo err >&2; exit 3
 def tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> KafkaTools:
     script(tmp_path / "home" / "bin" / "java", FAKE_JAVA)
     monkeypatch.setenv("JAVA_HOME", str(tmp_path / "home"))
+    monkeypatch.setenv("KAFKAPROTO_NO_CLASS_ARCHIVE", "1")
     lay_out(tmp_path, "4.2.1")
     return KafkaTools("4.2.1", cache=tmp_path)
 

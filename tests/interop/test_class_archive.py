@@ -1,0 +1,160 @@
+"""A real JVM uses the class archive, and runs as before if the archive is damaged or stale."""
+
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from mockcontroller import running
+from mockcontroller.real_kafka import archive_writer
+from mockcontroller.real_kafka.archive_writer import ArchiveWriter
+from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
+from mockcontroller.real_kafka.process import RealNode
+from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
+from mockcontroller.real_kafka.tools import KafkaTools, java_environment, main_class
+
+from .real_kafka import RealController
+
+NEWEST = "4.4.0"
+FROM_ARCHIVE = " kafka.server.KafkaConfig source: shared objects file (top)"
+
+
+def copy_release(tools, cache):
+    """The same release in another cache, with a new archive."""
+    shutil.copytree(tools.distribution.folder / "lib", cache / tools.distribution.folder.name / "lib")
+    copied = KafkaTools(tools.version, cache=cache)
+    ArchiveWriter(copied).write()
+    assert copied.class_archive.find(), copied.class_archive.failure_file.read_text()
+    return copied
+
+
+@pytest.fixture(autouse=True)
+def _only_explicit_writes(monkeypatch):
+    monkeypatch.delenv(DISABLING_VARIABLE, raising=False)
+    monkeypatch.setattr(archive_writer, "start_writing", lambda _: None)
+
+
+@pytest.fixture(scope="module")
+def shared_tools(kafka_tools, tmp_path_factory):
+    cache = tmp_path_factory.mktemp("cache")
+    yield copy_release(kafka_tools(NEWEST), cache)
+    shutil.rmtree(cache)
+
+
+@pytest.fixture
+def tools(shared_tools):
+    """The archive is restored after the test."""
+    path = shared_tools.class_archive.find()
+    content = path.read_bytes()
+    yield shared_tools
+    for changed in path.parent.iterdir():
+        changed.unlink()
+    path.write_bytes(content)
+
+
+def log_class_loading(command, log):
+    """The option comes after those that disable logging."""
+    position = command.index("-cp")
+    return [*command[:position], f"-Xlog:class+load:file={log}", *command[position:]]
+
+
+def assert_prints_only_a_uuid(done):
+    assert (done.returncode, done.stderr, len(done.stdout)) == (0, "", len("zbYBjy6jQsecZuWVTQWD4g\n")), done
+
+
+@pytest.mark.parametrize("version", ["3.7.2", *os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split()])
+def test_a_tool_loads_its_classes_from_the_archive(kafka_tools, tmp_path, version):
+    tools = copy_release(kafka_tools(version), tmp_path / "cache")
+    config, log = tmp_path / "empty.properties", tmp_path / "classes.log"
+    config.touch()
+    env = java_environment()
+    command = tools.command(main_class("kafka-storage", version), "info", "--config", str(config), env=env)
+    subprocess.run(log_class_loading(command, log), env=env, capture_output=True, check=False)
+    assert FROM_ARCHIVE in log.read_text()
+    assert_prints_only_a_uuid(tools.storage("random-uuid"))
+    shutil.rmtree(tmp_path / "cache")
+
+
+def test_a_node_loads_its_classes_from_the_archive(tools, tmp_path, monkeypatch):
+    log = tmp_path / "classes.log"
+
+    def spawn(_node, command, **options):
+        return subprocess.Popen(log_class_loading(command, log), **options)
+
+    monkeypatch.setattr(RealNode, "_spawn", spawn)
+    monkeypatch.setenv("KAFKAPROTO_CACHE", str(tools.distribution.folder.parent))
+    # A node does not inherit this variable, so it is no reason to start without the archive.
+    monkeypatch.setenv("JAVA_TOOL_OPTIONS", "-Xshare:off")
+    with RealController(NEWEST, folder=tmp_path / "controller"):
+        pass
+    assert FROM_ARCHIVE in log.read_text()
+
+
+def test_a_start_without_an_archive_starts_the_writer(tools, monkeypatch):
+    tools.class_archive.find().unlink()
+    writers = []
+    monkeypatch.setattr(archive_writer, "start_writing", writers.append)
+    monkeypatch.setenv("KAFKAPROTO_CACHE", str(tools.distribution.folder.parent))
+    with running(real_brokers=1) as mock:
+        assert len(writers) == 1
+        with JoiningNode(NEWEST, "broker", find_quorum(mock.bootstrap), 2):
+            assert len(writers) == 2
+
+
+@pytest.mark.parametrize("damage", ["empty", "truncated", "overwritten"])
+def test_a_damaged_archive_only_costs_time(tools, damage):
+    path = tools.class_archive.find()
+    content = path.read_bytes()
+    # The header stays valid, so a JVM would accept the file.
+    start = content[: 2**20]
+    damaged = {"empty": b"", "truncated": start, "overwritten": start.ljust(len(content), b"\xff")}
+    path.unlink()
+    path.write_bytes(damaged[damage])
+    assert_prints_only_a_uuid(tools.storage("random-uuid"))
+    assert tools.class_archive.is_due()
+
+
+def test_an_archive_that_the_jvm_rejects_only_costs_time(tools):
+    """A jar changes, or the archive is removed, after the command line was built."""
+    env = java_environment()
+    command = tools.command(main_class("kafka-storage", NEWEST), "random-uuid", env=env)
+    path, jar = tools.class_archive.find(), tools.distribution.jars[0]
+    assert f"-XX:SharedArchiveFile={path}" in command
+    status = jar.stat()
+    os.utime(jar, (1, 1))
+    try:
+        assert tools.class_archive.is_due()
+        assert_prints_only_a_uuid(subprocess.run(command, env=env, capture_output=True, text=True, check=False))
+    finally:
+        os.utime(jar, ns=(status.st_atime_ns, status.st_mtime_ns))
+    path.unlink()
+    assert_prints_only_a_uuid(subprocess.run(command, env=env, capture_output=True, text=True, check=False))
+
+
+def test_conflicting_java_tool_options_only_cost_time(tools, tmp_path):
+    env = {
+        **java_environment(),
+        "KAFKAPROTO_CACHE": str(tools.distribution.folder.parent),
+        "JAVA_TOOL_OPTIONS": f"-XX:ArchiveClassesAtExit={tmp_path / 'own.jsa'} -Xlog:disable",
+    }
+    command = [sys.executable, "-m", "mockcontroller.command.real_kafka", NEWEST, "kafka-storage", "random-uuid"]
+    done = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done
+    assert (tmp_path / "own.jsa").exists()
+
+
+def test_a_partial_archive_is_not_installed(tools, monkeypatch):
+    path = tools.class_archive.find()
+    content = path.read_bytes()
+    path.unlink()
+
+    def train(_writer, scratch):
+        written = scratch / "node.jsa"
+        written.write_bytes(content[: len(content) // 2].ljust(len(content), b"\0"))
+        return written
+
+    monkeypatch.setattr(ArchiveWriter, "_train", train)
+    ArchiveWriter(tools).write()
+    assert list(path.parent.iterdir()) == [tools.class_archive.failure_file]

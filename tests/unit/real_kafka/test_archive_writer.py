@@ -1,0 +1,104 @@
+"""The writer's lock, failures and processes. A script stands in for Java; tests/interop has a real JVM."""
+
+import os
+import select
+import subprocess
+import sys
+
+import pytest
+
+from mockcontroller.real_kafka import archive_writer
+from mockcontroller.real_kafka.archive_writer import ArchiveWriter, start_writing
+from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
+from mockcontroller.real_kafka.tools import KafkaTools
+from tests.unit.real_kafka.test_tools import lay_out, posix_only, script
+
+pytestmark = posix_only
+
+JAVA = """\
+case "$*" in
+  -version) echo 'version "17"' ;;
+  *ArchiveClassesAtExit*) echo node >>"$KAFKAPROTO_CACHE/starts"; {node} ;;
+  *--dry-run*) echo '[class,load] kafka.Kafka source: {source}' ;;
+esac"""
+WORKING_NODE = "echo classes >node.jsa; echo Kafka Server started; exec tail -f /dev/null"
+IMPORTS = "from mockcontroller.real_kafka import archive_writer, tools; kafka = tools.KafkaTools('4.4.0')"
+
+
+@pytest.fixture
+def make_tools(tmp_path, monkeypatch):
+    monkeypatch.delenv(DISABLING_VARIABLE, raising=False)
+    monkeypatch.setenv("KAFKAPROTO_CACHE", str(tmp_path))
+    monkeypatch.setenv("JAVA_HOME", str(tmp_path))
+    lay_out(tmp_path, "4.4.0")
+
+    def make(node=WORKING_NODE, source="shared objects file (top)"):
+        script(tmp_path / "bin/java", JAVA.format(node=node, source=source))
+        return KafkaTools("4.4.0")
+
+    return make
+
+
+def count_node_starts(cache):
+    return len((cache / "starts").read_text().splitlines())
+
+
+def test_concurrent_writers_start_one_node(make_tools, tmp_path):
+    archive = make_tools().class_archive
+    command = [sys.executable, "-c", f"{IMPORTS}; archive_writer.ArchiveWriter(kafka).write()"]
+    writers = [subprocess.Popen(command) for _ in range(3)]
+    assert [writer.wait() for writer in writers] == [0, 0, 0]
+    assert count_node_starts(tmp_path) == 1
+    assert list(archive.directory.iterdir()) == [archive.find()]
+
+
+@pytest.mark.parametrize(
+    ("java", "reason"),
+    [
+        ({"node": "echo no base archive"}, "the node did not start:\nno base archive"),
+        ({"node": "echo Kafka Server started"}, "the node wrote no archive"),
+        ({"source": "file:kafka.jar"}, "the JVM does not use the archive"),
+    ],
+)
+def test_a_failure_is_recorded_and_not_repeated(make_tools, tmp_path, java, reason):
+    tools = make_tools(**java)
+    for _ in range(2):
+        ArchiveWriter(tools).write()
+    archive = tools.class_archive
+    assert count_node_starts(tmp_path) == 1
+    assert list(archive.directory.iterdir()) == [archive.failure_file]
+    assert archive.failure_file.read_text().startswith(reason)
+
+
+@pytest.mark.parametrize("blocked", ["class-archives.lock", "kafka-4.4.0/class-archives"])
+def test_an_unwritable_cache_starts_no_node(make_tools, tmp_path, blocked):
+    # Permissions would not stop root.
+    (tmp_path / blocked).symlink_to(tmp_path / "missing/file")
+    tools = make_tools()
+    start_writing(tools).join()
+    assert not (tmp_path / "starts").exists()
+    assert tools.storage().returncode == 0
+
+
+@pytest.mark.parametrize(("disabled", "writers"), [("0", 1), ("1", 0)])
+def test_a_tool_starts_the_writer_unless_it_is_disabled(make_tools, monkeypatch, disabled, writers):
+    started = []
+    monkeypatch.setattr(archive_writer, "start_writing", started.append)
+    monkeypatch.setenv(DISABLING_VARIABLE, disabled)
+    make_tools().storage()
+    assert len(started) == writers
+
+
+@pytest.mark.parametrize("killed", [False, True])
+def test_the_node_ends_with_its_owner_and_the_archive_stays_due(make_tools, tmp_path, killed):
+    os.mkfifo(fifo := tmp_path / "alive")
+    tools = make_tools(node=f"exec tail -f /dev/null >{fifo}")
+    command = [sys.executable, "-c", f"{IMPORTS}; kafka.storage(); import sys; sys.stdin.read()"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE) as owner, fifo.open("rb") as alive:
+        start_writing(tools).join()
+        assert count_node_starts(tmp_path) == 1, "a second writer neither waits nor starts a node"
+        if killed:
+            owner.kill()
+        owner.communicate()
+        assert select.select([alive], [], [], 60)[0], "the node still holds the FIFO open"
+    assert tools.class_archive.is_due()
