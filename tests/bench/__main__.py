@@ -14,10 +14,22 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.bench import clusters, codec, inspection, peers, planner, proxy, scale, serving, starting, targets
+from tests.bench import (
+    clusters,
+    codec,
+    inspection,
+    peers,
+    planner,
+    proxy,
+    real_brokers,
+    scale,
+    serving,
+    starting,
+    targets,
+)
 from tests.bench.rows import Row
 
-_PARTS = ("codec", "start", "server", "clusters", "scale", inspection.PART, planner.PART, proxy.PART)
+_PARTS = ("codec", "start", "server", "clusters", "scale", inspection.PART, planner.PART, real_brokers.PART)
 
 
 def main() -> int:
@@ -33,7 +45,8 @@ def main() -> int:
         rows.append(row)
         figures = f"{row.own:>12,.2f} {row.yardstick:>12,.2f} {row.ratio:>7.3f}×"
         print(f"{row.what:<72} {figures}  {row.unit}{' against ' + row.against if row.against else ''}", flush=True)
-    verdicts = targets.report(rows, options.only or _PARTS, (*inspection.TARGETS, *planner.TARGETS, *proxy.TARGETS))
+    more_targets = (*inspection.TARGETS, *planner.TARGETS, *real_brokers.TARGETS, *proxy.TARGETS)
+    verdicts = targets.report(rows, options.only or _PARTS, more_targets)
     print("", *verdicts, sep="\n")
     if options.json:
         found = {
@@ -61,7 +74,8 @@ def _measured(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[Row]:
         yield from inspection.rows()
     if planner.PART in parts:
         yield from planner.rows()
-    if proxy.PART in parts:
+    if real_brokers.PART in parts:
+        yield from real_brokers.rows()
         yield from proxy.rows()
 
 

@@ -10,10 +10,11 @@ from contextlib import ExitStack, contextmanager
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from mockcontroller import running
+from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable
+from tests.bench.real_brokers import PART, VERSION
 from tests.bench.rows import Row
 from tests.bench.targets import Target
 
-PART = "proxy"
 DIRECT = "a direct connection"
 TARGETS = (
     Target(
@@ -27,6 +28,11 @@ _TIMEOUT_S = 120
 
 
 def rows():
+    try:
+        KafkaTools(VERSION)
+    except KafkaUnavailable as error:
+        print(f"without the rows of the proxy: {error}")
+        return
     for where, start in (("own process", _start_process), ("the client's process", _start_embedded)):
         with ExitStack() as stack:
             servers = {proxied: stack.enter_context(start(proxied)) for proxied in (True, False)}
