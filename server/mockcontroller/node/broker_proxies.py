@@ -32,6 +32,7 @@ class BrokerProxies:
         self._cluster = cluster
         self._config = config
         self._listeners: dict[int, Sequence[OpenListener]] = {}
+        self._broker_addresses: dict[int, dict[str, Address]] = {}
         self._scopes = {node_id: trio.CancelScope() for node_id in config.node_ids}
 
     async def open(self) -> None:
@@ -46,12 +47,23 @@ class BrokerProxies:
         }
         hooks = ProxyHooks(partial(self._cluster.note_request, node_id), self._answer)
         bound = {name: pair.bound for name, pair in addresses.items()}
+        self._broker_addresses[node_id] = bound
         nursery.start_soon(self._serve, node_id, BrokerProxy(node_id, bound, self._cluster.plan.limits, hooks))
         return addresses
 
     def find_address(self, node_id: int) -> Address:
         """Where clients on this machine reach that broker."""
         return loopback_of(self._listeners[node_id][0].config.listen)
+
+    async def can_connect(self, node_id: int) -> bool:
+        """Whether the broker listens behind its proxy. Kafka binds a fixed port only at the very end of its start."""
+        for address in self._broker_addresses[node_id].values():
+            try:
+                stream = await trio.open_tcp_stream(*address)
+            except OSError:
+                return False
+            await stream.aclose()
+        return True
 
     def stop(self, node_id: int) -> None:
         """Close that proxy's listeners and connections, as the end of its broker would."""

@@ -124,6 +124,8 @@ class RealBrokers:
         if registration is None or registration.fenced:
             return False
         broker.host, broker.port = self._find_client_address(registration)
+        if self._proxies is not None and not await self._proxies.can_connect(broker.node_id):
+            return False
         # The broker must have replayed that all are unfenced, and that the mock's own brokers have left.
         state = self._cluster.state
         unfenced = {other.broker_id for other in state.committed.brokers.values() if not other.fenced}
