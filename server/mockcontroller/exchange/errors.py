@@ -6,7 +6,6 @@ Both are done by the schemas, so that a new API needs nothing here.
 from __future__ import annotations
 
 from collections.abc import Hashable
-from dataclasses import dataclass
 
 from kafkaproto.messages.base import Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -28,20 +27,14 @@ def error_response(
     names nothing gets no results. ``message`` is added if there is a field for it. ``per_item`` ignores the top-level
     error code.
     """
-    response_type = schema_set.response(request.api_key)
-    maker = _Maker(response_type, response_type.schema(), request.body.schema(), request.api_version, code, message)
-    response = response_type()
-    fill = maker.fill_items if per_item else maker.fill
-    fill(response, response_type.NAME, request.body, request.body.NAME)
-    return response
+    return ErrorResponseBuilder(schema_set, request, code, message).build(per_item=per_item)
 
 
 def build_timeout_response(schema_set: SchemaSet, request: Request) -> Message:
     """The response to a write whose timeout is not positive: REQUEST_TIMED_OUT (7) at the top and for each item."""
-    response = error_response(schema_set, request, ErrorCode.REQUEST_TIMED_OUT)
-    kind = type(response)
-    maker = _Maker(kind, kind.schema(), request.body.schema(), request.api_version, ErrorCode.REQUEST_TIMED_OUT, None)
-    maker.fill_items(response, kind.NAME, request.body, request.body.NAME)
+    builder = ErrorResponseBuilder(schema_set, request, ErrorCode.REQUEST_TIMED_OUT, None)
+    response = builder.build()
+    builder.fill_items(response, response.NAME, request.body, request.body.NAME)
     return response
 
 
@@ -79,14 +72,24 @@ def _content(value: object) -> Hashable:
     return tuple(map(_content, value)) if isinstance(value, list) else value
 
 
-@dataclass(frozen=True, slots=True)
-class _Maker:
-    response_type: type[Message]
-    schema: MessageSchema
-    request_schema: MessageSchema
-    version: int
-    code: ErrorCode
-    message: str | None
+class ErrorResponseBuilder:
+    """Builds the response of `error_response`. Faults extend it."""
+
+    def __init__(self, schema_set: SchemaSet, request: Request, code: ErrorCode, message: str | None) -> None:
+        self.request = request
+        self.response_type = schema_set.response(request.api_key)
+        self.schema = self.response_type.schema()
+        self.request_schema = request.body.schema()
+        self.version = request.api_version
+        self.code = code
+        self.message = message
+
+    def build(self, *, per_item: bool = False) -> Message:
+        """See `error_response`."""
+        response = self.response_type()
+        fill = self.fill_items if per_item else self.fill
+        fill(response, response.NAME, self.request.body, self.request.body.NAME)
+        return response
 
     def fill(self, made: Struct, struct: str, asked: Struct, asked_struct: str) -> None:
         """Put the code into ``made``, or into its items, one for each item of ``asked``."""
@@ -104,10 +107,18 @@ class _Maker:
             self.fill_items(made, struct, asked, asked_struct)
 
     def fill_items(self, made: Struct, struct: str, asked: Struct, asked_struct: str) -> None:
+        """Give ``made`` a result with the code for each item of ``asked``."""
         for field in self._fields(self.schema, struct):
             child = self.schema.struct_of(field)
-            if child is not None and isinstance(field.type, ArrayType) and leads_to_error(field, self.schema):
+            if child is not None and isinstance(field.type, ArrayType) and self._leads_to_error(field):
                 setattr(made, field.attribute, self._items(child, asked, asked_struct))
+
+    def _leads_to_error(self, field: FieldSpec) -> bool:
+        return leads_to_error(field, self.schema)
+
+    def _is_copied(self, field: FieldSpec) -> bool:
+        """Whether a result takes this field from the request's field of the same name."""
+        return not self._leads_to_error(field)
 
     def _items(self, child: StructSpec, requested: Struct, requested_struct: str) -> list[Struct]:
         items: dict[Hashable, Struct] = {}
@@ -163,7 +174,7 @@ class _Maker:
         copied = False
         for field in self._fields(self.schema, struct):
             other = theirs.get(field.name)
-            if other is None or leads_to_error(field, self.schema):
+            if other is None or not self._is_copied(field):
                 continue
             child, other_child = self.schema.struct_of(field), self.request_schema.struct_of(other)
             value = getattr(requested, other.attribute)
