@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Protocol
 
@@ -11,8 +11,9 @@ import trio
 
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import NoResponse, Reply, RequestContext
+from mockcontroller.faults.error_placement import needs_broker_response
+from mockcontroller.faults.error_responses import InjectedErrorBuilder, carries_error
 from mockcontroller.faults.item_errors import ItemErrors
 from mockcontroller.faults.response_edits import edit_response
 from mockcontroller.faults.response_faults import apply_response_fault
@@ -27,6 +28,8 @@ logger = logging.getLogger("mockcontroller.faults")
 
 _MESSAGE = "error injected by the mock"
 _RESPONSE_ALTERATIONS = ("edit", "corrupt", "truncate")
+_EVERY_ITEM: Mapping[str, object] = {}
+"""The pattern without fields, which every item matches."""
 
 
 class Quorum(Protocol):
@@ -89,13 +92,24 @@ class FaultActions:
         if (context.request.api_key, code) == (ApiKey.API_VERSIONS, ErrorCode.UNSUPPORTED_VERSION):
             # KIP-511 requires version 0 and the supported range, which the handler knows.
             return await self._respond(replace(context, unsupported_version=True))
-        if fault["item"] is not None:
-            errors = ItemErrors(
-                self._controller.schema_set, context.request, fault["item"], code, message, fault.find_topic
-            )
+        reply = await self._respond_with_error(fault, context, code, message)
+        if not carries_error(reply.body, code):
+            _report_missing_error(fault, context)
+        return reply
+
+    async def _respond_with_error(self, fault: Fault, context: RequestContext, code: ErrorCode, message: str) -> Reply:
+        request, proxied = context.request, context.client.proxied
+        needs_broker = proxied and needs_broker_response(request.api_key, code)
+        pattern = _EVERY_ITEM if needs_broker and fault["item"] is None else fault["item"]
+        if pattern is not None:
+            schema_set = self._controller.schema_set
+            errors = ItemErrors(schema_set, request, pattern, code, message, fault.find_topic, proxied=proxied)
             if errors.results:
                 reply = await self._respond(replace(context, request=errors.remainder))
                 return replace(reply, body=errors.merge(reply.body))
+        if needs_broker:
+            # The request names nothing that could fail, and the client would ignore this error at the top level.
+            return await self._respond(context)
         return self._reject(context, code, message)
 
     def _edit(self, fault: Fault, context: RequestContext, reply: Reply) -> Reply:
@@ -150,5 +164,19 @@ class FaultActions:
             logger.warning("the fault %s changed nothing: %s", fault, error)
 
     def _reject(self, context: RequestContext, code: ErrorCode, message: str = _MESSAGE) -> Reply:
-        body = error_response(self._controller.schema_set, context.request, code, message)
-        return Reply(body, 0 if context.unsupported_version else context.request.api_version)
+        request, proxied = context.request, context.client.proxied
+        body = InjectedErrorBuilder(self._controller.schema_set, request, code, message, proxied=proxied).build()
+        return Reply(body, 0 if context.unsupported_version else request.api_version)
+
+
+def _report_missing_error(fault: Fault, context: RequestContext) -> None:
+    reason = (
+        f"the {context.api_name} v{context.request.api_version} request names no item that can carry {fault['error']}, "
+        "so the client did not get the error; select another request with item or where"
+    )
+    if context.client.proxied:
+        logger.error("%s: %s", fault, reason)
+        fault.fail(reason)
+    else:
+        # Released programs inject such faults at the mock's own listeners, and their tests pass.
+        logger.warning("%s: %s", fault, reason)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from mockcontroller.exchange.errors import error_response
+from mockcontroller.faults.error_responses import InjectedErrorBuilder
 from mockcontroller.faults.patterns import (
     TopicLookup,
     add_topic_names,
@@ -15,6 +15,7 @@ from mockcontroller.faults.patterns import (
     matches,
     matches_item,
 )
+from mockcontroller.faults.share_sessions import preserve_share_session
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -27,7 +28,8 @@ class ItemErrors:
     """A request, split into the results of its failed items and the ``remainder`` to handle.
 
     ``results`` holds the response array, position and JSON form of each. It is empty if the response has no error per
-    item, or if no item matches any more. The caller then fails the whole request.
+    item, or if no item matches any more. The caller then fails the whole request. ``proxied`` says that a real broker
+    handles the remainder.
     """
 
     def __init__(
@@ -38,6 +40,8 @@ class ItemErrors:
         code: ErrorCode,
         message: str,
         find_topic: TopicLookup = find_no_topic,
+        *,
+        proxied: bool = False,
     ) -> None:
         self._codec, self._version = codec, request.api_version
         form: dict[str, Any] = codec.to_json(request.body, self._version)
@@ -58,13 +62,16 @@ class ItemErrors:
                 kept.append(item)
                 continue
             failed, rest = _split_nested(item, named[batch][position], pattern)
-            response = error_response(codec, rebuild(without_items, [failed]), code, message, per_item=True)
+            builder = InjectedErrorBuilder(codec, rebuild(without_items, [failed]), code, message, proxied=proxied)
+            response = builder.build(per_item=True)
             for name, results in _list_arrays(codec.to_json(response, self._version)):
                 self.results += [(name, position, result) for result in results]
                 # An item with its own error code fails as a whole.
-                if rest is not None and results and "errorCode" not in results[0]:
+                if rest is not None and results and not results[0].get("errorCode"):
                     kept.append(rest)
         self.remainder = rebuild(form, kept)
+        if proxied:
+            self.remainder = preserve_share_session(request, self.remainder)
         self._nothing_remains = not any(items for _, items in _list_arrays({**form, batch: kept}))
 
     def merge(self, response: Message) -> Message:
@@ -75,14 +82,31 @@ class ItemErrors:
             form.update({name: [] for name, _, _ in self.results})
         for name, position, result in self.results:
             form[name] = form[name] or []
-            key = {field: value for field, value in result.items() if not isinstance(value, list)}
-            parent = None if "errorCode" in key else next((item for item in form[name] if matches(item, key)), None)
+            parent = None if result.get("errorCode") else _find_same_item(form[name], result)
             if parent is None:
                 form[name].insert(position, result)
             else:
                 for field, children in _list_arrays(result):
-                    parent[field] = parent[field] + children
+                    parent[field] = _merge_children(parent[field], children)
         return self._codec.from_json(type(response), self._version, form)
+
+
+def _find_same_item(results: list[Any], result: Mapping[str, Any]) -> Any:
+    """The one of the results that is about the same topic or group, or ``None``."""
+    key = {
+        field: value
+        for field, value in result.items()
+        if not isinstance(value, list) and field not in ("errorCode", "errorMessage")
+    }
+    return next((other for other in results if matches(other, key)), None)
+
+
+def _merge_children(handled: list[Any], failed: list[Any]) -> list[Any]:
+    """A share session also reports on the failed partitions, and a client expects one result for each."""
+    if not failed:
+        return handled
+    failed_indexes = {child["partitionIndex"] for child in failed if "partitionIndex" in child}
+    return [child for child in handled if child.get("partitionIndex") not in failed_indexes] + failed
 
 
 def _list_arrays(form: Mapping[str, Any]) -> list[tuple[str, list[Any]]]:

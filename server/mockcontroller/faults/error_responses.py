@@ -1,0 +1,135 @@
+"""Builds the response for an injected error, in the form that a client gets from a real broker."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
+
+from kafkaproto.messages.base import Message, Struct
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.error_fields import ERROR_CODE
+from kafkaproto.schema.model import FieldSpec, Primitive, StructSpec
+from mockcontroller.exchange.errors import ErrorResponseBuilder
+from mockcontroller.faults.error_placement import is_item_error, is_repeated_per_item
+
+if TYPE_CHECKING:
+    from kafkaproto.protocol.frames import Request
+    from kafkaproto.sets import SchemaSet
+
+_PARTITION_ERROR_CODE = "PartitionErrorCode"
+"""The name of the error code in the results of AddPartitionsToTxn."""
+
+_UNKNOWN_NUMBERS = frozenset(
+    {
+        "BaseOffset", "CommittedOffset", "HighWatermark", "LogStartOffset", "LowWatermark", "StartOffset", "Timestamp",
+        "LeaderEpoch", "LeaderId", "NodeId", "Port", "NumPartitions", "ReplicationFactor", "ProducerEpoch",
+        "ExpiryTimestampMs", "IssueTimestampMs", "MaxTimestampMs",
+    }
+)  # fmt: skip
+"""The fields that are -1 beside an error, since a client would take 0 or the request's value for a valid one."""
+
+_UNCOPIED_FIELDS = _UNKNOWN_NUMBERS | {"Configs"}
+"""In a result they describe the broker's state, although the request has a field of the same name."""
+
+_NULL_FIELDS: Mapping[str, str] = {"JoinGroupResponse": "ProtocolName", "DescribeClientQuotasResponse": "Entries"}
+"""By struct, the field that is null beside an error in the versions that allow it."""
+
+_FORGOTTEN_TOPICS = "ForgottenTopicsData"
+"""These partitions leave a session, and get no result."""
+
+
+class InjectedErrorBuilder(ErrorResponseBuilder):
+    """For a ``proxied`` broker, an error of a topic or partition is only in their results.
+
+    At the mock's own listeners it is in the outermost error code, where released programs look for it.
+    """
+
+    def __init__(
+        self, schema_set: SchemaSet, request: Request, code: ErrorCode, message: str, *, proxied: bool
+    ) -> None:
+        super().__init__(schema_set, request, code, message)
+        self._is_item_error = proxied and is_item_error(request.api_key, code)
+        has_top_level_code = any(field.name == ERROR_CODE for field in self._fields(self.schema, self.schema.name))
+        self._code_names = {ERROR_CODE} if has_top_level_code and not proxied else {ERROR_CODE, _PARTITION_ERROR_CODE}
+
+    def fill(self, made: Struct, struct: str, asked: Struct, asked_struct: str) -> None:
+        """Put the code at the level where the client acts on it."""
+        self._mark_unknown_values(made, struct)
+        if self._is_item_error:
+            self.fill_items(made, struct, asked, asked_struct)
+            if carries_error(made, self.code):
+                return
+        super().fill(made, struct, asked, asked_struct)
+        names = {field.name for field in self._fields(self.schema, struct)}
+        if _PARTITION_ERROR_CODE in names:
+            made.partition_error_code = int(self.code)  # type: ignore[attr-defined]
+        if "AcknowledgeErrorCode" in names:
+            self._fail_acknowledgements(made, asked)
+        if isinstance(made, Message) and ERROR_CODE in names and is_repeated_per_item(self.request.api_key, self.code):
+            self.fill_items(made, struct, asked, asked_struct)
+
+    def _mark_unknown_values(self, made: Struct, struct: str) -> None:
+        for field in self._fields(self.schema, struct):
+            value = getattr(made, field.attribute)
+            if field.name in _UNKNOWN_NUMBERS:
+                setattr(made, field.attribute, -1)
+            elif field.type is Primitive.RECORDS:
+                setattr(made, field.attribute, b"")
+            elif field.name == _NULL_FIELDS.get(struct) and self.version in field.nullable:
+                setattr(made, field.attribute, None)
+            elif isinstance(value, Struct) and (child := self.schema.struct_of(field)) is not None:
+                self._mark_unknown_values(value, child.name)
+
+    def _fail_acknowledgements(self, result: Struct, partition: Struct) -> None:
+        """A ShareFetch also carries acknowledgements, which the client takes as applied unless they have an error."""
+        if getattr(partition, "acknowledgement_batches", None):
+            result.acknowledge_error_code = int(self.code)  # type: ignore[attr-defined]
+            result.acknowledge_error_message = self.message  # type: ignore[attr-defined]
+        if self._is_item_error and self.code is ErrorCode.INVALID_RECORD_STATE:
+            # Only an acknowledgement can have this error.
+            result.error_code = 0  # type: ignore[attr-defined]
+            result.error_message = None  # type: ignore[attr-defined]
+
+    def _leads_to_error(self, field: FieldSpec) -> bool:
+        child = self.schema.struct_of(field)
+        return field.name in self._code_names if child is None else any(map(self._leads_to_error, child.fields))
+
+    def _is_copied(self, field: FieldSpec) -> bool:
+        return field.name not in _UNCOPIED_FIELDS and super()._is_copied(field)
+
+    def _items(self, child: StructSpec, requested: Struct, requested_struct: str) -> list[Struct]:
+        """The response may lack a level of the request, as the directories around the topics of AlterReplicaLogDirs."""
+        for source in self._sources(child, requested_struct):
+            group = self.request_schema.struct_of(source)
+            if group is not None and self._is_extra_level(group, child):
+                members = getattr(requested, source.attribute) or ()
+                return [item for member in members for item in self._items(child, member, group.name)]
+        return super()._items(child, requested, requested_struct)
+
+    def _is_extra_level(self, group: StructSpec, result: StructSpec) -> bool:
+        """Whether the result has no field in common with ``group``, but has one with the items inside it."""
+        result_names = {field.name for field in result.fields}
+
+        def resembles_result(struct: StructSpec | None) -> bool:
+            return struct is not None and any(field.name in result_names for field in struct.fields)
+
+        inner_structs = map(self.request_schema.struct_of, group.fields)
+        return not resembles_result(group) and any(map(resembles_result, inner_structs))
+
+    def _sources(self, child: StructSpec, requested_struct: str) -> list[FieldSpec]:
+        if requested_struct not in self.request.body.STRUCTS and requested_struct != self.request.body.NAME:
+            # The request names this item by a plain value, such as a group id, so it names nothing inside it.
+            return []
+        return [field for field in super()._sources(child, requested_struct) if field.name != _FORGOTTEN_TOPICS]
+
+
+def carries_error(value: object, code: ErrorCode) -> bool:
+    """Whether a response, or a part of it, has the code in an error field of any name and at any depth."""
+    if isinstance(value, list):
+        return any(carries_error(element, code) for element in value)
+    if not isinstance(value, Struct):
+        return False
+    return any(
+        getattr(value, name) == code if name.endswith("error_code") else carries_error(getattr(value, name), code)
+        for name in value.FIELDS
+    )
