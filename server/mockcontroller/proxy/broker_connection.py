@@ -19,7 +19,7 @@ class BrokerGoneError(Exception):
 class BrokerConnection:
     """`receive` works only while `run` does."""
 
-    def __init__(self, stream: trio.abc.Stream) -> None:
+    def __init__(self, stream: trio.SocketStream) -> None:
         self._stream = stream
         self._sender, self._receiver = trio.open_memory_channel[bytes](0)
 
@@ -28,7 +28,7 @@ class BrokerConnection:
 
         This reads between requests too: a broker reports an error of acks=0 only by closing the connection.
         """
-        reader = FrameReader(self._stream, _MAX_RESPONSE_BYTES)
+        reader = FrameReader(self._stream.socket.recv_into, _MAX_RESPONSE_BYTES)
         with self._sender:
             try:
                 while (frame := await reader.read()) is not None:

@@ -1,57 +1,79 @@
-"""Reads whole frames from a stream, without decoding them."""
+"""Reads whole frames from a socket, without decoding them."""
 
 from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
 
 import trio
 
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller.listener.connection import describe_invalid_length
 
-_SMALLEST_READ_BYTES = 65_536
-_LARGEST_READ_BYTES = 1_048_576
-"""A read allocates its size at once, so a length that a peer merely announces must not decide it."""
+_INITIAL_BUFFER_BYTES = 16_384
+_MAX_KEPT_BUFFER_BYTES = 4 * 2**20
+"""Above the usual size of Produce requests and Fetch responses. A larger buffer is released after its frame."""
 
 
 class InvalidFrameError(Exception):
-    """The stream does not hold Kafka frames. The text is the reason."""
+    """The socket does not carry Kafka frames. The text is the reason."""
 
 
 class FrameReader:
-    """Reads nothing while no frame is wanted, so that TCP slows down a peer that sends faster than it is served."""
+    """Reads nothing while no frame is wanted, so that TCP slows down a peer that sends faster than it is served.
 
-    def __init__(self, stream: trio.abc.ReceiveStream, max_frame_bytes: int) -> None:
-        self._stream = stream
+    ``receive_into`` is a socket's ``recv_into``. The buffer is reused, because fresh memory for each megabyte of record
+    data costs more in page faults than copying it does.
+    """
+
+    def __init__(self, receive_into: Callable[[memoryview], Awaitable[int]], max_frame_bytes: int) -> None:
+        self._receive_into = receive_into
         self._max_frame_bytes = max_frame_bytes
-        self._buffer = b""
-        self._position = 0
+        self._buffer = memoryview(bytearray(_INITIAL_BUFFER_BYTES))
+        self._start = 0
+        self._end = 0
 
     async def read(self) -> bytes | None:
-        """The next frame with its length, or ``None`` if the stream has ended or broken before the frame's end."""
-        prefix = await self._read_exactly(LENGTH_BYTES, [])
-        if prefix is None:
+        """The next frame with its length, or ``None`` if the connection has ended or broken before the frame's end."""
+        if not await self._fill(LENGTH_BYTES):
             return None
+        prefix = self._peek(LENGTH_BYTES)
         length = int.from_bytes(prefix, "big", signed=True)
         # The last raw SASL token of a broker is empty.
         if not 0 <= length <= self._max_frame_bytes:
             raise InvalidFrameError(describe_invalid_length(prefix, self._max_frame_bytes))
-        return await self._read_exactly(length, [prefix])
+        size = LENGTH_BYTES + length
+        if not await self._fill(size):
+            return None
+        frame = self._peek(size)
+        self._start += size
+        if len(self._buffer) > _MAX_KEPT_BUFFER_BYTES:
+            self._move_to_start(max(self._end - self._start, _INITIAL_BUFFER_BYTES))
+        return frame
 
-    async def _read_exactly(self, missing: int, pieces: list[bytes | memoryview]) -> bytes | None:
-        """Those pieces and that many more bytes. Record data is copied only once, when they are joined."""
-        while missing:
-            if self._position == len(self._buffer):
-                self._buffer, self._position = await self._receive(missing), 0
-                if not self._buffer:
-                    return None
-            piece = memoryview(self._buffer)[self._position : self._position + missing]
-            pieces.append(piece)
-            self._position += len(piece)
-            missing -= len(piece)
-        return b"".join(pieces)
+    def _peek(self, size: int) -> bytes:
+        return bytes(self._buffer[self._start : self._start + size])
 
-    async def _receive(self, missing: int) -> bytes:
-        size = min(max(missing, _SMALLEST_READ_BYTES), _LARGEST_READ_BYTES)
-        try:
-            return bytes(await self._stream.receive_some(size))
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
-            return b""
+    async def _fill(self, size: int) -> bool:
+        """Receive until that many bytes are buffered. False if they never arrive."""
+        while self._end - self._start < size:
+            if self._start:
+                self._move_to_start(len(self._buffer))
+            if self._end == len(self._buffer):
+                # It grows with the bytes that arrive, not with a length that a peer merely announces.
+                self._move_to_start(min(2 * len(self._buffer), size))
+            try:
+                received = await self._receive_into(self._buffer[self._end :])
+            except (OSError, trio.ClosedResourceError):
+                return False
+            if not received:
+                return False
+            self._end += received
+        return True
+
+    def _move_to_start(self, capacity: int) -> None:
+        """Move the unread bytes to the start of a buffer with that capacity."""
+        unread = self._buffer[self._start : self._end]
+        if capacity != len(self._buffer):
+            self._buffer = memoryview(bytearray(capacity))
+        self._buffer[: len(unread)] = unread
+        self._start, self._end = 0, len(unread)

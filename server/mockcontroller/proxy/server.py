@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
+import trio
+
 from mockcontroller.exchange.requests import Client
 from mockcontroller.listener.server import SessionServer
 from mockcontroller.proxy.session import ProxyHooks, ProxySession
 from mockcontroller.security.hosts import client_host
 
 if TYPE_CHECKING:
-    import trio
-
     from kafkaproto.protocol.addresses import Address
     from mockcontroller.listener.limits import Limits
     from mockcontroller.options.listener_config import ListenerConfig
@@ -32,6 +32,7 @@ class BrokerProxy(SessionServer[ProxySession]):
     def _create_session(
         self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, beside: trio.Nursery | None
     ) -> ProxySession:
+        assert isinstance(stream, trio.SocketStream), "a proxy serves only its own TCP listeners"
         return ProxySession(
             stream,
             Client(peer, client_host(peer), listener.name, kind="broker", proxied=True),

@@ -7,7 +7,9 @@ a fault does, and holds at most one request and one response in memory. When eit
 from __future__ import annotations
 
 import logging
+import socket
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import NamedTuple
 
 import trio
@@ -28,6 +30,8 @@ from mockcontroller.proxy.sasl_observer import SaslObserver
 
 logger = logging.getLogger("mockcontroller.proxy")
 
+_MAX_UNSENT_BYTES = 4 * 2**20
+
 
 class ProxyHooks(NamedTuple):
     """``on_request`` sees each request first. ``answer`` applies the faults, and passes it to the responder."""
@@ -45,7 +49,7 @@ class ProxySession:
 
     def __init__(
         self,
-        stream: trio.abc.Stream,
+        stream: trio.SocketStream,
         client: Client,
         *,
         node_id: int,
@@ -61,7 +65,7 @@ class ProxySession:
         self._broker_address = broker_address
         self._hooks = hooks
         self._idle_timeout = limits.idle_timeout
-        self._requests = FrameReader(stream, limits.max_frame_bytes)
+        self._requests = FrameReader(stream.socket.recv_into, limits.max_frame_bytes)
         self._responses = ResponseQueue(stream)
         self._sasl = SaslObserver()
         self._scope = trio.CancelScope()
@@ -108,6 +112,8 @@ class ProxySession:
         except OSError as error:
             logger.info("%s: closed: broker %d accepts no connection: %s", self.peer, self._node_id, error)
             return
+        for connection in (self._stream, stream):
+            _allow_large_sends(connection)
         broker = BrokerConnection(stream)
         async with stream, trio.open_nursery() as nursery:
             nursery.start_soon(broker.run, self.stop)
@@ -192,3 +198,10 @@ class ProxySession:
         self._responses.gathered.append(data)
         await self._responses.send()
         self._waiting_since = None
+
+
+def _allow_large_sends(stream: trio.SocketStream) -> None:
+    """Trio limits a socket's unsent data to 16 KiB, so a megabyte of records would take several turns of its loop."""
+    if hasattr(socket, "TCP_NOTSENT_LOWAT"):
+        with suppress(OSError):
+            stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, _MAX_UNSENT_BYTES)

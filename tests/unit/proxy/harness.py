@@ -29,7 +29,7 @@ class Peer:
     def __init__(self, stream):
         self.stream = stream
         self.send = stream.send_all
-        self.read = FrameReader(stream, 2**30).read
+        self.read = FrameReader(stream.socket.recv_into, 2**30).read
 
 
 class Link(NamedTuple):
