@@ -55,7 +55,7 @@ class ClassArchive:
 
     @classmethod
     def locate(cls, release_directory: Path, jars: Sequence[Path], java: Path, java_version: str) -> Self:
-        """``java_version`` is the output of ``java -version``. It identifies a JVM behind a wrapper script too."""
+        """``java_version`` describes the build. It identifies a JVM behind a wrapper script too."""
         launcher = java.resolve()
         base_archive = launcher.parent.parent / _BASE_ARCHIVE
         identities = [java_version, *map(_identify_file, (launcher, base_archive, *jars))]

@@ -191,6 +191,12 @@ def find_java(env: Mapping[str, str] | None = None) -> Path:
 
 @cache
 def _read_java_version(java: str) -> str:
+    """A text that identifies the JVM's build, and has its version as ``java -version`` prints it."""
+    # A JDK describes itself in a file, which saves starting it. A wrapper script has none.
+    with suppress(OSError):
+        description = (Path(java).resolve().parent.parent / "release").read_text("utf-8", "replace")
+        if version := re.search(r'^JAVA_VERSION=("\d[^"]*")', description, re.MULTILINE):
+            return f"java version {version[1]}\n{description}"
     try:
         done = subprocess.run(
             [java, "-version"], env=java_environment(), capture_output=True, text=True, errors="replace", timeout=60,

@@ -116,6 +116,14 @@ def test_java_that_is_too_old_or_odd(tmp_path: Path, says: str, reason: str) -> 
         find_java({"PATH": str(tmp_path)})
 
 
+@posix_only
+def test_the_version_of_a_jdk_is_read_without_starting_it(tmp_path: Path) -> None:
+    script(tmp_path / "bin" / "java", "exit 1")
+    (tmp_path / "release").write_text('IMPLEMENTOR="x"\nJAVA_VERSION="11.0.20"\n')
+    with pytest.raises(KafkaUnavailable, match="is Java 11"):
+        find_java({"JAVA_HOME": str(tmp_path)})
+
+
 def test_variables_that_make_java_talk_are_left_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("JAVA_TOOL_OPTIONS", "-Dx=1")
     monkeypatch.setenv("COLUMNS", "40")
