@@ -59,7 +59,8 @@ def test_the_health_check_passes_without_a_request_or_a_warning(options: str) ->
         _, log = mock.communicate()
     assert json.loads(ready)["bootstrap_controller"] == f"127.0.0.1:{port}"
     assert exit_code == 0
-    (warning,) = [line for line in log.splitlines() if "WARN" in line]
+    # With SASL the mock warns about the fault itself when it starts.
+    (warning,) = [line for line in log.splitlines() if "WARN" in line and "may not reach its requests" not in line]
     assert "no request triggered the fault ApiVersions" in warning
 
 
