@@ -10,6 +10,10 @@ from kafkaproto.messages.base import Message
 from kafkaproto.schema.model import ArrayType, FieldSpec, MessageSchema
 
 ERROR_CODE = "ErrorCode"
+PARTITION_ERROR_CODE = "PartitionErrorCode"
+"""The name that it has in the results of AddPartitionsToTxn."""
+ACKNOWLEDGE_ERROR_CODE = "AcknowledgeErrorCode"
+"""The second error code in the results of ShareFetch."""
 
 
 def errors_of(response: Message) -> list[int]:
@@ -56,5 +60,5 @@ def leads_to_error(field: FieldSpec, schema: MessageSchema) -> bool:
     """Whether the field is an error code or contains one."""
     child = schema.struct_of(field)
     if child is None:
-        return field.name == ERROR_CODE
+        return field.name in (ERROR_CODE, PARTITION_ERROR_CODE, ACKNOWLEDGE_ERROR_CODE)
     return any(leads_to_error(field, schema) for field in child.fields)

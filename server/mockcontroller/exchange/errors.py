@@ -9,7 +9,13 @@ from collections.abc import Hashable
 
 from kafkaproto.messages.base import Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.error_fields import ERROR_CODE, errors_of, fields_with_errors, leads_to_error
+from kafkaproto.protocol.error_fields import (
+    ERROR_CODE,
+    PARTITION_ERROR_CODE,
+    errors_of,
+    fields_with_errors,
+    leads_to_error,
+)
 from kafkaproto.protocol.frames import Request
 from kafkaproto.schema.model import ArrayType, FieldSpec, MessageSchema, Primitive, StructSpec
 from kafkaproto.sets import SchemaSet
@@ -103,6 +109,8 @@ class ErrorResponseBuilder:
             if _ERROR_MESSAGE in by_name:
                 nullable = self.version in by_name[_ERROR_MESSAGE].nullable
                 made.error_message = self.message if nullable else self.message or ""  # type: ignore[attr-defined]
+        elif PARTITION_ERROR_CODE in by_name:
+            made.partition_error_code = int(self.code)  # type: ignore[attr-defined]
         else:
             self.fill_items(made, struct, asked, asked_struct)
 
@@ -110,15 +118,12 @@ class ErrorResponseBuilder:
         """Give ``made`` a result with the code for each item of ``asked``."""
         for field in self._fields(self.schema, struct):
             child = self.schema.struct_of(field)
-            if child is not None and isinstance(field.type, ArrayType) and self._leads_to_error(field):
+            if child is not None and isinstance(field.type, ArrayType) and leads_to_error(field, self.schema):
                 setattr(made, field.attribute, self._items(child, asked, asked_struct))
-
-    def _leads_to_error(self, field: FieldSpec) -> bool:
-        return leads_to_error(field, self.schema)
 
     def _is_copied(self, field: FieldSpec) -> bool:
         """Whether a result takes this field from the request's field of the same name."""
-        return not self._leads_to_error(field)
+        return not leads_to_error(field, self.schema)
 
     def _items(self, child: StructSpec, requested: Struct, requested_struct: str) -> list[Struct]:
         items: dict[Hashable, Struct] = {}

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.messages.base import Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.error_fields import ERROR_CODE
+from kafkaproto.protocol.error_fields import ACKNOWLEDGE_ERROR_CODE, ERROR_CODE
 from kafkaproto.schema.model import FieldSpec, Primitive, StructSpec
 from mockcontroller.exchange.errors import ErrorResponseBuilder
 from mockcontroller.faults.error_placement import is_item_error, is_repeated_per_item
@@ -15,9 +15,6 @@ from mockcontroller.faults.error_placement import is_item_error, is_repeated_per
 if TYPE_CHECKING:
     from kafkaproto.protocol.frames import Request
     from kafkaproto.sets import SchemaSet
-
-_PARTITION_ERROR_CODE = "PartitionErrorCode"
-"""The name of the error code in the results of AddPartitionsToTxn."""
 
 _UNKNOWN_NUMBERS = frozenset(
     {
@@ -49,8 +46,6 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
     ) -> None:
         super().__init__(schema_set, request, code, message)
         self._is_item_error = proxied and is_item_error(request.api_key, code)
-        has_top_level_code = any(field.name == ERROR_CODE for field in self._fields(self.schema, self.schema.name))
-        self._code_names = {ERROR_CODE} if has_top_level_code and not proxied else {ERROR_CODE, _PARTITION_ERROR_CODE}
 
     def fill(self, made: Struct, struct: str, asked: Struct, asked_struct: str) -> None:
         """Put the code at the level where the client acts on it."""
@@ -61,9 +56,7 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
                 return
         super().fill(made, struct, asked, asked_struct)
         names = {field.name for field in self._fields(self.schema, struct)}
-        if _PARTITION_ERROR_CODE in names:
-            made.partition_error_code = int(self.code)  # type: ignore[attr-defined]
-        if "AcknowledgeErrorCode" in names:
+        if ACKNOWLEDGE_ERROR_CODE in names:
             self._fail_acknowledgements(made, asked)
         if isinstance(made, Message) and ERROR_CODE in names and is_repeated_per_item(self.request.api_key, self.code):
             self.fill_items(made, struct, asked, asked_struct)
@@ -89,10 +82,6 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
             # Only an acknowledgement can have this error.
             result.error_code = 0  # type: ignore[attr-defined]
             result.error_message = None  # type: ignore[attr-defined]
-
-    def _leads_to_error(self, field: FieldSpec) -> bool:
-        child = self.schema.struct_of(field)
-        return field.name in self._code_names if child is None else any(map(self._leads_to_error, child.fields))
 
     def _is_copied(self, field: FieldSpec) -> bool:
         return field.name not in _UNCOPIED_FIELDS and super()._is_copied(field)

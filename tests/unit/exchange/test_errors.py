@@ -154,3 +154,19 @@ def test_a_long_response_without_errors_is_cheap() -> None:
 
     untouched = random.Random(1)
     assert errors_of(ApiVersionsResponse(api_keys=[untouched] * 1000)) == []  # type: ignore[list-item]
+
+
+def test_add_partitions_to_txn_has_the_error_under_its_own_field_name():
+    codec = SchemaSet.bundled()
+    fields = {
+        "v3AndBelowTransactionalId": "t",
+        "v3AndBelowProducerId": 1,
+        "v3AndBelowProducerEpoch": 0,
+        "v3AndBelowTopics": [{"name": "orders", "partitions": [4]}],
+    }
+    request = codec.decode_request(codec.encode_request(codec.from_json("AddPartitionsToTxnRequest", 3, fields), 3))
+    response = error_response(codec, request, ErrorCode.NOT_COORDINATOR)
+    assert codec.to_json(response, 3)["resultsByTopicV3AndBelow"] == [
+        {"name": "orders", "resultsByPartition": [{"partitionIndex": 4, "partitionErrorCode": 16}]}
+    ]
+    assert summarize_errors(response) == "NOT_COORDINATOR"
