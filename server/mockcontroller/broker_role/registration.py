@@ -34,7 +34,7 @@ from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.registrations import Endpoint, FeatureRange
 from mockcontroller.state.node import NodeState
 
-_MOVES_PER_BATCH = 5000
+MOVES_PER_BATCH = 5000
 """More partitions are moved in several batches, so that other clients are served in between."""
 
 
@@ -87,12 +87,12 @@ def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -
         yield _registration(node, broker_id, endpoints).record(node.pending.features.metadata_version or 0)
     elif before.fenced and node.is_own(before):
         # Topics that the log began with have no replicas, as there was no broker yet.
-        unassigned = list(islice(iter_partitions(node, lambda partition: not partition.replicas), _MOVES_PER_BATCH))
-        if len(unassigned) < _MOVES_PER_BATCH:
+        unassigned = list(islice(iter_partitions(node, lambda partition: not partition.replicas), MOVES_PER_BATCH))
+        if len(unassigned) < MOVES_PER_BATCH:
             yield fencing_record(before, UNFENCED)
             yield from handle_broker_unfenced(node, broker_id)
         for found in unassigned:
-            yield _moved(node, found, [broker_id], [broker_id])
+            yield build_replica_move(node, found, [broker_id], [broker_id])
 
 
 def _is_outdated(node: NodeState, broker: BrokerRegistration, endpoints: tuple[Endpoint, ...]) -> bool:
@@ -128,16 +128,16 @@ def _handed_over(node: NodeState, own: set[int], real: Sequence[int]) -> Iterato
     """Move the replicas of mock nodes to real brokers."""
     owned = iter_partitions(node, lambda partition: not own.isdisjoint(partition.replicas))
     for number, found in enumerate(owned):
-        if number == _MOVES_PER_BATCH:
+        if number == MOVES_PER_BATCH:
             # The next batch continues, after other clients had their turn.
             return
         replicas = [replica for replica in found.partition.replicas if replica not in own] or [real[number % len(real)]]
-        yield _moved(node, found, replicas, real)
+        yield build_replica_move(node, found, replicas, real)
     for broker_id in sorted(own):
         yield _unregistered(node, broker_id)
 
 
-def _moved(
+def build_replica_move(
     node: NodeState, found: TopicPartitionState, replicas: Sequence[int], alive: Collection[int]
 ) -> PartitionChangeRecord:
     """The change to these replicas. The partition has no records, so any live replica is in sync."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -62,22 +62,23 @@ def omit_partitions(state: State, partitions: Iterable[tuple[str, int]]) -> Stat
 
 async def wait_until_idle(cluster: Cluster) -> None:
     """Return once there is a leader, the log is committed and all running nodes are registered."""
-    with trio.move_on_after(SETTLED_WITHIN_S):
-        while not _is_settled(cluster):
-            changed = trio.Event()
-            cluster.changes.call_at_next(changed.set)
-            await changed.wait()
+    await _wait_until(cluster, lambda: _is_settled(cluster), SETTLED_WITHIN_S)
 
 
 async def wait_until_fenced(cluster: Cluster) -> None:
     """Return once the brokers of killed nodes are fenced, so that their partitions have new leaders."""
 
-    def is_pending() -> bool:
+    def are_fenced() -> bool:
         brokers = cluster.state.committed.brokers
-        return any(node_id in brokers and not brokers[node_id].fenced for node_id in cluster.raft.dead)
+        return all(brokers[node_id].fenced for node_id in cluster.raft.dead if node_id in brokers)
 
-    with trio.move_on_after(SETTLED_WITHIN_S + cluster.plan.nodes[0].values["broker_session_timeout_ms"] / 1000):
-        while is_pending():
+    session_timeout_s = cluster.plan.nodes[0].values["broker_session_timeout_ms"] / 1000
+    await _wait_until(cluster, are_fenced, SETTLED_WITHIN_S + session_timeout_s)
+
+
+async def _wait_until(cluster: Cluster, condition: Callable[[], bool], seconds: float) -> None:
+    with trio.move_on_after(seconds):
+        while not condition():
             changed = trio.Event()
             cluster.changes.call_at_next(changed.set)
             await changed.wait()

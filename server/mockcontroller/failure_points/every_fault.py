@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 import trio
 
+from kafkaproto.event_loops import require_trio
 from mockcontroller.failure_points.client_under_test import Function
 from mockcontroller.failure_points.redaction import Redactor
 from mockcontroller.failure_points.runner import Settings, run_every_fault
@@ -78,6 +79,7 @@ def every_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultO
 
 async def aevery_fault(function: Callable[[Any], object], **options: Unpack[EveryFaultOptions]) -> Report:
     """Like `every_fault`, in the trio run that calls it."""
+    require_trio("aevery_fault()", "`await asyncio.to_thread(every_fault, ...)`")
     given: dict[str, Any] = {**options}
     settings = Settings(**{name: given.pop(name) for name in SETTINGS if given.get(name) is not None})
     setup = given.pop("setup", None)

@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from typing import TYPE_CHECKING
 
 from kafkaproto.uuids import uuid_to_text
+from mockcontroller.broker_role.registration import MOVES_PER_BATCH, build_replica_move
+from mockcontroller.decisions.broker_records import data_batch
+from mockcontroller.decisions.partitions.events import find_partition
 from mockcontroller.failure_points.broker_apis import LEADER_APIS
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.metadata.log import PendingBatch
     from mockcontroller.node.cluster import Cluster
+    from mockcontroller.state.node import NodeState
 
 _LISTING_APIS = frozenset({"Metadata", "DescribeTopicPartitions", "DescribeLogDirs", "ElectLeaders"})
 """Without a topic, a request of these APIs is for all topics."""
@@ -36,6 +42,19 @@ def list_offline_partitions(cluster: Cluster, requests: Iterable[ReceivedRequest
         if dead.union(partition.adding_replicas).issuperset(partition.replicas)
         and not killed.isdisjoint(partition.replicas)
     ]
+
+
+async def move_partitions(cluster: Cluster, partitions: Sequence[tuple[str, int]], broker_id: int) -> None:
+    """Make that broker the only replica of each partition. Raises ``ApiError`` for one that does not exist."""
+    leader = cluster.raft.leader
+    assert leader is not None, "a new cluster has a leader"
+    for start in range(0, len(partitions), MOVES_PER_BATCH):
+        await leader.write(partial(_build_moves, partitions[start : start + MOVES_PER_BATCH], broker_id))
+
+
+def _build_moves(partitions: Iterable[tuple[str, int]], broker_id: int, node: NodeState) -> list[PendingBatch]:
+    states = [find_partition(node, topic, index) for topic, index in partitions]
+    return [data_batch(node, *(build_replica_move(node, state, [broker_id], [broker_id]) for state in states))]
 
 
 def _is_for_all_topics(request: ReceivedRequest) -> bool:

@@ -124,6 +124,8 @@ class _Wanted(NamedTuple):
 
 def _check_action(fault: str, text: str) -> None:
     words = split_parameters(fault)
+    if words.get("api") == BROKER_ERRORS:
+        raise OptionError(f"--faults {text}: {BROKER_ERRORS} takes no parameters")
     if "api" in words:
         suggestion = suggest_name(words["api"], {*ACTIONS, BROKER_ERRORS})
         raise OptionError(f"--faults {text}: unknown fault {words['api']}{suggestion}")

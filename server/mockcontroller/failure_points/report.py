@@ -106,11 +106,12 @@ class Report(NamedTuple):
     seconds: float
     changes_state: bool = True
     compares_output: bool = False
+    has_output: bool = True
 
     @property
     def judged(self) -> list[str]:
         """What tells a correct run from an incorrect one."""
-        applies = {"exit-code": True, "state": self.changes_state, "output": self.compares_output}
+        applies = {"exit-code": True, "state": self.changes_state, "output": self.compares_output and self.has_output}
         return [name for name in applies if applies[name]]
 
     @property
@@ -124,6 +125,8 @@ class Report(NamedTuple):
         notes = []
         if not self.changes_state and not self.compares_output:
             notes.append("the client changes no state, so only the exit code was judged; see --compare-output")
+        if not self.changes_state and self.compares_output and not self.has_output:
+            notes.append("the client changes no state, and prints or returns nothing, so only the exit code was judged")
         if any(result.offline for result in self.results):
             notes.append(
                 f"{OFFLINE}: not counted, since {OFFLINE_MEANING}; --topic NAME:PARTITIONS:REPLICAS adds replicas"

@@ -17,13 +17,13 @@ from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import Request
 from mockcontroller.embedded.portal import unwrap_exception_group
 from mockcontroller.embedded.start import plan_of_any
+from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
 from mockcontroller.failure_points.client_runs import ClientRun, ClientRunner
 from mockcontroller.failure_points.client_under_test import AsyncLibraryError
-from mockcontroller.failure_points.cluster_state import (
-    wait_until_idle,
-)
+from mockcontroller.failure_points.cluster_state import wait_until_idle
 from mockcontroller.failure_points.judge import Judge
+from mockcontroller.failure_points.offline_partitions import move_partitions
 from mockcontroller.failure_points.points import (
     DEFAULT_FAULTS,
     BaselineRequest,
@@ -180,7 +180,7 @@ class _Trial:
         seconds = trio.current_time() - began
         ordered = [results[number] for number in range(len(todo))]
         sent = [request.point for request in points]
-        return Report(sent, ordered, seconds, judge.changes_state, self._settings.compare_output)
+        return Report(sent, ordered, seconds, judge.changes_state, self._settings.compare_output, judge.has_output)
 
     async def _run_baseline(self) -> tuple[list[BaselineRequest], Judge]:
         """Run the client twice without faults. Returns its requests, and the judge that compares with these runs."""
@@ -219,14 +219,40 @@ class _Trial:
 
     async def _once(self, case: Case, judge: Judge) -> Result:
         async with self._cluster() as cluster:
-            faults = [Fault(injection.words) for injection in case]
-            for fault in faults:
-                cluster.cluster.faults.add(fault)
-            run = await self._client.run(cluster)
-            all_triggered = all(fault.hits for fault in faults)
-            for fault in faults:
-                fault.remove()
-            return await judge.judge(case, cluster, run, all_triggered=all_triggered)
+            run, all_triggered = await self._run_with_faults(cluster, case)
+            result = await judge.judge(case, cluster, run, all_triggered=all_triggered)
+            survivor_id = min(cluster.cluster.nodes, default=None)
+        if not result.offline or result.exit == 0 or survivor_id is None:
+            return result
+        is_own_failure = await self._fails_with_partitions_online(case, result.offline, survivor_id)
+        return result._replace(offline=(), wrong=1) if is_own_failure else result
+
+    async def _run_with_faults(self, cluster: AnyCluster, case: Case) -> tuple[ClientRun, bool]:
+        """The run, and whether all of the case's faults triggered. They are removed afterwards."""
+        faults = [Fault(injection.words) for injection in case]
+        for fault in faults:
+            cluster.cluster.faults.add(fault)
+        run = await self._client.run(cluster)
+        for fault in faults:
+            fault.remove()
+        return run, all(fault.hits for fault in faults)
+
+    async def _fails_with_partitions_online(self, case: Case, offline: Sequence[str], survivor_id: int) -> bool:
+        """The control experiment: whether the fault also defeats the client if these partitions outlive it."""
+        partitions = [(topic, int(index)) for topic, _, index in (name.rpartition("-") for name in offline)]
+
+        async def succeeds(faults: Case) -> bool:
+            async with self._cluster() as cluster:
+                await move_partitions(cluster.cluster, partitions, survivor_id)
+                run, _ = await self._run_with_faults(cluster, faults)
+            return run.ended.exit == 0
+
+        try:
+            # A client that fails at the mere move depends on the placement, so the experiment says nothing about it.
+            return not await succeeds(case) and await succeeds(())
+        except ApiError:
+            # The client creates such a partition itself, so it cannot be moved beforehand.
+            return False
 
     @asynccontextmanager
     async def _cluster(self) -> AsyncIterator[AnyCluster]:

@@ -55,6 +55,34 @@ def test_a_client_may_wait_for_a_leader(topics):
     assert (result.right, result.offline) == (True, ["t-0"])
 
 
+@pytest.mark.parametrize("topics", [None, [{"name": "t"}]])
+def test_a_client_without_failover_is_wrong_although_its_topic_is_offline(topics):
+    def describe(mock):
+        send(get_server(mock, 3000), "Metadata", 9, topics=topics)
+
+    report = every_fault(describe, faults="kill", topic=["t"], **BROKERS)
+    assert [(result.outcome, result.offline) for result in report.wrong] == [(Outcome.CLEAN_FAILURE, ())]
+
+
+def test_a_client_that_needs_the_original_placement_is_not_blamed():
+    def require_first_broker(mock):
+        assert read_metadata(mock, "t").topics[0].partitions[0].replica_nodes == [3000]
+        assert 3000 in mock.nodes
+
+    (result,) = every_fault(require_first_broker, faults="kill", topic=["t"], **BROKERS).results
+    assert (result.right, result.offline) == (True, ["t-0"])
+
+
+def test_a_partition_that_the_client_created_excuses_it():
+    def create_and_read(mock):
+        topic = {"name": "t", "num_partitions": -1, "replication_factor": -1, "assignments": [{"broker_ids": [3000]}]}
+        send(get_server(mock), "CreateTopics", 7, topics=[topic], timeout_ms=1000)
+        list_offset(mock)
+
+    (result,) = every_fault(create_and_read, faults="kill@ListOffsets", **BROKERS).results
+    assert (result.right, result.offline) == (True, ["t-0"])
+
+
 def test_success_without_the_change_still_counts():
     def configure(mock):
         read_metadata(mock, "t")

@@ -10,8 +10,9 @@ import pytest
 from mockcontroller import every_fault
 from mockcontroller.failure_points.report import Outcome
 from mockcontroller.failure_points.runner import BaselineFailedError
+from tests.unit.broker_role.requests import send
 from tests.unit.command.test_every_fault import run
-from tests.unit.failure_points.broker_clients import BROKERS, list_offset, read_metadata
+from tests.unit.failure_points.broker_clients import BROKERS, get_server, list_offset, read_metadata
 
 CARELESS = """
 import socket, sys
@@ -41,6 +42,25 @@ def test_an_empty_result_for_an_offline_partition_is_wrong():
     report = every_fault(list_quietly, faults="kill@ListOffsets", compare_output=True, topic=["t"], **BROKERS)
     assert [result.outcome for result in report.wrong] == [Outcome.WRONG_OUTPUT]
     assert report.wrong[0].difference == ["unexpected output: []", "missing output: [0]"]
+
+
+def test_a_rerun_that_reaches_no_broker_is_no_reference():
+    def list_quietly(mock):
+        with suppress(Exception):
+            return [topic.name for topic in send(get_server(mock, 3000), "Metadata", 9, topics=None).topics]
+        return []
+
+    report = every_fault(list_quietly, faults="kill", compare_output=True, topic=["t:3:3"], **BROKERS)
+    assert [result.outcome for result in report.wrong] == [Outcome.WRONG_OUTPUT]
+
+
+def test_the_report_says_if_there_was_no_output_to_compare():
+    def describe(mock):
+        read_metadata(mock)
+
+    report = every_fault(describe, faults="delay=0.001", compare_output=True, **BROKERS)
+    assert report.judged == ["exit-code"]
+    assert "prints or returns nothing" in str(report)
 
 
 def test_ports_varying_numbers_and_a_new_leader_are_no_difference():

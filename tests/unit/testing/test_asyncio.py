@@ -12,6 +12,7 @@ import trio
 
 from kafkaproto.client import AdminClient
 from mockcontroller import MockController, arunning, arunning_cluster, running
+from mockcontroller.failure_points.every_fault import aevery_fault
 from tests.unit.docs.pages import WITH_ASYNCIO
 
 pytest_plugins = ["pytester"]
@@ -88,6 +89,11 @@ def test_a_trio_context_manager_names_its_replacement(make_context: Any, remedy:
     with pytest.raises(RuntimeError, match="requires trio") as raised:
         asyncio.run(make_context().__aenter__())
     assert remedy in str(raised.value)
+
+
+def test_aevery_fault_names_its_replacement() -> None:
+    with pytest.raises(RuntimeError, match=r"asyncio\.to_thread\(every_fault"):
+        asyncio.run(aevery_fault(print))
 
 
 @pytest.mark.parametrize("name", ADMIN_CALLS)
