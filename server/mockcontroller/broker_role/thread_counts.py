@@ -40,6 +40,7 @@ def check_thread_counts(node: NodeState, resource: Resource, changes: NewValues)
     pools += [(build_config_prefix(listener.name) + _NETWORK_THREADS, _NETWORK_THREADS) for listener in listeners]
     for specific, name in pools:
         old, new = (int(configs.in_force(specific) or configs.in_force(name) or 0) for configs in (before, after))
-        if old > 0 and not old // 2 <= new <= old * 2:
-            text = f"{name}: expected {max(old // 2, 1)} to {old * 2}, since a change may at most halve or double it"
+        lowest, highest = max(old // 2, 1), old * 2
+        if old > 0 and not lowest <= new <= highest:
+            text = f"{name}: expected {lowest} to {highest}, since a change may at most halve or double it"
             raise ApiError(ErrorCode.INVALID_REQUEST, text)

@@ -40,6 +40,7 @@ def test_a_thread_count_may_at_most_double_or_halve(server):
     key = "num.io.threads"
     assert [alter(server, key, value) for value in ("3", "17", "15", "6", "30", None)] == [42, 42, 0, 42, 0, 42]
     assert alter(server, key, "100", name="") == 0
+    assert alter(server, "log.cleaner.threads", "0") == 42
     assert (
         send(server, "AlterConfigs", 2, resources=[{"resource_type": 4, "resource_name": "1"}]).responses[0].error_code
         == 42
