@@ -8,7 +8,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Shar
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
 from mockcontroller import running
-from mockcontroller.embedded.handle import FaultFailedError
+from mockcontroller.embedded.handle import FaultNotTriggeredError
 
 from .java_programs import run_java
 
@@ -117,11 +117,10 @@ def test_java_raises_for_an_unauthorized_topic(mock, kafka_tools, topic, api, cl
     assert exceptions == ["TopicAuthorizationException"]
 
 
-def test_a_topic_error_fails_the_fault_if_the_request_names_no_topic(mock, settings):
-    fault = mock.fault("Metadata error=LEADER_NOT_AVAILABLE")
+def test_a_topic_error_is_not_triggered_by_a_request_for_all_topics(mock, settings):
+    mock.fault("Metadata error=LEADER_NOT_AVAILABLE")
     assert list(AdminClient(settings).list_topics(timeout=TIMEOUT_S).brokers) == [1]
-    fault.remove()
-    with pytest.raises(FaultFailedError, match="names no item that can carry LEADER_NOT_AVAILABLE"):
+    with pytest.raises(FaultNotTriggeredError, match="named no item that can carry LEADER_NOT_AVAILABLE"):
         mock.check_faults()
 
 

@@ -23,6 +23,9 @@ ANONYMOUS = "User:ANONYMOUS"
 """The principal of every PLAINTEXT client."""
 
 POLLING_APIS = frozenset({ApiKey.FETCH, ApiKey.FETCH_SNAPSHOT, ApiKey.BROKER_HEARTBEAT})
+SASL_APIS = frozenset({ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE})
+PRE_AUTHENTICATION_APIS = SASL_APIS | {ApiKey.API_VERSIONS}
+"""A SASL listener serves only these until its client has authenticated."""
 
 RequestCheck = Callable[[Any], str | None]
 """Gets the body of a request. Returns the reason why it must not be handled, as one line for a log, or ``None``."""

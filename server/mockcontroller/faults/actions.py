@@ -122,6 +122,11 @@ class FaultActions:
             logger.exception("%s: %s", fault, message)
             fault.fail(f"{type(error).__name__}: {error}")
             return self._reject(context, ErrorCode.UNKNOWN_SERVER_ERROR, message[:1000])
+        # A function may only observe, and a repeated fault need not match every response.
+        if fault.hits == 1 and not callable(fault["edit"]):
+            encode = self._controller.schema_set.encode
+            if encode(body, reply.version) == encode(reply.body, reply.version):
+                logger.warning("the edit of the fault %s changed nothing in its first response", fault)
         return replace(reply, body=body)
 
     async def _respond(self, context: RequestContext) -> Reply:

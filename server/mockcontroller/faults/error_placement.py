@@ -51,6 +51,8 @@ _OTHER_ITEM_ERRORS: Mapping[int, frozenset[ErrorCode]] = {
     ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS: frozenset({ErrorCode.DUPLICATE_RESOURCE, ErrorCode.RESOURCE_NOT_FOUND}),
     # Its results are log directories, which the request does not name.
     ApiKey.DESCRIBE_LOG_DIRS: frozenset(),
+    # Its innermost results are the deleted ACLs, which the request does not name.
+    ApiKey.DELETE_ACLS: frozenset(),
     # Kafka 4 rejects all updates together.
     ApiKey.UPDATE_FEATURES: frozenset(),
 }

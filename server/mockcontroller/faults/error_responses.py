@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.messages.base import Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.error_fields import ACKNOWLEDGE_ERROR_CODE, ERROR_CODE
+from kafkaproto.protocol.error_fields import ACKNOWLEDGE_ERROR_CODE, ERROR_CODE, leads_to_error
 from kafkaproto.schema.model import FieldSpec, Primitive, StructSpec
 from mockcontroller.exchange.errors import ErrorResponseBuilder
 from mockcontroller.faults.error_placement import is_item_error, is_repeated_per_item
@@ -38,13 +38,15 @@ _FORGOTTEN_TOPICS = "ForgottenTopicsData"
 class InjectedErrorBuilder(ErrorResponseBuilder):
     """For a ``proxied`` broker, an error of a topic or partition is only in their results.
 
-    At the mock's own listeners it is in the outermost error code, where released programs look for it.
+    At the mock's own listeners it is in the outermost error code alone, and no field is null for it, as released
+    programs expect.
     """
 
     def __init__(
         self, schema_set: SchemaSet, request: Request, code: ErrorCode, message: str, *, proxied: bool
     ) -> None:
         super().__init__(schema_set, request, code, message)
+        self._proxied = proxied
         self._is_item_error = proxied and is_item_error(request.api_key, code)
 
     def fill(self, made: Struct, struct: str, asked: Struct, asked_struct: str) -> None:
@@ -58,8 +60,22 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
         names = {field.name for field in self._fields(self.schema, struct)}
         if ACKNOWLEDGE_ERROR_CODE in names:
             self._fail_acknowledgements(made, asked)
-        if isinstance(made, Message) and ERROR_CODE in names and is_repeated_per_item(self.request.api_key, self.code):
+        is_top_level_code = isinstance(made, Message) and ERROR_CODE in names
+        if self._proxied and is_top_level_code and is_repeated_per_item(self.request.api_key, self.code):
             self.fill_items(made, struct, asked, asked_struct)
+
+    def is_delivered(self, result: Struct, struct: str) -> bool:
+        """Whether a response or result that was built here has the error at a level where a client acts on it."""
+        children = [
+            (getattr(result, field.attribute), child.name)
+            for field in self._fields(self.schema, struct)
+            if (child := self.schema.struct_of(field)) is not None and leads_to_error(field, self.schema)
+        ]
+        # A topic's own error code covers its partitions, unlike that of a group or a whole response.
+        is_topic_with_error = struct.endswith("Topic") and getattr(result, "error_code", 0) == self.code
+        if is_topic_with_error or not (self._is_item_error and children):
+            return carries_error(result, self.code)
+        return any(self.is_delivered(item, name) for items, name in children for item in items or ())
 
     def _mark_unknown_values(self, made: Struct, struct: str) -> None:
         for field in self._fields(self.schema, struct):
@@ -68,7 +84,7 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
                 setattr(made, field.attribute, -1)
             elif field.type is Primitive.RECORDS:
                 setattr(made, field.attribute, b"")
-            elif field.name == _NULL_FIELDS.get(struct) and self.version in field.nullable:
+            elif self._proxied and field.name == _NULL_FIELDS.get(struct) and self.version in field.nullable:
                 setattr(made, field.attribute, None)
             elif isinstance(value, Struct) and (child := self.schema.struct_of(field)) is not None:
                 self._mark_unknown_values(value, child.name)
@@ -110,6 +126,13 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
             # The request names this item by a plain value, such as a group id, so it names nothing inside it.
             return []
         return [field for field in super()._sources(child, requested_struct) if field.name != _FORGOTTEN_TOPICS]
+
+
+def can_deliver_error(schema_set: SchemaSet, request: Request, code: ErrorCode) -> bool:
+    """Whether a proxied request names anything that can have this error. One for all topics has no such place."""
+    builder = InjectedErrorBuilder(schema_set, request, code, "", proxied=True)
+    response = builder.build()
+    return builder.is_delivered(response, response.NAME)
 
 
 def carries_error(value: object, code: ErrorCode) -> bool:

@@ -8,12 +8,15 @@ from __future__ import annotations
 import logging
 from collections.abc import Awaitable, Collection
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.exchange.requests import Reply, RequestContext
 from mockcontroller.faults.actions import FaultActions, Quorum, Responder
 from mockcontroller.faults.envelopes import wrap_response
+from mockcontroller.faults.error_responses import can_deliver_error
 from mockcontroller.faults.registry import Layer
 from mockcontroller.faults.routes import Route, is_broker_client_id
 from mockcontroller.handlers.envelope import find_forwarded
@@ -59,7 +62,7 @@ class FaultInjector:
         reader = self._envelope_reader
         forwarded = None if reader is None else find_forwarded(reader.state, context)
         route = self._find_route(context)
-        layers = [Layer(request, route)]
+        layers = [Layer(request, route, partial(self._can_apply, context))]
         if forwarded is not None:
             inner_route = Route.FORWARDED if route is Route.INTERNAL else Route.DIRECT
             layers.append(Layer(self._describe(forwarded.context), inner_route))
@@ -77,6 +80,15 @@ class FaultInjector:
         if context.client.proxied:
             return Route.PROXIED
         return Route.INTERNAL if is_broker_client_id(context.request.client_id, self._proxied_ids) else Route.DIRECT
+
+    def _can_apply(self, context: RequestContext, fault: Fault) -> bool:
+        """At a proxy an error waits for a request that can carry it. Elsewhere, released programs count on its hit."""
+        if not context.client.proxied or fault["error"] is None:
+            return True
+        can_deliver = can_deliver_error(self._controller.schema_set, context.request, ErrorCode[fault["error"]])
+        if not can_deliver and fault.warning is None:
+            fault.warning = f"a {context.api_name} request named no item that can carry {fault['error']}"
+        return can_deliver
 
     def _describe(self, context: RequestContext) -> ReceivedRequest:
         return ReceivedRequest.of(context.request, context.client, self._controller.node_id)

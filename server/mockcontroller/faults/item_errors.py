@@ -15,7 +15,7 @@ from mockcontroller.faults.patterns import (
     matches,
     matches_item,
 )
-from mockcontroller.faults.share_sessions import preserve_share_session
+from mockcontroller.faults.remainders import adapt_remainder
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -71,7 +71,7 @@ class ItemErrors:
                     kept.append(rest)
         self.remainder = rebuild(form, kept)
         if proxied:
-            self.remainder = preserve_share_session(request, self.remainder)
+            self.remainder = adapt_remainder(request, self.remainder)
         self._nothing_remains = not any(items for _, items in _list_arrays({**form, batch: kept}))
 
     def merge(self, response: Message) -> Message:
@@ -80,6 +80,8 @@ class ItemErrors:
         if self._nothing_remains:
             # In some APIs an empty array means all items.
             form.update({name: [] for name, _, _ in self.results})
+            if "nextCursor" in form:
+                form["nextCursor"] = None
         for name, position, result in self.results:
             form[name] = form[name] or []
             parent = None if result.get("errorCode") else _find_same_item(form[name], result)

@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING, Any
 
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.broker_role.forwarding import FORWARDED
-from mockcontroller.exchange.requests import ANONYMOUS
+from mockcontroller.exchange.requests import ANONYMOUS, PRE_AUTHENTICATION_APIS
+from mockcontroller.faults.routes import is_broker_client_id
 from mockcontroller.options.api_versions import list_api_versions
 from mockcontroller.options.faults import api_keys
 from mockcontroller.options.table import OptionError
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
     from mockcontroller.options.node import NodeConfig
 
 _VersionRange = tuple[int, int]
-_AUTHENTICATION_APIS = (ApiKey.API_VERSIONS, ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE)
 _WITH_PROXY = "--real-brokers 1 --proxy-brokers"
 
 
@@ -81,6 +81,8 @@ class FaultReach:
         is_secured = any(listener.protocol != "PLAINTEXT" for listener in self.listeners)
         if parameters.get("principal", ANONYMOUS) != ANONYMOUS and not is_secured:
             yield f"every client is {ANONYMOUS}, so principal needs --sasl-user or client certificates"
+        if "node" not in parameters and is_broker_client_id(parameters.get("client_id"), self.proxied_ids):
+            yield f"that is a broker's client id, and its requests to the controller need node={self.nodes[0].node_id}"
         if "api" in parameters:
             yield from self._list_api_warnings(parameters["api"], parameters.get("version"), parameters.get("node"))
         elif self.broker_ids and not self.is_proxied and "node" not in parameters:
@@ -104,7 +106,7 @@ class FaultReach:
             served = ", ".join(f"{lowest}-{highest}" for lowest, highest in sorted(set(ranges)))
             yield f"the served versions of {api} are {served}; see --release and --api-versions"
         has_sasl = any(listener.protocol.startswith("SASL_") for listener in self.listeners)
-        if key in _AUTHENTICATION_APIS and has_sasl and not at_proxy:
+        if key in PRE_AUTHENTICATION_APIS and has_sasl and not at_proxy:
             yield f"on a SASL listener of the mock, faults apply only after authentication; {api} needs {_WITH_PROXY}"
         if at_proxy and stays_at_broker and self._is_inter_broker(key):
             yield f"brokers send {api} to one another directly, so only a client's request can match"

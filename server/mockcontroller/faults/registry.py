@@ -15,10 +15,15 @@ from mockcontroller.options.faults import check_nodes
 
 
 class Layer(NamedTuple):
-    """A request, or the one that it forwards."""
+    """A request, or the one that it forwards. ``can_apply`` says whether a fault's action is possible on it."""
 
     request: ReceivedRequest
     route: Route = Route.DIRECT
+    can_apply: Callable[[Fault], bool] = lambda _: True
+
+    def matches(self, fault: Fault) -> bool:
+        """Whether the fault counts this request."""
+        return self.route.admits(fault) and fault.matches(self.request) and self.can_apply(fault)
 
 
 class Trigger(NamedTuple):
@@ -83,8 +88,7 @@ class FaultRegistry(Mapping[int, Fault]):
         """The oldest fault that is due. A fault counts only the first layer that it matches."""
         due = []
         for fault in self._by_id.values():
-            admitted = [layer.request for layer in layers if fault["lag"] == lag and layer.route.admits(fault)]
-            request = next(filter(fault.matches, admitted), None)
+            request = next((layer.request for layer in layers if fault["lag"] == lag and layer.matches(fault)), None)
             if request is not None and fault.count_match():
                 due.append(Trigger(fault, request))
         return due[0] if due else None

@@ -6,6 +6,7 @@ secured like the controller listener, so that it has one principal everywhere.
 
 from __future__ import annotations
 
+import logging
 import secrets
 import ssl
 from collections.abc import Iterable, Mapping
@@ -17,11 +18,14 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.config.node_listeners import build_config_prefix
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
 from kafkaproto.protocol.levels import SCRAM_LEVEL
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
 from kafkaproto.protocol.scram import MECHANISMS
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.jaas import build_sasl_properties, build_server_jaas
 from mockcontroller.exchange.requests import ANONYMOUS
+from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from mockcontroller.options.node import ids_of
 from mockcontroller.options.node_settings import ENABLED_MECHANISMS, Settings
 from mockcontroller.options.table import OptionError
@@ -36,9 +40,12 @@ from mockcontroller.security.listener_security import OAUTHBEARER, PLAIN, Listen
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
     from mockcontroller.options.listener_config import ListenerConfig
-    from mockcontroller.options.node import AuthorizerConfig
+    from mockcontroller.options.node import AuthorizerConfig, NodeConfig
+
+_log = logging.getLogger("mockcontroller.options")
 
 INTER_BROKER = "REAL_BROKERS"
+_FETCH_SESSION_SLOTS = "max.incremental.fetch.session.cache.slots"
 _HEARTBEAT_MS = 500
 """Shorter than Kafka's default, since readiness waits for a heartbeat."""
 USER = "real-broker"
@@ -93,9 +100,6 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str], *, p
     properties = _configure_internal_security(plan)
     if proxied:
         plan = _make_room_for_proxies(plan)
-        # An incremental Fetch omits partitions, so a fault could not select them. Failing one would leave the client
-        # and the broker with different fetch sessions.
-        properties["max.incremental.fetch.session.cache.slots"] = "0"
     scram_passwords: dict[int, Settings] = {}
     for listener in listeners:
         settings = _copy_settings(plan, listener)
@@ -138,6 +142,13 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str], *, p
         **dict(node.configs.properties),
         **dict(map(_parse_property, [entries] if isinstance(entries, str) else entries)),
     }
+    # An incremental Fetch omits partitions, so a fault could not select them. Failing one would leave the client and
+    # the broker with different fetch sessions.
+    if proxied and properties.setdefault(_FETCH_SESSION_SLOTS, "0") != "0":
+        raise OptionError(
+            f"--real-broker-property {_FETCH_SESSION_SLOTS}: --proxy-brokers needs 0, for faults on Fetch"
+        )
+    _warn_of_ignored_min_isr(node, properties)
     first_id = ids_of(properties.pop("node.id", "") or "1", "--real-broker-property node.id")[0]
     taken = {node_id for member in plan.nodes for node_id in (member.node_id, *member.voters, *member.static_voters)}
     taken |= {registration.node_id for registration in node.registrations}
@@ -146,6 +157,18 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str], *, p
     client_properties = _build_client_properties(controller.protocol, properties)
     config = RealBrokerConfig(version, node_ids, properties, scram_passwords, client_properties, hosts, proxies)
     return plan._replace(real_brokers=config)
+
+
+def _warn_of_ignored_min_isr(node: NodeConfig, properties: Mapping[str, str]) -> None:
+    """With eligible leader replicas, the controller writes its own value as the cluster default, as in Kafka."""
+    cluster_default = node.configs.min_insync_replicas
+    has_elr = ELIGIBLE_LEADER_REPLICAS_VERSION in bootstrap_feature_levels(node.facts, node.metadata_version)
+    if has_elr and properties.get(MIN_INSYNC_REPLICAS, cluster_default) != cluster_default:
+        _log.warning(
+            "--real-broker-property %s has no effect, since the cluster default of %s takes precedence; use --override",
+            MIN_INSYNC_REPLICAS,
+            cluster_default,
+        )
 
 
 def _make_room_for_proxies(plan: Plan) -> Plan:

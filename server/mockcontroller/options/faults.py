@@ -267,7 +267,11 @@ PARAMETERS: Mapping[str, FaultParameter] = {
             "int",
         ),
         FaultParameter(
-            "corrupt", "N", "corrupt this many bytes of the response, starting at its correlation id", _number(1), "int"
+            "corrupt",
+            "N",
+            "corrupt this many bytes of the response, starting after its correlation id",
+            _number(1),
+            "int",
         ),
         FaultParameter("truncate", "N", "omit this many bytes from the end of the response", _number(1), "int"),
     )

@@ -224,7 +224,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "--node-id, --release and --behaviour; the first voter leads; the first node uses --listen and the "
             "others the next free ports (any free ports if it is 0); per-node settings follow a node, with + in "
             "lists: /static-voters=3000+3001/guards=static+live/encoding=A/escalate=off; a rack may contain "
-            "slashes: /broker-rack=eu/1",
+            "slashes, so the behaviour must precede it: /vanilla/broker-rack=eu/1",
             TEXTS, otherwise="one node",
         ),
         Option(

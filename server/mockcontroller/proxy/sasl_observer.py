@@ -29,6 +29,7 @@ class SaslObserver:
 
     def __init__(self) -> None:
         self.principal = ANONYMOUS
+        self.is_authenticated = False
         self._is_scram = False
         self._has_raw_tokens = False
         self._remaining_round_trips = 0
@@ -59,6 +60,7 @@ class SaslObserver:
         self._remaining_round_trips -= 1
         if self._remaining_round_trips == 0:
             self.principal = f"User:{self._user}"
+            self.is_authenticated = True
 
     def _read_user(self, first_token: str) -> str:
         match = (_SCRAM_USER if self._is_scram else _PLAIN_USER).match(first_token)

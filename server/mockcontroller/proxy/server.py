@@ -40,4 +40,5 @@ class BrokerProxy(SessionServer[ProxySession]):
             broker_address=self._broker_addresses[listener.name],
             limits=self.limits,
             hooks=self._hooks,
+            requires_sasl=listener.protocol.startswith("SASL_"),
         )

@@ -17,7 +17,14 @@ import trio
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES
-from mockcontroller.exchange.requests import Client, FaultyResponse, Reply, RequestContext
+from mockcontroller.exchange.requests import (
+    PRE_AUTHENTICATION_APIS,
+    SASL_APIS,
+    Client,
+    FaultyResponse,
+    Reply,
+    RequestContext,
+)
 from mockcontroller.faults.actions import Responder
 from mockcontroller.listener.interfaces import RequestObserver
 from mockcontroller.listener.limits import Limits
@@ -56,6 +63,7 @@ class ProxySession:
         broker_address: Address,
         limits: Limits,
         hooks: ProxyHooks,
+        requires_sasl: bool,
     ) -> None:
         self.peer = client.peer
         self.is_new = True
@@ -64,6 +72,7 @@ class ProxySession:
         self._node_id = node_id
         self._broker_address = broker_address
         self._hooks = hooks
+        self._requires_sasl = requires_sasl
         self._idle_timeout = limits.idle_timeout
         self._requests = FrameReader(stream.socket.recv_into, limits.max_frame_bytes)
         self._responses = ResponseQueue(stream)
@@ -170,7 +179,8 @@ class ProxySession:
         context, reply = exchange.context, None
         self._hooks.on_request(context)
         try:
-            pending = self._hooks.answer(exchange, context)
+            # The broker rejects a client that has not authenticated, so a fault must not respond in its place.
+            pending = exchange.answer(context) if self._is_premature(context) else self._hooks.answer(exchange, context)
             reply = pending if isinstance(pending, Reply) else await pending
         finally:
             if context.on_response is not None:
@@ -181,6 +191,10 @@ class ProxySession:
             flush_requests()
         return reply
 
+    def _is_premature(self, context: RequestContext) -> bool:
+        is_unauthenticated = self._requires_sasl and not self._sasl.is_authenticated
+        return is_unauthenticated and context.request.api_key not in PRE_AUTHENTICATION_APIS
+
     async def _respond(self, exchange: BrokerExchange, reply: Reply) -> None:
         if exchange.expects_response:
             frame = exchange.encode_response(reply)
@@ -190,6 +204,9 @@ class ProxySession:
         if not exchange.expects_response and reply.outcome != "NONE":
             # That is how Kafka makes such a producer refresh its metadata.
             raise _ClosingError(f"a Produce request with acks=0 got {reply.outcome}")
+        if self._requires_sasl and exchange.context.request.api_key in SASL_APIS and reply.outcome != "NONE":
+            # As in Kafka, a connection has only one attempt.
+            raise _ClosingError(f"its authentication failed with {reply.outcome}")
         if isinstance(reply, FaultyResponse):
             await trio.sleep(reply.mute_s)
 

@@ -4,8 +4,8 @@ from kafkaproto import messages
 from tests.unit.storage.client import Client
 
 
-def send(server, api, version, **fields):
-    """Send a request whose structs are given as dicts."""
+def build_request(api, **fields):
+    """A request whose structs are given as dicts."""
     request_type = getattr(messages, f"{api}Request")
     schema = request_type.schema()
 
@@ -16,8 +16,12 @@ def send(server, api, version, **fields):
                 values = {**values, field.attribute: items}
         return struct_type(**values)
 
+    return build(request_type, request_type.NAME, fields)
+
+
+def send(server, api, version, **fields):
     with Client(int(server.rpartition(":")[2])) as client:
-        return client.ask(build(request_type, request_type.NAME, fields), version)
+        return client.ask(build_request(api, **fields), version)
 
 
 def create(server, replicas, count=1):

@@ -37,6 +37,7 @@ def find_warning(options, fault):
         (PROXIED, "Produce node=3000 hold", "node 3000 does not serve Produce"),
         (PROXIED, "BrokerHeartbeat node=1 hold", "node 1 does not serve BrokerHeartbeat"),
         (PROXIED, "Produce version=2 hold", "the served versions of Produce are 3-"),
+        (PROXIED, "Fetch client_id=raft-client-1 hold", "need node=3000"),
         (PROXIED, "WriteTxnMarkers hold", "to one another directly"),
     ],
 )

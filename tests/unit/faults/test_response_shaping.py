@@ -195,3 +195,23 @@ async def test_unsupported_version_uses_version_0(cluster):
 def test_invalid_options(options, reason):
     with pytest.raises(OptionError, match=reason), running(**options):
         pass
+
+
+async def test_an_edit_that_changes_nothing_logs_a_warning(cluster, caplog):
+    cluster.fault("Metadata", edit={"topics": {"where": {"name": "missing"}, "errorCode": 5}})
+    await list_topics(cluster)
+    assert "changed nothing" in caplog.text
+
+
+async def test_failing_the_only_topic_leaves_no_cursor_to_others(cluster):
+    cluster.fault("DescribeTopicPartitions item=b error=TOPIC_AUTHORIZATION_FAILED")
+    fields = {"topics": [{"name": "b"}], "responsePartitionLimit": 1, "cursor": None}
+    response = await call(cluster, "DescribeTopicPartitions", 0, **fields)
+    assert ([topic.error_code for topic in response.topics], response.next_cursor) == ([29], None)
+
+
+async def test_an_error_at_a_mock_broker_keeps_its_released_form(cluster):
+    cluster.fault("error=CLUSTER_AUTHORIZATION_FAILED times=2")
+    quotas = await call(cluster, "DescribeClientQuotas", 1, components=[], strict=False)
+    credentials = await call(cluster, "DescribeUserScramCredentials", 0, users=[{"name": "alice"}])
+    assert (quotas.entries, credentials.results) == ([], [])

@@ -59,6 +59,7 @@ def install_java(tmp_path, monkeypatch):
         ({"proxy_brokers": True, "tls": "auto", "sasl_user": "alice=x"}, "--proxy-brokers: listener .* uses SASL_SSL"),
         ({"proxy_brokers": True, "api_versions": "Fetch=4"}, "--api-versions cannot be used with --proxy-brokers"),
         ({"proxy_brokers": True, "real_brokers": 2, "broker_advertise": "kafka:9092"}, "each of --real-brokers"),
+        ({"proxy_brokers": True, "real_broker_property": "max.incremental.fetch.session.cache.slots=9"}, "needs 0"),
         ({"sasl_user": "real-broker=x"}, "is reserved"),
         ({"sasl_user": "alice=x", "metadata_version": "3.3"}, "SCRAM requires metadata.version 11"),
     ],
@@ -136,3 +137,11 @@ def test_broker_ends_with_the_mock(install_java, tmp_path, number, exit_code):
         mock.send_signal(number)
         assert mock.wait(30) == exit_code
         assert select.select([alive], [], [], 30)[0], "the broker still holds the FIFO open"
+
+
+@pytest.mark.parametrize(
+    ("options", "is_ignored"), [({}, True), ({"override": "min.insync.replicas=2"}, False), ({"release": "4.0"}, False)]
+)
+def test_a_minimum_isr_that_the_cluster_default_overrides_gets_a_warning(options, is_ignored, caplog):
+    Plan.of({"real_brokers": 2, "real_broker_property": "min.insync.replicas=2", **options})
+    assert ("min.insync.replicas has no effect" in caplog.text) == is_ignored

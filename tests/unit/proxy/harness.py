@@ -58,12 +58,13 @@ class ProxyHarness:
 
 
 @asynccontextmanager
-async def run_proxy(**limits):
+async def run_proxy(protocol="PLAINTEXT", **limits):
     """The faults are those of an ordinary mock."""
     received = ReceivedRequests()
     received.with_completions = True
     (broker_listener,), broker_port = await open_listeners(ANY_PORT)
-    listeners = (await listen_for([BROKER_ID], [ListenerConfig("PLAINTEXT", "broker", ANY_PORT)]))[BROKER_ID]
+    config = ListenerConfig("PLAINTEXT", "broker", ANY_PORT, protocol=protocol)
+    listeners = (await listen_for([BROKER_ID], [config]))[BROKER_ID]
     async with broker_listener, arunning_cluster(nodes="3000=4.4") as mock, trio.open_nursery() as nursery:
         hooks = ProxyHooks(
             on_request=lambda context: received.note_proxied(context, BROKER_ID),

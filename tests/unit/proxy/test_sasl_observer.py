@@ -60,3 +60,23 @@ async def test_a_rejected_proof_gives_no_principal():
         await send_token(link, b"n,,n=alice,r=nonce")
         await send_token(link, b"c=biws,r=nonce,p=wrong", error_code=58)
         assert await find_principal(proxy, link) == "User:ANONYMOUS"
+
+
+async def test_a_client_that_has_not_authenticated_triggers_no_fault():
+    async with run_proxy("SASL_PLAINTEXT") as proxy, proxy.connect() as link:
+        fault = proxy.mock.fault("Heartbeat error=NOT_COORDINATOR")
+        await find_principal(proxy, link)
+        assert fault.hits == 0
+        await send_handshake(link, "PLAIN", 1)
+        await send_token(link, b"\0alice\0secret")
+        await link.client.send(CODEC.encode_request(messages.HeartbeatRequest(), 4))
+        await fault.wait()
+
+
+async def test_an_injected_authentication_failure_closes_the_connection():
+    async with run_proxy("SASL_PLAINTEXT") as proxy, proxy.connect() as link:
+        proxy.mock.fault("SaslAuthenticate error=SASL_AUTHENTICATION_FAILED")
+        await send_handshake(link, "PLAIN", 1)
+        await link.client.send(CODEC.encode_request(messages.SaslAuthenticateRequest(), 2))
+        assert CODEC.decode_response(await link.client.read(), 36, 2).body.error_code == 58
+        assert await link.client.read() is None

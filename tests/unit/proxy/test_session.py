@@ -7,10 +7,13 @@ import trio.testing
 from kafkaproto import messages
 from kafkaproto.messages.produce_request import PartitionProduceData, TopicProduceData
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.removed_versions import removed_schemas
 from mockcontroller.embedded.handle import FaultFailedError
+from mockcontroller.options.faults import api_keys
+from tests.unit.broker_role.requests import build_request
 from tests.unit.proxy.harness import BROKER_ID, CODEC, Peer, run_proxy
 
 PRODUCE_VERSION = 9
@@ -220,3 +223,37 @@ async def test_a_silent_connection_makes_room_at_the_connection_limit():
     async with run_proxy(max_connections=1) as proxy, proxy.connect() as silent, proxy.connect() as active:
         await active.exchange(build_heartbeat(), build_heartbeat_response())
         assert await silent.client.read() is None
+
+
+@pytest.mark.parametrize(
+    ("api", "version", "error", "without_items", "with_items"),
+    [
+        ("Metadata", 9, "INVALID_REQUEST", {"topics": None}, {"topics": [{"name": "a"}]}),
+        ("Fetch", 12, "OFFSET_OUT_OF_RANGE", {"topics": []}, {"topics": [{"topic": "a", "partitions": [{}]}]}),
+        (
+            "OffsetFetch",
+            7,
+            "UNSTABLE_OFFSET_COMMIT",
+            {"topics": None},
+            {"topics": [{"name": "a", "partition_indexes": [0]}]},
+        ),
+    ],
+)
+async def test_an_error_waits_for_a_request_that_can_carry_it(
+    proxy, link, api, version, error, without_items, with_items
+):
+    key = api_keys()[api]
+    fault = proxy.mock.fault(api, error=error)
+    response = CODEC.encode_response(CODEC.response(key)(), version, correlation_id=0)
+    await link.exchange(CODEC.encode_request(build_request(api, **without_items), version), response)
+    assert fault.hits == 0
+    await link.client.send(CODEC.encode_request(build_request(api, **with_items), version))
+    assert errors_of(CODEC.decode_response(await link.client.read(), key, version).body) == [ErrorCode[error]]
+
+
+async def test_a_failed_partition_ends_the_long_poll(proxy, link):
+    proxy.mock.fault("Fetch item=a error=NOT_LEADER_OR_FOLLOWER")
+    topics = [{"topic": name, "partitions": [{}]} for name in "ab"]
+    await link.client.send(CODEC.encode_request(build_request("Fetch", topics=topics, max_wait_ms=30_000), 12))
+    remainder = CODEC.decode_request(await link.broker.read()).body
+    assert ([topic.topic for topic in remainder.topics], remainder.max_wait_ms) == (["b"], 0)
