@@ -72,9 +72,13 @@ class BrokerExchange:
         self._on_response(request, response)
         return Reply(response, version)
 
+    def is_from_broker(self, reply: Reply) -> bool:
+        """Whether no fault has replaced or edited the response."""
+        return reply.body is self._response
+
     def encode_response(self, reply: Reply) -> bytes:
         """The frame for the client."""
-        if reply.body is self._response:
+        if self.is_from_broker(reply):
             return self._response_frame
         correlation_id = self.context.request.correlation_id
         return self.schema_set.encode_response(reply.body, reply.version, correlation_id=correlation_id)

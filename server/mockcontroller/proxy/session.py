@@ -204,8 +204,9 @@ class ProxySession:
         if not exchange.expects_response and reply.outcome != "NONE":
             # That is how Kafka makes such a producer refresh its metadata.
             raise _ClosingError(f"a Produce request with acks=0 got {reply.outcome}")
-        if self._requires_sasl and exchange.context.request.api_key in SASL_APIS and reply.outcome != "NONE":
-            # As in Kafka, a connection has only one attempt.
+        is_injected_error = not exchange.is_from_broker(reply) and reply.outcome != "NONE"
+        if is_injected_error and exchange.context.request.api_key in SASL_APIS:
+            # A broker closes the connection after a failed authentication, but it knows nothing of this one.
             raise _ClosingError(f"its authentication failed with {reply.outcome}")
         if isinstance(reply, FaultyResponse):
             await trio.sleep(reply.mute_s)
