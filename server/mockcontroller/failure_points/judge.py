@@ -29,7 +29,6 @@ class Judge:
         self._before = first.before
         self._wanted = first.after
         self._baseline_requests = first.requests
-        self._needed_apis = _list_answered_apis(first) & _list_answered_apis(second)
         # A function without a result returns None.
         self.has_output = list(first.lines) not in ([], ["None"])
 
@@ -59,8 +58,8 @@ class Judge:
         if self._can_rerun_as_reference(cluster.cluster):
             await wait_until_fenced(cluster.cluster)
             again = await self._client.run(cluster, earlier=run.requests)
-            # A rerun that never got its responses, for example from a dead bootstrap node, is wrong in the same way.
-            is_reference = again.ended.exit == 0 and self._needed_apis <= _list_answered_apis(again)
+            # A rerun that reached no node, for example because its bootstrap node is dead, is wrong in the same way.
+            is_reference = again.ended.exit == 0 and _got_response(again)
             if is_reference and OutputComparison(*self.outputs.references, again.lines).matches(run.lines):
                 return result
         return result._replace(outcome=Outcome.WRONG_OUTPUT, wrong=1, difference=self.outputs.difference(run.lines))
@@ -103,6 +102,5 @@ class Judge:
         return Outcome.FALSE_FAILURE if now_like(self._wanted) else Outcome.HALF_DONE
 
 
-def _list_answered_apis(run: ClientRun) -> set[str]:
-    """The APIs for which the client got a complete response."""
-    return {request.api for request in run.requests if request.completion and request.completion.outcome is not None}
+def _got_response(run: ClientRun) -> bool:
+    return any(request.completion and request.completion.outcome is not None for request in run.requests)

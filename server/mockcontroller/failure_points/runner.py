@@ -23,7 +23,7 @@ from mockcontroller.failure_points.client_runs import ClientRun, ClientRunner
 from mockcontroller.failure_points.client_under_test import AsyncLibraryError
 from mockcontroller.failure_points.cluster_state import wait_until_idle
 from mockcontroller.failure_points.judge import Judge
-from mockcontroller.failure_points.offline_partitions import move_partitions
+from mockcontroller.failure_points.offline_partitions import list_offline_partitions, move_partitions
 from mockcontroller.failure_points.points import (
     DEFAULT_FAULTS,
     BaselineRequest,
@@ -241,15 +241,17 @@ class _Trial:
         """The control experiment: whether the fault also defeats the client if these partitions outlive it."""
         partitions = [(topic, int(index)) for topic, _, index in (name.rpartition("-") for name in offline)]
 
-        async def succeeds(faults: Case) -> bool:
+        async def fails(faults: Case) -> bool:
             async with self._cluster() as cluster:
                 await move_partitions(cluster.cluster, partitions, survivor_id)
                 run, _ = await self._run_with_faults(cluster, faults)
-            return run.ended.exit == 0
+                # The client may have put a partition back on the broker that the fault kills.
+                is_offline_again = bool(list_offline_partitions(cluster.cluster, run.requests))
+            return run.ended.exit != 0 and not is_offline_again
 
         try:
             # A client that fails at the mere move depends on the placement, so the experiment says nothing about it.
-            return not await succeeds(case) and await succeeds(())
+            return await fails(case) and not await fails(())
         except ApiError:
             # The client creates such a partition itself, so it cannot be moved beforehand.
             return False

@@ -87,7 +87,7 @@ class FaultInjector:
             return True
         can_deliver = can_deliver_error(self._controller.schema_set, context.request, ErrorCode[fault["error"]])
         if not can_deliver and fault.warning is None:
-            fault.warning = f"a {context.api_name} request named no item that can carry {fault['error']}"
+            fault.warning = f"one {context.api_name} request named no item that can carry {fault['error']}"
         return can_deliver
 
     def _describe(self, context: RequestContext) -> ReceivedRequest:

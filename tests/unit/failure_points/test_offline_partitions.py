@@ -83,6 +83,17 @@ def test_a_partition_that_the_client_created_excuses_it():
     assert (result.right, result.offline) == (True, ["t-0"])
 
 
+def test_a_partition_that_the_client_moves_to_the_killed_broker_excuses_it():
+    def move_and_read(mock):
+        topics = [{"name": "t", "partitions": [{"replicas": [3000]}]}]
+        send(get_server(mock), "AlterPartitionReassignments", 0, topics=topics, timeout_ms=1000)
+        mock.wait_for(lambda: mock.cluster.state.committed.topics.find("t").partitions[0].replicas == [3000])
+        list_offset(mock)
+
+    (result,) = every_fault(move_and_read, faults="kill@ListOffsets", topic=["t"], **BROKERS).results
+    assert (result.right, result.offline) == (True, ["t-0"])
+
+
 def test_success_without_the_change_still_counts():
     def configure(mock):
         read_metadata(mock, "t")

@@ -54,6 +54,19 @@ def test_a_rerun_that_reaches_no_broker_is_no_reference():
     assert [result.outcome for result in report.wrong] == [Outcome.WRONG_OUTPUT]
 
 
+def test_a_client_may_send_fewer_requests_to_a_degraded_cluster():
+    def check_health(mock):
+        read_metadata(mock, "t")
+        if 3000 not in mock.nodes:
+            return "degraded"
+        send(get_server(mock), "ListGroups", 4)
+        return "healthy"
+
+    assert (
+        every_fault(check_health, faults="kill@Metadata", compare_output=True, topic=["t:3:3"], **BROKERS).wrong == []
+    )
+
+
 def test_the_report_says_if_there_was_no_output_to_compare():
     def describe(mock):
         read_metadata(mock)
