@@ -205,7 +205,7 @@ class ProxySession:
             # That is how Kafka makes such a producer refresh its metadata.
             raise _ClosingError(f"a Produce request with acks=0 got {reply.outcome}")
         is_injected_error = not exchange.is_from_broker(reply) and reply.outcome != "NONE"
-        if is_injected_error and exchange.context.request.api_key in SASL_APIS:
+        if is_injected_error and self._requires_sasl and exchange.context.request.api_key in SASL_APIS:
             # A broker closes the connection after a failed authentication, but it knows nothing of this one.
             raise _ClosingError(f"its authentication failed with {reply.outcome}")
         if isinstance(reply, FaultyResponse):
