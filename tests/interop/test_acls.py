@@ -83,8 +83,8 @@ ACL_SEQUENCE: tuple[tuple[str, ...], ...] = (
 
 
 def _shown(done: Completed) -> tuple[int, list[str], list[str]]:
-    """Exit code and lines, in any order: Kafka's is that of a hash map."""
-    return done.returncode, sorted(done.stdout.splitlines()), sorted(done.stderr.splitlines())
+    """Exit code and lines, in any order: Kafka's is that of a hash map, and it indents the first ACL differently."""
+    return done.returncode, sorted(map(str.strip, done.stdout.splitlines())), sorted(done.stderr.splitlines())
 
 
 @pytest.mark.parametrize("version", ["4.4.0", "4.2.1"])
