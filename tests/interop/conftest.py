@@ -12,6 +12,7 @@ from typing import NamedTuple
 import pytest
 import trustme
 
+from mockcontroller import MockController, running
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.certificates import Certificates
 
@@ -133,3 +134,11 @@ def make_unstarted_controller(
 def controller_id() -> int:
     """The id of a controller that no other test of this run uses."""
     return next(_controller_ids)
+
+
+@pytest.fixture(scope="module")
+def proxied_mock(kafka_tools: GetKafkaTools) -> Iterator[MockController]:
+    """A mock with one proxied broker, which the tests of a module share."""
+    kafka_tools(NEWEST)
+    with running(real_brokers=1, proxy_brokers=True) as mock:
+        yield mock

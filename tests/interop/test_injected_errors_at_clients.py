@@ -7,7 +7,6 @@ import pytest
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, ShareConsumer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
-from mockcontroller import running
 from mockcontroller.embedded.handle import FaultNotTriggeredError
 
 from .java_programs import run_java
@@ -42,18 +41,11 @@ producer.close()
 """
 
 
-@pytest.fixture(scope="module")
-def shared_mock(kafka_tools):
-    kafka_tools(RELEASE)
-    with running(real_brokers=1, proxy_brokers=True) as mock:
-        yield mock
-
-
 @pytest.fixture
-def mock(shared_mock):
-    shared_mock.clear()
-    yield shared_mock
-    shared_mock.check_faults()
+def mock(proxied_mock):
+    proxied_mock.clear()
+    yield proxied_mock
+    proxied_mock.check_faults()
 
 
 @pytest.fixture

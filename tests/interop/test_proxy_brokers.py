@@ -8,7 +8,6 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
 from kafkaproto.protocol.addresses import parse_addresses
-from mockcontroller import running
 from mockcontroller.embedded.retained_records import MAX_RETAINED_BYTES
 from mockcontroller.real_kafka.process import free_port
 from tests.unit.control.harness import control_port
@@ -28,19 +27,12 @@ producer.close()
 """
 
 
-@pytest.fixture(scope="module")
-def shared_mock(kafka_tools):
-    kafka_tools("4.4.0")
-    with running(real_brokers=1, proxy_brokers=True) as mock:
-        yield mock
-
-
 @pytest.fixture
-def mock(shared_mock):
-    shared_mock.clear()
-    yield shared_mock
-    shared_mock.check_faults()
-    assert not shared_mock.cluster.faults, "a test must remove its faults"
+def mock(proxied_mock):
+    proxied_mock.clear()
+    yield proxied_mock
+    proxied_mock.check_faults()
+    assert not proxied_mock.cluster.faults, "a test must remove its faults"
 
 
 def connect(mock, **settings):
