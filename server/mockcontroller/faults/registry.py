@@ -88,9 +88,11 @@ class FaultRegistry(Mapping[int, Fault]):
         """The oldest fault that is due. A fault counts only the first layer that it matches."""
         due = []
         for fault in self._by_id.values():
-            request = next((layer.request for layer in layers if fault["lag"] == lag and layer.matches(fault)), None)
-            if request is not None and fault.count_match():
-                due.append(Trigger(fault, request))
+            if fault["lag"] != lag:
+                continue
+            matched = next((layer for layer in layers if layer.matches(fault)), None)
+            if matched is not None and fault.count_match():
+                due.append(Trigger(fault, matched.request))
         return due[0] if due else None
 
     def clear(self) -> None:
