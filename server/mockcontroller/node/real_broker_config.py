@@ -47,7 +47,7 @@ _log = logging.getLogger("mockcontroller.options")
 INTER_BROKER = "REAL_BROKERS"
 _FETCH_SESSION_SLOTS = "max.incremental.fetch.session.cache.slots"
 _HEARTBEAT_MS = 500
-"""Shorter than Kafka's default, since readiness waits for a heartbeat."""
+"""Shorter than Kafka's default, since a broker is unfenced only by a heartbeat."""
 USER = "real-broker"
 """The brokers' SASL user. Its password is random."""
 
