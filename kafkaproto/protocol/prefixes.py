@@ -85,9 +85,13 @@ class ControlRecordKey:
 
 def encode_metadata_record(codec: Codec, message: Message, version: int) -> bytes:
     """The value of a metadata record. Also raises ``EncodeError`` for any other kind of message."""
-    key = _key_of(message, MessageKind.METADATA)
-    head = b"".join(write_varint(number) for number in (METADATA_FRAME_VERSION, key, version))
-    return head + codec.encode(message, version)
+    return encode_metadata_prefix(type(message), version) + codec.encode(message, version)
+
+
+def encode_metadata_prefix(record: type[Message], version: int) -> bytes:
+    """The bytes before the body of a metadata record. Raises ``EncodeError`` for any other kind of message."""
+    key = _key_of(record, MessageKind.METADATA)
+    return b"".join(write_varint(number) for number in (METADATA_FRAME_VERSION, key, version))
 
 
 def decode_metadata_record(codec: Codec, data: bytes) -> Prefixed:
@@ -163,7 +167,7 @@ def decode_control_record_key(data: bytes) -> ControlRecordKey:
 # -- Helpers
 
 
-def _key_of(message: Message, kind: MessageKind) -> int:
+def _key_of(message: Message | type[Message], kind: MessageKind) -> int:
     schema: MessageSchema = message.schema()
     if schema.kind is not kind or schema.api_key is None:
         raise EncodeError(f"a message of type {schema.kind.value}, expected a {kind.value}", message=schema.name)

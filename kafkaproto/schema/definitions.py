@@ -22,15 +22,20 @@ from kafkaproto.schema.sources import Entry, path_entries
 _KEYED_KINDS = (MessageKind.REQUEST, MessageKind.RESPONSE, MessageKind.METADATA)
 
 
+def is_remote_log_record(kind: MessageKind, name: str) -> bool:
+    """Whether a message is a record of the remote log metadata topic (KIP-405). Only its name shows that."""
+    return kind is MessageKind.METADATA and name.startswith("Remote")
+
+
 def _key(entry: Entry) -> tuple[MessageKind, int] | None:
     """The kind and API key, which must be unique in a set. ``None`` if they needn't be.
 
-    Each coordinator numbers its own keys. The records of the remote log metadata topic (KIP-405), whose names begin
-    with Remote, have other numbers than those of the cluster's metadata.
+    Each coordinator numbers its own keys. The records of the remote log metadata topic have other numbers than those
+    of the cluster's metadata.
     """
     if entry.api_key is None or entry.kind not in _KEYED_KINDS:
         return None
-    if entry.kind is MessageKind.METADATA and entry.name.startswith("Remote"):
+    if is_remote_log_record(entry.kind, entry.name):
         return None
     return entry.kind, entry.api_key
 

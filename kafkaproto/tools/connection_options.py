@@ -34,8 +34,12 @@ class _AppendMapping(argparse.Action):
 
 def add_connection_options(parser: argparse.ArgumentParser) -> None:
     """Add ``--connect-to`` and ``--expect-cluster-id``."""
-    parser.add_argument(CONNECT_TO, metavar="ADVERTISED=LOCAL", action=_AppendMapping, default=[], help=CONNECT_TO_HELP)
+    add_connect_to(parser)
     add_expect_cluster_id(parser)
+
+
+def add_connect_to(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(CONNECT_TO, metavar="ADVERTISED=LOCAL", action=_AppendMapping, default=[], help=CONNECT_TO_HELP)
 
 
 def add_expect_cluster_id(parser: argparse.ArgumentParser) -> None:

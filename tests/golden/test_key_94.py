@@ -1,192 +1,145 @@
-"""D14: api key 94 on the wire, every byte written out, both ways: bodies, headers, frames, and the error answers.
+"""D14: the codec and the mock agree with every byte of the committed fixtures of API key 94.
 
 The classes of the overlay `decommission` have the same bytes as those of KIP-1312.
 """
 
-from __future__ import annotations
-
-from typing import NamedTuple
-
 import pytest
 
 import kafkaproto
-from kafkaproto import Message, SchemaSet, UnknownTag
-from kafkaproto.messages import (
-    RequestHeader,
-    ResponseHeader,
-    UnregisterControllerRequest,
-    UnregisterControllerResponse,
-)
-from kafkaproto.messages.decommission import DecommissionControllerRequest, DecommissionControllerResponse
+from kafkaproto import DecodeError, SchemaSet
+from kafkaproto.fixtures.values import format_value
+from kafkaproto.messages import UnregisterControllerRequest
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.frames import with_length
+from kafkaproto.protocol.prefixes import decode_metadata_record, encode_metadata_record
+from tests.unit.command.process import MockProcess
+
+from .exchanges import find_mock_address, list_expected_records, read_mock_records, send_request
+from .fixture_files import KEY_94_DOCUMENTS, KEY_94_EXCHANGES, list_vectors, name_vector
 
 UPSTREAM = SchemaSet.bundled()
 PATCHED = SchemaSet.bundled("decommission")
+KEY = ApiKey.UNREGISTER_CONTROLLER
+
+with_both_definitions = pytest.mark.parametrize("schemas", [UPSTREAM, PATCHED], ids=["upstream", "patched"])
+with_each_exchange = pytest.mark.parametrize("exchange", KEY_94_EXCHANGES.values(), ids=KEY_94_EXCHANGES)
 
 
-ResponseClass = type[UnregisterControllerResponse] | type[DecommissionControllerResponse]
+def with_each_vector(section):
+    vectors = list_vectors(KEY_94_DOCUMENTS, section)
+    return pytest.mark.parametrize(("document", "vector"), vectors, ids=[name_vector(*pair) for pair in vectors])
 
 
-class Body(NamedTuple):
-    hex: str
-    fields: dict[str, object]
+def find_class(schemas, message_type, key):
+    lookup = {"request": schemas.request, "response": schemas.response, "metadata-record": schemas.record}
+    return lookup[message_type](key)
 
 
-REQUESTS = {
-    "an id": Body("00002706 00", {"controller_id": 9990}),
-    "default": Body("00000000 00", {}),
-    "a negative id": Body("ffffffff 00", {"controller_id": -1}),
-    "the lowest id": Body("80000000 00", {"controller_id": -(2**31)}),
-    "the highest id": Body("7fffffff 00", {"controller_id": 2**31 - 1}),
-    "an unknown tag": Body(
-        "00002706 01 05 03 616263", {"controller_id": 9990, "unknown_tagged_fields": (UnknownTag(5, b"abc"),)}
-    ),
-    "unknown tags, the second of two bytes, the third empty": Body(
-        "00000001 03 00 01 ff 8001 02 0000 feffffff07 00",
-        {
-            "controller_id": 1,
-            "unknown_tagged_fields": (UnknownTag(0, b"\xff"), UnknownTag(128, b"\0\0"), UnknownTag(2**31 - 2, b"")),
-        },
-    ),
-}
-
-# throttle time, error code, message (length + 1, 0 for null), tags
-RESPONSES = {
-    "success": Body("00000000 0000 00 00", {"error_message": None}),
-    "an empty message, the default": Body("00000000 0000 01 00", {}),
-    "error 136": Body(
-        "00000000 0088 0f 6e6f742072656769737465726564 00",
-        {"error_code": 136, "error_message": "not registered"},
-    ),
-    "error 42, throttled": Body(
-        "00000064 002a 00 00", {"throttle_time_ms": 100, "error_code": 42, "error_message": None}
-    ),
-    "error -1": Body("00000000 ffff 00 00", {"error_code": -1, "error_message": None}),
-    "an unknown tag": Body(
-        "00000000 0000 00 01 00 01 2a",
-        {"error_message": None, "unknown_tagged_fields": (UnknownTag(0, b"*"),)},
-    ),
-}
+def decode_frame(schemas, message_type, frame):
+    if message_type == "request":
+        return schemas.decode_request(frame)
+    if message_type == "response":
+        return schemas.decode_response(frame, KEY, 0)
+    return decode_metadata_record(schemas, frame)
 
 
-def check(schema_set: SchemaSet, message: Message, data: bytes) -> None:
-    assert schema_set.encode(message, 0) == data
-    decoded = schema_set.decode(type(message), 0, data)
-    assert decoded == message
-    assert type(decoded) is type(message)
-    assert schema_set.decode(type(message).NAME, 0, data) == message
+def check_encoding(schemas, message_type, key, encoding):
+    """Assert that the value, the header, the body and the frame are one message, in both directions."""
+    version = encoding["version"]
+    body = bytes.fromhex(encoding["body"])
+    frame = bytes.fromhex(encoding["frame"])
+    message = schemas.decode(find_class(schemas, message_type, key), version, body)
+    assert format_value(schemas, message, version) == encoding["value"]
+    assert schemas.encode(message, version) == body
+
+    decoded = decode_frame(schemas, message_type, frame)
+    assert decoded.trailing == 0
+    if message_type == "metadata-record":
+        assert (decoded.message, decoded.version) == (message, version)
+        assert encode_metadata_record(schemas, message, version) == frame
+        return
+    assert (decoded.body, decoded.header_version) == (message, encoding["headerVersion"])
+    assert format_value(schemas, decoded.header, decoded.header_version) == encoding["header"]
+    assert with_length(schemas.encode(decoded.header, decoded.header_version) + body) == frame
+    # The functions for whole frames have no argument for a header's tags.
+    if not decoded.header.unknown_tagged_fields:
+        assert encode_frame(schemas, message_type, decoded) == frame
 
 
-@pytest.mark.parametrize(
-    ("schema_set", "request_class"),
-    [(UPSTREAM, UnregisterControllerRequest), (PATCHED, DecommissionControllerRequest)],
-    ids=["upstream", "patched"],
-)
-@pytest.mark.parametrize("body", REQUESTS.values(), ids=list(REQUESTS))
-def test_request(schema_set: SchemaSet, request_class: type[Message], body: Body) -> None:
-    check(schema_set, request_class(**body.fields), bytes.fromhex(body.hex))
+def encode_frame(schemas, message_type, decoded):
+    if message_type == "request":
+        return schemas.encode_request(
+            decoded.body, 0, correlation_id=decoded.correlation_id, client_id=decoded.client_id
+        )
+    return schemas.encode_response(decoded.body, 0, correlation_id=decoded.correlation_id)
 
 
-@pytest.mark.parametrize(
-    ("schema_set", "response_class"),
-    [(UPSTREAM, UnregisterControllerResponse), (PATCHED, DecommissionControllerResponse)],
-    ids=["upstream", "patched"],
-)
-@pytest.mark.parametrize("body", RESPONSES.values(), ids=list(RESPONSES))
-def test_response(schema_set: SchemaSet, response_class: type[Message], body: Body) -> None:
-    check(schema_set, response_class(**body.fields), bytes.fromhex(body.hex))
+@with_both_definitions
+@with_each_vector("valid")
+def test_a_valid_vector_is_decoded_to_its_value_and_encoded_to_its_bytes(schemas, document, vector):
+    check_encoding(schemas, document["type"], document["apiKey"], vector)
 
 
-HEADER_2 = "005e 0000 0000002a"
-"""Key 94, version 0, correlation id 42; the client id and the header's tags follow."""
+@with_both_definitions
+@with_each_vector("invalid")
+def test_an_invalid_vector_is_rejected(schemas, document, vector):
+    with pytest.raises(DecodeError):
+        decode_frame(schemas, document["type"], bytes.fromhex(vector["frame"]))
+    if "body" in vector:
+        message_class = find_class(schemas, document["type"], document["apiKey"])
+        with pytest.raises(DecodeError):
+            schemas.decode_prefix(message_class, vector["version"], bytes.fromhex(vector["body"]))
 
 
-@pytest.mark.parametrize(
-    ("data", "header"),
-    [
-        # The client id keeps its int16 length although header 2 is flexible.
-        (f"{HEADER_2} 0005 61646d696e 00", {"client_id": "admin"}),
-        (f"{HEADER_2} ffff 00", {"client_id": None}),
-        (f"{HEADER_2} 0000 00", {"client_id": ""}),
-        (
-            f"{HEADER_2} 0001 61 01 03 02 cafe",
-            {"client_id": "a", "unknown_tagged_fields": (UnknownTag(3, b"\xca\xfe"),)},
-        ),
-    ],
-)
-def test_request_header(data: str, header: dict[str, object]) -> None:
-    fields = {"request_api_key": 94, "request_api_version": 0, "correlation_id": 42, **header}
-    expected = RequestHeader(**fields)  # type: ignore[arg-type]
-    assert kafkaproto.encode(expected, 2) == bytes.fromhex(data)
-    assert kafkaproto.decode(RequestHeader, 2, bytes.fromhex(data)) == expected
+@with_each_exchange
+def test_the_values_of_an_exchange_match_its_bytes(exchange):
+    for step in exchange["steps"]:
+        check_encoding(UPSTREAM, "request", KEY, step["request"])
+        if step["response"] is not None:
+            check_encoding(UPSTREAM, "response", KEY, step["response"])
+        for record in step["records"]:
+            check_encoding(UPSTREAM, "metadata-record", UPSTREAM.schema(record["name"]).api_key, record)
 
 
-@pytest.mark.parametrize(
-    ("data", "header"),
-    [
-        ("0000002a 00", ResponseHeader(correlation_id=42)),
-        ("ffffffff 00", ResponseHeader(correlation_id=-1)),
-        ("80000000 00", ResponseHeader(correlation_id=-(2**31))),
-        (
-            "00000001 01 07 01 00",
-            ResponseHeader(correlation_id=1, unknown_tagged_fields=(UnknownTag(7, b"\0"),)),
-        ),
-    ],
-)
-def test_response_header(data: str, header: ResponseHeader) -> None:
-    assert kafkaproto.encode(header, 1) == bytes.fromhex(data)
-    assert kafkaproto.decode(ResponseHeader, 1, bytes.fromhex(data)) == header
+@with_each_exchange
+def test_the_mock_options_of_an_exchange_reproduce_its_responses_and_records(exchange):
+    with MockProcess(*exchange["mockOptions"], "--control", "127.0.0.1:0") as mock:
+        address = find_mock_address(mock, exchange["nodeId"])
+        for step in exchange["steps"]:
+            log_length = len(read_mock_records(mock))
+            expected_frame = None if step["response"] is None else step["response"]["frame"]
+            assert send_request(address, step) == expected_frame
+            assert read_mock_records(mock)[log_length:] == list_expected_records(step)
 
 
-@pytest.mark.parametrize(
-    ("schema_set", "message"),
-    [
-        (UPSTREAM, UnregisterControllerRequest(controller_id=9990)),
-        (PATCHED, DecommissionControllerRequest(controller_id=9990)),
-    ],
-    ids=["upstream", "patched"],
-)
-def test_request_frame(schema_set: SchemaSet, message: Message) -> None:
-    """Length 21; key 94, version 0, correlation id 42, client id "admin", no tags; id 9990, no tags."""
-    frame = bytes.fromhex("00000015  005e 0000 0000002a 0005 61646d696e 00  00002706 00")
-    assert schema_set.encode_request(message, 0, correlation_id=42, client_id="admin") == frame
-    request = schema_set.decode_request(frame)
-    assert request.body == message
-    assert (request.api_key, request.api_version, request.correlation_id, request.client_id) == (94, 0, 42, "admin")
-    assert (request.header_version, request.trailing) == (2, 0)
-    assert schema_set.request(ApiKey.UNREGISTER_CONTROLLER) is type(message)
+def test_every_error_of_an_exchange_has_a_vector():
+    steps = [step for exchange in KEY_94_EXCHANGES.values() for step in exchange["steps"]]
+    exchanged_codes = {step["response"]["value"]["errorCode"] for step in steps if step["response"]}
+    assert exchanged_codes == {0, 31, 35, 41, 42, 136}
+    vectors = KEY_94_DOCUMENTS["UnregisterControllerResponse.json"]["valid"]
+    assert exchanged_codes <= {vector["value"]["errorCode"] for vector in vectors}
 
 
-@pytest.mark.parametrize(
-    ("schema_set", "response_class"),
-    [(UPSTREAM, UnregisterControllerResponse), (PATCHED, DecommissionControllerResponse)],
-    ids=["upstream", "patched"],
-)
-def test_response_frame(schema_set: SchemaSet, response_class: ResponseClass) -> None:
-    """Length 13; correlation id 42, no tags; no throttling, error 136, no message, no tags."""
-    frame = bytes.fromhex("0000000d  0000002a 00  00000000 0088 00 00")
-    message = response_class(error_code=ErrorCode.CONTROLLER_ID_NOT_REGISTERED, error_message=None)
-    assert schema_set.encode_response(message, 0, correlation_id=42) == frame
-    response = schema_set.decode_response(frame, 94, 0)
-    assert response.body == message
-    assert (response.correlation_id, response.header_version, response.trailing) == (42, 1, 0)
+@pytest.mark.parametrize("kind", ["Request", "Response"])
+def test_the_forks_definition_differs_only_in_its_name(kind):
+    patched = PATCHED.schema(f"DecommissionController{kind}")
+    upstream = UPSTREAM.schema(f"UnregisterController{kind}")
+    assert patched.replaces == upstream.name
+    for fact in ("kind", "api_key", "valid_versions", "flexible_versions", "listeners", "latest_version_unstable"):
+        assert getattr(patched, fact) == getattr(upstream, fact), fact
+
+    def describe_fields(schema):
+        return [(field.name, field.type, field.versions, field.nullable, field.tagged) for field in schema.root.fields]
+
+    assert describe_fields(patched) == describe_fields(upstream)
 
 
-def test_both_names_have_one_form() -> None:
-    """Same key, versions, listeners and fields: only the names differ."""
-    for kind in ("Request", "Response"):
-        ours, theirs = PATCHED.schema(f"DecommissionController{kind}"), UPSTREAM.schema(f"UnregisterController{kind}")
-        for of in ("kind", "api_key", "valid_versions", "flexible_versions", "listeners", "latest_version_unstable"):
-            assert getattr(ours, of) == getattr(theirs, of), of
-        assert ours.replaces == theirs.name
-        assert [(one.name, one.type, one.versions, one.nullable, one.tagged) for one in ours.root.fields] == [
-            (one.name, one.type, one.versions, one.nullable, one.tagged) for one in theirs.root.fields
-        ]
+def test_error_136_is_controller_id_not_registered():
     assert ErrorCode(136) is ErrorCode.CONTROLLER_ID_NOT_REGISTERED
 
 
-def test_key_94_has_one_version() -> None:
-    for version in (-1, 1):
-        with pytest.raises(kafkaproto.UnsupportedVersionError):
-            kafkaproto.encode(UnregisterControllerRequest(), version)
+@pytest.mark.parametrize("version", [-1, 1])
+def test_key_94_has_one_version(version):
+    with pytest.raises(kafkaproto.UnsupportedVersionError):
+        kafkaproto.encode(UnregisterControllerRequest(), version)

@@ -3,6 +3,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 
 import org.apache.kafka.common.protocol.ApiKeys;
+import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Message;
 import org.apache.kafka.common.protocol.ObjectSerializationCache;
@@ -13,6 +14,8 @@ import org.apache.kafka.coordinator.common.runtime.CoordinatorRecord;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorRecordSerde;
 import org.apache.kafka.metadata.MetadataRecordSerde;
 import org.apache.kafka.server.common.ApiMessageAndVersion;
+import org.apache.kafka.server.common.serialization.AbstractApiMessageSerde;
+import org.apache.kafka.server.log.remote.metadata.storage.generated.MetadataRecordType;
 
 import java.io.BufferedReader;
 import java.io.File;
@@ -46,7 +49,8 @@ import java.util.regex.Pattern;
  *   <li>{@code move CLASS FROM TO HEX}: the bytes in one version of what is read in another</li>
  *   <li>{@code request HEX} and {@code response KEY VERSION HEX}: {@code HEADER_VERSION HEADER LEFT BODY} of a frame
  *       without its length, header and body written again</li>
- *   <li>{@code record HEX}: {@code CLASS VERSION AGAIN TAGS JSON} of a metadata record in its frame</li>
+ *   <li>{@code record HEX}: {@code CLASS VERSION AGAIN TAGS JSON} of a metadata record in its frame;
+ *       {@code remote-record HEX}: the same for a record of the remote log metadata topic</li>
  *   <li>{@code coordinator group|share|transaction KEY VALUE}: {@code LEFT KEY LEFT VALUE} of a coordinator's record</li>
  * </ul>
  * Or by {@code error ...}. Unknown tags are {@code POINTER:TAG=HEX} separated by ";", by the JSON pointer of the struct.
@@ -57,6 +61,14 @@ public final class Serializers {
     private static final HexFormat HEX = HexFormat.of();
     private static final String CONVERTER = "JsonConverter";
     private static final Pattern CONVERTERS = Pattern.compile("(org/apache/kafka/.*/\\w+)" + CONVERTER + "\\.class");
+
+    /** The frame of RemoteLogMetadataSerde, which would also convert each record to an object with rules of its own. */
+    private static final AbstractApiMessageSerde REMOTE_RECORDS = new AbstractApiMessageSerde() {
+        @Override
+        public ApiMessage apiMessageFor(short apiKey) {
+            return MetadataRecordType.fromId(apiKey).newMetadataRecord();
+        }
+    };
 
     /** Each class that has a converter, by its simple name. */
     private static final Map<String, Class<?>> CLASSES = new TreeMap<>();
@@ -115,7 +127,8 @@ public final class Serializers {
             case "request" -> request(bytes(words[1]));
             case "response" -> response(Short.parseShort(words[1]), Short.parseShort(words[2]), bytes(words[3]));
             case "coordinator" -> coordinator(words[1], bytes(words[2]), bytes(words[3]));
-            case "record" -> record(bytes(words[1]));
+            case "record" -> record(MetadataRecordSerde.INSTANCE, bytes(words[1]));
+            case "remote-record" -> record(REMOTE_RECORDS, bytes(words[1]));
             default -> throw new AssertionError(words[0]);
         };
     }
@@ -150,8 +163,7 @@ public final class Serializers {
         return headerVersion + " " + again(header, headerVersion) + " " + frame.remaining() + " " + again(body, version);
     }
 
-    private static String record(ByteBuffer frame) throws Exception {
-        MetadataRecordSerde serde = MetadataRecordSerde.INSTANCE;
+    private static String record(AbstractApiMessageSerde serde, ByteBuffer frame) throws Exception {
         ApiMessageAndVersion found = serde.read(new ByteBufferAccessor(frame), frame.remaining());
         String again = orUnwritable(() -> {
             ObjectSerializationCache cache = new ObjectSerializationCache();

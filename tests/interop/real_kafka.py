@@ -68,6 +68,7 @@ __all__ = [
     "random_uuid",
     "running_nodes",
     "stale_registration",
+    "start_voters",
     "wait_until",
 ]
 
@@ -262,6 +263,19 @@ class RealController(NodeAskedByFrames):
     def registered(self) -> dict[int, tuple[str, int]]:
         """The registered controllers that have an endpoint on this listener: id → (host, port)."""
         return dict(describe_cluster(self.host, self.port).nodes)
+
+
+def start_voters(controllers: Sequence[RealController], stack: contextlib.ExitStack) -> RealController:
+    """Start a majority of a quorum's voters, which ``stack`` stops. Returns the active controller."""
+    for controller in controllers:
+        controller.format()
+        controller.launch()
+        stack.callback(controller.stop, timeout=1.0)
+    for controller in controllers:
+        controller.wait_until_ready()
+    node_ids = [controller.node_id for controller in controllers]
+    wait_until(lambda: all(controller.lists(*node_ids) for controller in controllers), "all voters are registered")
+    return next(controller for controller in controllers if controller.active_id() == controller.node_id)
 
 
 class RealBroker(NodeAskedByFrames):

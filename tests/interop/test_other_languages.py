@@ -16,7 +16,14 @@ pytestmark = pytest.mark.interop
 
 @pytest.mark.parametrize(
     ("page", "program"),
-    [("control", "curl"), ("java", "mvn"), ("go", "go"), ("nodejs", "node"), ("client-fault-results", "mvn")],
+    [
+        ("control", "curl"),
+        ("java", "mvn"),
+        ("go", "go"),
+        ("fixtures", "go"),
+        ("nodejs", "node"),
+        ("client-fault-results", "mvn"),
+    ],
 )
 def test_it_is_as_the_page_says(page: str, program: str, tmp_path: Path) -> None:
     if shutil.which(program) is None:

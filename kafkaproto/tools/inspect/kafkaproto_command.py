@@ -17,8 +17,10 @@ from kafkaproto.native import backend
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import USAGE, OneLineParser
 from kafkaproto.tools.inspect.colours import bulk_output
+from kafkaproto.tools.inspect.command_check_fork import add_check_fork
 from kafkaproto.tools.inspect.command_completion import add_completion
 from kafkaproto.tools.inspect.command_explain import add_explain
+from kafkaproto.tools.inspect.command_fixtures import add_fixtures
 from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
 from kafkaproto.tools.inspect.command_messages import add_decode, add_encode
 from kafkaproto.tools.inspect.command_schemas import add_schemas, load_set
@@ -42,6 +44,7 @@ examples:
   kafkaproto schemas show UnregisterControllerRequest 0           what lies where in version 0
   kafkaproto schemas diff kafka_2.13-4.2.1/libs bundled           what changed between two releases
   kafkaproto --schemas kafka_2.13-4.2.1/libs decode …             with the definitions of another release
+  kafkaproto fixtures --out testdata Metadata                     test vectors for a codec in any language
   kafkaproto dump-log 00000000000000000000.log                    what is in a log segment
   kafkaproto kafka-configs --help                                 Kafka's tools in Python, if Kafka's own hide them
 
@@ -118,6 +121,8 @@ def build_parser() -> _Parser:
         "decode": (add_decode, "bytes to Kafka's JSON form"),
         "encode": (add_encode, "Kafka's JSON form to bytes"),
         "schemas": (partial(add_schemas, add_sources=_add_sources), "list, show and compare message definitions"),
+        "fixtures": (add_fixtures, "write test vectors as JSON, for a codec in any language"),
+        "check-fork": (add_check_fork, "test a server's API key 94 on a disposable cluster, which is changed"),
         "tap": (add_tap, "proxy between clients and a cluster, and show each request with its response"),
         "wireshark": (add_wireshark, "write a dissector for Wireshark, which knows every message and version"),
         "completion": (add_completion, "print a shell completion script for all commands of this project"),

@@ -22,6 +22,7 @@ PAGES = {
     "docs/brokers.md": ("mock-controller --broker-listen", "kafka-cluster", "kafka-configs"),
     # L3
     "docs/admin-client.md": (),
+    "docs/checking-a-fork.md": ("kafkaproto check-fork",),
     "docs/codec.md": (),
     "docs/connecting.md": ("kafka-cluster", "kafka-features"),
     # C3–C8

@@ -1,0 +1,70 @@
+"""``kafkaproto check-fork``: test a server's API key 94 on a disposable cluster."""
+
+from __future__ import annotations
+
+import argparse
+from collections import Counter
+from contextlib import AsyncExitStack
+from functools import partial
+
+from kafkaproto.sets import SchemaSet
+from kafkaproto.tools.arguments import FAILURE, add_command_config, one_line
+from kafkaproto.tools.connection_options import add_connect_to
+from kafkaproto.tools.inspect.command_input import TOOL
+from kafkaproto.tools.runner import SUCCESS, client_arguments, load_config, read_config, run_tool
+
+_EPILOG = """\
+This changes the cluster for good: it registers and removes a controller, raises one feature by one level, and tries to
+remove a voter's registration. Never run it on a cluster that you need.
+
+It needs ALTER, DESCRIBE and CLUSTER_ACTION on the cluster. Exit code: 0 no check failed, 1 a check failed or the
+cluster could not be read, 2 invalid arguments."""
+
+
+def add_check_fork(parser: argparse.ArgumentParser) -> None:
+    """Add the arguments of ``check-fork``."""
+    parser.epilog = _EPILOG
+    parser.add_argument(
+        "--bootstrap-controller", required=True, metavar="HOST:PORT,...", help="controllers to connect to first"
+    )
+    parser.add_argument(
+        "--disposable-cluster-id",
+        dest="expect_cluster_id",
+        required=True,
+        metavar="ID",
+        help="the id of the cluster, which confirms that it may be changed; if it begins with a dash, join it with =",
+    )
+    add_command_config(parser)
+    parser.add_argument(
+        "--unauthorized-config", metavar="FILE", help="client properties of a principal without ALTER on the cluster"
+    )
+    add_connect_to(parser)
+    parser.set_defaults(command=_check_fork, bootstrap_server=None)
+
+
+def _check_fork(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
+    return run_tool(TOOL, partial(_run_checks, arguments, schemas))
+
+
+async def _run_checks(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
+    from kafkaproto.client import ClientConfig
+    from kafkaproto.client.registrations import RegistrationReader
+    from kafkaproto.tools.inspect.fork_checks import ForkChecks, Status
+    from kafkaproto.tools.inspect.fork_probe import ForkProbe
+
+    def create_client(config: ClientConfig) -> RegistrationReader:
+        return RegistrationReader(**client_arguments(arguments, config, TOOL), schema_set=schemas)
+
+    counts: Counter[Status] = Counter()
+    async with AsyncExitStack() as clients:
+        reader = await clients.enter_async_context(create_client(load_config(arguments, TOOL)))
+        unauthorized = None
+        if arguments.unauthorized_config is not None:
+            config = read_config(arguments.unauthorized_config, TOOL)
+            unauthorized = await clients.enter_async_context(create_client(config))
+        async for result in ForkChecks(ForkProbe(reader), unauthorized).run():
+            counts[result.status] += 1
+            print(f"{result.status.value:<12} {result.name}: {one_line(result.detail)}", flush=True)
+    passed, failed, not_checked = (counts[status] for status in Status)
+    print(f"{passed} passed, {failed} failed, {not_checked} not checked")
+    return FAILURE if failed else SUCCESS

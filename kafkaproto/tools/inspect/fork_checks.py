@@ -1,0 +1,322 @@
+"""The checks of ``kafkaproto check-fork``: whether a server implements API key 94 as KIP-1312 or KAFKA-20295 do.
+
+A response alone proves nothing, so each check also reads the metadata log. They run in order, and those that change the
+cluster come last.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import suppress
+from enum import Enum
+from typing import NamedTuple
+
+from kafkaproto.client.connection import Connection
+from kafkaproto.client.errors import ClientError, error_name
+from kafkaproto.client.features import FeatureUpdate
+from kafkaproto.client.registrations import RegistrationReader
+from kafkaproto.client.views import Node
+from kafkaproto.messages import RegisterControllerRecord
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
+from kafkaproto.protocol.releases import DECOMMISSION_MARKER, KRAFT_VERSION, METADATA_VERSION
+from kafkaproto.tools.inspect.fork_probe import ForkProbe, Removal
+
+_FIRST_TEST_ID = 9990
+
+
+class Status(Enum):
+    """How a check ended."""
+
+    PASSED = "ok"
+    FAILED = "FAILED"
+    NOT_CHECKED = "not checked"
+
+
+class Result(NamedTuple):
+    """The outcome of one check. ``detail`` says what was seen, or why nothing was."""
+
+    name: str
+    status: Status
+    detail: str
+
+
+class _MismatchError(Exception):
+    """The server did something else than expected."""
+
+
+class _UncheckableError(Exception):
+    """This cluster lacks what the check needs."""
+
+
+class _Check(NamedTuple):
+    name: str
+    run: Callable[[], Awaitable[str]]
+    is_required: bool = False
+    """Whether the later checks depend on this one."""
+
+
+class ForkChecks:
+    """One run of all checks. ``unauthorized`` is a client whose principal lacks ALTER on the cluster."""
+
+    def __init__(self, probe: ForkProbe, unauthorized: RegistrationReader | None) -> None:
+        self._probe = probe
+        self._unauthorized = unauthorized
+        self._active_id = -1
+        self._controllers: tuple[Node, ...] = ()
+        self._test_id = _FIRST_TEST_ID
+        self._stale_ranges: Mapping[str, tuple[int, int]] = {}
+        self._upgrade: FeatureUpdate | None = None
+        self._marks = False
+
+    async def run(self) -> AsyncIterator[Result]:
+        """Yield each result as it is known. Raises ``ClientError`` if the cluster or its log can't be read at all."""
+        await self._inspect_cluster()
+        checks = [
+            _Check("API key 94", self._check_api, is_required=True),
+            _Check("unknown id", self._check_unknown_id, is_required=True),
+            _Check("active controller", self._check_active_controller, is_required=True),
+            _Check("not the active controller", self._check_standby),
+            _Check("authorization", self._check_authorization),
+            _Check("stale registration", self._register_stale_controller, is_required=True),
+            _Check("upgrade is blocked", self._check_upgrade_is_blocked),
+            _Check("record", self._check_removal, is_required=True),
+            _Check("repeat", self._check_repeat),
+            _Check("re-registration", self._check_reregistration),
+            _Check("upgrade is unblocked", self._check_upgrade_succeeds),
+            _Check("voter", self._check_voter),
+        ]
+        failed_requirement = ""
+        for check in checks:
+            if failed_requirement:
+                yield Result(check.name, Status.NOT_CHECKED, f"it depends on the check {failed_requirement!r}")
+                continue
+            result = await _run_check(check)
+            if check.is_required and result.status is not Status.PASSED:
+                failed_requirement = check.name
+            yield result
+
+    async def _inspect_cluster(self) -> None:
+        cluster = await self._probe.reader.describe_cluster()
+        quorum = await self._probe.reader.describe_metadata_quorum()
+        log = await self._probe.read_log()
+        self._active_id = quorum.leader_id
+        self._controllers = cluster.nodes
+        replica_ids = {replica.replica_id for replica in (*quorum.voters, *quorum.observers)}
+        used_ids = {*log.controllers, *log.brokers, *replica_ids}
+        self._test_id = next(node_id for node_id in itertools.count(_FIRST_TEST_ID) if node_id not in used_ids)
+
+    # -- Rejections. A request that meets two conditions shows which one the server tests first.
+
+    async def _check_api(self) -> str:
+        versions = (await self._probe.read_versions()).apis.get(ApiKey.UNREGISTER_CONTROLLER)
+        if versions is None or versions.min > 0:
+            raise _MismatchError("the active controller does not advertise its version 0")
+        return "version 0 is advertised"
+
+    async def _check_unknown_id(self) -> str:
+        removal = await self._probe.remove(self._test_id)
+        if removal.error_code == ErrorCode.UNSUPPORTED_VERSION:
+            raise _MismatchError(
+                f"{_name(ErrorCode.UNSUPPORTED_VERSION)} at this metadata.version; "
+                "stock Kafka needs 4.4-IV2, and the fork 3.7-IV0"
+            )
+        negative_removal = await self._probe.remove(-1)
+        return _check_rejections(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, [removal, negative_removal])
+
+    async def _check_active_controller(self) -> str:
+        return await self._expect_rejection(ErrorCode.INVALID_REQUEST, [self._active_id])
+
+    async def _check_standby(self) -> str:
+        connection = await self._connect_to_standby()
+        if connection is None:
+            raise _UncheckableError("no other controller is reachable")
+        return await self._expect_rejection(ErrorCode.NOT_CONTROLLER, [self._test_id, self._active_id], connection)
+
+    async def _check_authorization(self) -> str:
+        if self._unauthorized is None:
+            raise _UncheckableError("it needs --unauthorized-config")
+        (active,) = (node for node in self._controllers if node.id == self._active_id)
+        connections = [await self._probe.connect(active, self._unauthorized)]
+        connections += filter(None, [await self._connect_to_standby(self._unauthorized)])
+        expected = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        details = [
+            await self._expect_rejection(expected, [self._test_id, self._active_id], connection)
+            for connection in connections
+        ]
+        return details[0] if len(details) == 1 else f"{details[0]}, also at another controller"
+
+    async def _connect_to_standby(self, client: RegistrationReader | None = None) -> Connection | None:
+        quorum = await self._probe.reader.describe_metadata_quorum()
+        for node in self._controllers:
+            if node.id != self._active_id and quorum.is_fetching(node.id):
+                with suppress(ClientError):
+                    return await self._probe.connect(node, client)
+        return None
+
+    async def _expect_rejection(
+        self, expected: ErrorCode, controller_ids: list[int], connection: Connection | None = None
+    ) -> str:
+        removals = [await self._probe.remove(controller_id, connection) for controller_id in controller_ids]
+        return _check_rejections(expected, removals)
+
+    # -- The life of a stale registration
+
+    async def _register_stale_controller(self) -> str:
+        supported = (await self._probe.read_versions()).supported_features
+        finalized = (await self._probe.read_log()).finalized
+        self._upgrade = await self._find_possible_upgrade(supported, finalized)
+        self._stale_ranges = {
+            feature: (min(supported.get(feature, (0, 0))[0], level), level) for feature, level in finalized.items()
+        }
+        await self._register()
+        return f"registered controller {self._test_id}, which supports no higher levels than the finalized ones"
+
+    async def _find_possible_upgrade(
+        self, supported: Mapping[str, tuple[int, int]], finalized: Mapping[str, int]
+    ) -> FeatureUpdate | None:
+        """Find a feature that nothing else blocks. kraft.version is left out, since registrations don't decide it."""
+        other_features = sorted(supported.keys() - {METADATA_VERSION, KRAFT_VERSION})
+        for feature in (METADATA_VERSION, *other_features):
+            update = FeatureUpdate(feature, finalized.get(feature, 0) + 1)
+            if await self._probe.upgrade(update, validate_only=True) == ErrorCode.NONE:
+                return update
+        return None
+
+    async def _register(self) -> RegisterControllerRecord:
+        error_code = await self._probe.register(self._test_id, self._stale_ranges)
+        _expect_code(error_code, ErrorCode.NONE, f"registering {self._test_id}")
+        registration = (await self._probe.read_log()).controllers.get(self._test_id)
+        if registration is None or _get_ranges(registration) != self._stale_ranges:
+            raise _MismatchError(f"controller {self._test_id} registered, but the log does not have its ranges")
+        return registration
+
+    async def _check_upgrade_is_blocked(self) -> str:
+        upgrade = self._require_upgrade()
+        error_code = await self._probe.upgrade(upgrade, validate_only=True)
+        _expect_code(error_code, ErrorCode.INVALID_UPDATE_VERSION, _describe(upgrade))
+        return f"{_name(error_code)} for {_describe(upgrade)}"
+
+    async def _check_removal(self) -> str:
+        log = await self._probe.read_log()
+        stale = log.controllers[self._test_id]
+        removal = await self._probe.remove(self._test_id)
+        _expect_code(removal.error_code, ErrorCode.NONE, f"removing {self._test_id}")
+        if self._test_id not in removal.written:
+            raise _MismatchError("the response is a success, but nothing was written")
+        if len(removal.written) > 1:
+            raise _MismatchError(f"the registrations of {sorted(removal.written)} were written, not only that one")
+        marked = removal.written[self._test_id]
+        self._marks = marked is not None
+        if marked is not None:
+            return _check_marked_registration(stale, marked)
+        if log.finalized[METADATA_VERSION] < CONTROLLER_UNREGISTRATION_LEVEL:
+            raise _MismatchError("an UnregisterControllerRecord below 4.4-IV2, which older nodes can't read")
+        return "an UnregisterControllerRecord deleted the registration"
+
+    async def _check_repeat(self) -> str:
+        if not self._marks:
+            return await self._expect_rejection(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, [self._test_id])
+        removal = await self._probe.remove(self._test_id)
+        _expect_code(removal.error_code, ErrorCode.NONE, f"removing {self._test_id} again")
+        if removal.written:
+            raise _MismatchError("the repeat wrote a registration")
+        return "it succeeds, and writes nothing"
+
+    async def _check_reregistration(self) -> str:
+        await self._register()
+        if self._upgrade is not None:
+            await self._check_upgrade_is_blocked()
+        await self._check_removal()
+        effect = "is stored unmarked" if self._upgrade is None else "blocks the upgrade again"
+        return f"a new incarnation {effect}, and can be removed again"
+
+    async def _check_upgrade_succeeds(self) -> str:
+        upgrade = self._require_upgrade()
+        error_code = await self._probe.upgrade(upgrade, validate_only=False)
+        _expect_code(error_code, ErrorCode.NONE, _describe(upgrade))
+        if (await self._probe.read_log()).finalized.get(upgrade.feature) != upgrade.level:
+            raise _MismatchError(f"{_describe(upgrade)} succeeded, but the log does not have that level")
+        return f"{_describe(upgrade)} is finalized"
+
+    def _require_upgrade(self) -> FeatureUpdate:
+        if self._upgrade is None:
+            raise _UncheckableError("no feature could be raised before the checks; format with a lower level")
+        return self._upgrade
+
+    # -- Guards
+
+    async def _check_voter(self) -> str:
+        quorum = await self._probe.reader.describe_metadata_quorum()
+        registered_ids = (await self._probe.read_log()).controllers.keys()
+        voter_ids = {voter.replica_id for voter in quorum.voters} & registered_ids - {self._active_id}
+        if not voter_ids:
+            raise _UncheckableError("no other voter is registered")
+        voter_id = min(voter_ids)
+        removal = await self._probe.remove(voter_id)
+        if removal.error_code != ErrorCode.NONE:
+            return _check_rejections(ErrorCode.INVALID_REQUEST, [removal])
+        is_static = not any(voter.directory_id.int for voter in quorum.voters)
+        if self._marks and is_static:
+            raise _MismatchError(f"{voter_id} was accepted, although it is in controller.quorum.voters")
+        reference = "the fork's published change" if self._marks else "Kafka 4.4"
+        return f"{voter_id} was accepted, as in {reference}; later Kafka releases reject voters"
+
+
+async def _run_check(check: _Check) -> Result:
+    try:
+        return Result(check.name, Status.PASSED, await check.run())
+    except (_MismatchError, ClientError) as error:
+        return Result(check.name, Status.FAILED, str(error))
+    except _UncheckableError as error:
+        return Result(check.name, Status.NOT_CHECKED, str(error))
+
+
+def _check_rejections(expected: ErrorCode, removals: list[Removal]) -> str:
+    """Describe rejections. Raises ``_MismatchError`` for another error code, or if anything was written."""
+    for removal in removals:
+        _expect_code(removal.error_code, expected, f"removing {removal.controller_id}")
+        if removal.written:
+            raise _MismatchError(f"removing {removal.controller_id} was rejected, but changed a registration")
+    controller_ids = " and ".join(str(removal.controller_id) for removal in removals)
+    return f"{_name(expected)} for {controller_ids}"
+
+
+def _check_marked_registration(stale: RegisterControllerRecord, marked: RegisterControllerRecord) -> str:
+    """Describe the encoding of a marked registration. Raises ``_MismatchError`` if it is neither A nor A+G."""
+    stale_ranges = _get_ranges(stale)
+    marked_ranges = _get_ranges(marked)
+    if marked_ranges.pop(DECOMMISSION_MARKER, None) != (1, 1):
+        raise _MismatchError(f"the registration was written without {DECOMMISSION_MARKER} 1-1")
+    # A running controller registers again if the incarnation id differs from its own, and that removes the marker.
+    if (marked.incarnation_id, marked.end_points) != (stale.incarnation_id, stale.end_points):
+        raise _MismatchError("the marked registration has another incarnation id or other endpoints")
+    if marked_ranges == stale_ranges:
+        return "the registration is marked, and keeps its ranges (encoding A)"
+    for feature, (_, level) in stale_ranges.items():
+        lowest, highest = marked_ranges.get(feature, (0, 0))
+        if not lowest <= level < highest:
+            raise _MismatchError(f"the marked registration has changed ranges, but {feature} is {lowest}-{highest}")
+    return "the registration is marked, with open ranges (encoding A+G)"
+
+
+def _get_ranges(registration: RegisterControllerRecord) -> dict[str, tuple[int, int]]:
+    return {
+        feature.name: (feature.min_supported_version, feature.max_supported_version)
+        for feature in registration.features
+    }
+
+
+def _expect_code(error_code: int, expected: ErrorCode, action: str) -> None:
+    if error_code != expected:
+        raise _MismatchError(f"{action} gave {_name(error_code)} instead of {_name(expected)}")
+
+
+def _name(error_code: int) -> str:
+    return f"{error_name(error_code)} ({error_code})"
+
+
+def _describe(upgrade: FeatureUpdate) -> str:
+    return f"{upgrade.feature}={upgrade.level}"

@@ -1,0 +1,113 @@
+"""The requests of ``kafkaproto check-fork``. They return the server's error codes, and show what it wrote."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Mapping
+from typing import NamedTuple, TypeVar
+
+import trio
+
+from kafkaproto.client.address_book import CONTROLLER
+from kafkaproto.client.connection import Connection
+from kafkaproto.client.features import FeatureUpdate
+from kafkaproto.client.registrations import RegistrationReader, Registrations
+from kafkaproto.client.views import Node, NodeApiVersions
+from kafkaproto.constants import UpgradeType
+from kafkaproto.messages import (
+    ControllerRegistrationRequest,
+    ControllerRegistrationResponse,
+    RegisterControllerRecord,
+    UnregisterControllerRequest,
+    UnregisterControllerResponse,
+    UpdateFeaturesRequest,
+    UpdateFeaturesResponse,
+)
+from kafkaproto.messages.base import Message
+from kafkaproto.messages.controller_registration_request import Feature, Listener
+from kafkaproto.messages.update_features_request import FeatureUpdateKey
+from kafkaproto.uuids import random_uuid
+
+R = TypeVar("R", bound=Message)
+
+_CONNECT_TIMEOUT_S = 10.0
+_STALE_LISTENER = Listener(name="CONTROLLER", host="stale-controller.invalid", port=9093)
+
+
+class Removal(NamedTuple):
+    """The result of one request with API key 94."""
+
+    controller_id: int
+    error_code: int
+    written: Mapping[int, RegisterControllerRecord | None]
+    """The registrations that were written meanwhile, by controller id. ``None`` stands for a deletion."""
+
+
+class ForkProbe:
+    """Sends single requests to a cluster, and follows the registrations in its metadata log."""
+
+    def __init__(self, reader: RegistrationReader) -> None:
+        self.reader = reader
+        self._log = Registrations()
+
+    async def read_log(self) -> Registrations:
+        """Read the log to its committed end."""
+        self._log = await self.reader.catch_up(self._log)
+        return self._log
+
+    async def read_versions(self) -> NodeApiVersions:
+        """Ask the active controller for its APIs and features."""
+        return await self.reader.ask_leader(Connection.handshake)
+
+    async def connect(self, node: Node, client: RegistrationReader | None = None) -> Connection:
+        """Connect to one controller, with the credentials of ``client`` if it is given."""
+        deadline = trio.current_time() + _CONNECT_TIMEOUT_S
+        verified = await self.reader.discovery.connect_to_node(CONTROLLER, node.id, [node.address], deadline)
+        if client is None:
+            return verified
+        # A principal without permissions can't read the cluster id, so it relies on the address that was just verified.
+        return await client.discovery.pool.connect(verified.address, deadline)
+
+    async def remove(self, controller_id: int, connection: Connection | None = None) -> Removal:
+        """Send API key 94 on the connection, or else to the active controller."""
+        before = dict((await self.read_log()).controllers)
+        request = UnregisterControllerRequest(controller_id=controller_id)
+        if connection is None:
+            response = await self._ask_leader(request, UnregisterControllerResponse)
+        else:
+            response = await connection.request(request, UnregisterControllerResponse)
+        # A controller responds after the commit, so the log now has whatever the request wrote.
+        after = (await self.read_log()).controllers
+        # Each record is a new object, so identity also reveals a record that repeats the old one.
+        written_ids = [node_id for node_id in {*before, *after} if before.get(node_id) is not after.get(node_id)]
+        written = {node_id: after.get(node_id) for node_id in written_ids}
+        return Removal(controller_id, response.error_code, written)
+
+    async def register(self, controller_id: int, ranges: Mapping[str, tuple[int, int]]) -> int:
+        """Register a controller that does not exist, as a new incarnation. Returns the error code."""
+        features = [
+            Feature(name=name, min_supported_version=lowest, max_supported_version=highest)
+            for name, (lowest, highest) in ranges.items()
+        ]
+        request = ControllerRegistrationRequest(
+            controller_id=controller_id,
+            incarnation_id=random_uuid(random.SystemRandom()),
+            listeners=[_STALE_LISTENER],
+            features=features,
+        )
+        response = await self._ask_leader(request, ControllerRegistrationResponse)
+        return response.error_code
+
+    async def upgrade(self, update: FeatureUpdate, *, validate_only: bool) -> int:
+        """Raise a feature's level. Returns the error code."""
+        key = FeatureUpdateKey(feature=update.feature, max_version_level=update.level, upgrade_type=UpgradeType.UPGRADE)
+        request = UpdateFeaturesRequest(feature_updates=[key], validate_only=validate_only)
+        response = await self._ask_leader(request, UpdateFeaturesResponse)
+        # Before 4.0, the error is that of the feature's result.
+        error_codes = [response.error_code, *(result.error_code for result in response.results)]
+        return next(filter(None, error_codes), 0)
+
+    async def _ask_leader(self, request: Message, response_class: type[R]) -> R:
+        return await self.reader.ask_leader(
+            lambda connection, deadline: connection.request(request, response_class, deadline)
+        )

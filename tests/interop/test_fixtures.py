@@ -1,0 +1,141 @@
+"""Kafka 4.4.0's own classes agree with every vector that ``kafkaproto fixtures`` exports."""
+
+import base64
+import json
+import math
+
+import pytest
+
+from kafkaproto.fixtures.values import UNKNOWN_TAGS_KEY
+from kafkaproto.tools.inspect.kafkaproto_command import main
+from tests.golden.fixture_files import list_vectors, name_vector, read_documents
+
+from .java_programs import run_java
+
+LENGTH_DIGITS = 8
+RECORD_COMMANDS = {"metadata-record": "record", "remote-log-record": "remote-record"}
+RECORDS_FIELDS = ("records", "unalignedRecords")
+
+
+@pytest.fixture(scope="module")
+def documents(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("fixtures")
+    assert main(["fixtures", "--out", str(directory)]) == 0
+    return read_documents(directory)
+
+
+@pytest.fixture(scope="module")
+def ask_kafka(kafka_tools):
+    """Return a function that sends each vector's lines to Serializers.java, and groups the results by vector."""
+
+    def ask(lines_by_vector):
+        all_lines = [line for lines in lines_by_vector for line in lines]
+        results = iter(run_java(kafka_tools("4.4.0"), "Serializers.java", all_lines))
+        return [[next(results) for _ in lines] for lines in lines_by_vector]
+
+    return ask
+
+
+def is_record(document):
+    return document["type"] in RECORD_COMMANDS
+
+
+def read_body(document, vector):
+    java_class = document["name"] if is_record(document) else f"{document['name']}Data"
+    return f"read {java_class} {vector['version']} {vector['body']}"
+
+
+def read_frame(document, vector):
+    if is_record(document):
+        return f"{RECORD_COMMANDS[document['type']]} {vector['frame']}"
+    payload = vector["frame"][LENGTH_DIGITS:]
+    assert int(vector["frame"][:LENGTH_DIGITS], 16) == len(payload) // 2
+    if document["type"] == "request":
+        return f"request {payload}"
+    return f"response {document['apiKey']} {vector['version']} {payload}"
+
+
+def read_header(document, vector):
+    java_class = f"{document['type'].title()}HeaderData"
+    return f"read {java_class} {vector['headerVersion']} {vector['frame'][LENGTH_DIGITS:]}"
+
+
+def parse_read_result(result):
+    """Return the number of remaining bytes, the bytes written again, and the value with its unknown tags."""
+    remaining, written, unknown_tags, kafka_json = result.split(" ", 3)
+    value = json.loads(kafka_json)
+    for entry in filter(None, unknown_tags.split(";")):
+        pointer, _, assignment = entry.partition(":")
+        tag, _, data = assignment.partition("=")
+        struct = value
+        for step in pointer.split("/")[1:]:
+            struct = struct[int(step) if isinstance(struct, list) else step]
+        encoded_data = base64.b64encode(bytes.fromhex(data)).decode()
+        struct.setdefault(UNKNOWN_TAGS_KEY, []).append({"tag": int(tag), "data": encoded_data})
+    return int(remaining), written, value
+
+
+def is_same_value(exported, kafkas, key=""):
+    """Compare with Kafka's JSON form, which has an int64 as a number, and all records as empty."""
+    if isinstance(exported, dict):
+        same_keys = exported.keys() == kafkas.keys()
+        return same_keys and all(is_same_value(exported[name], kafkas[name], name) for name in exported)
+    if isinstance(exported, list):
+        return len(exported) == len(kafkas) and all(map(is_same_value, exported, kafkas))
+    if key in RECORDS_FIELDS and exported is not None:
+        return kafkas == ""
+    if isinstance(exported, str) and type(kafkas) is int:
+        return exported == str(kafkas)
+    if isinstance(exported, float):
+        return exported == kafkas and math.copysign(1, exported) == math.copysign(1, kafkas)
+    return type(exported) is type(kafkas) and exported == kafkas
+
+
+def test_kafka_reads_each_valid_body_to_its_value_and_writes_the_same_bytes(documents, ask_kafka):
+    vectors = list_vectors(documents, "valid")
+    assert len(vectors) > 6000
+    results = ask_kafka([[read_body(document, vector)] for document, vector in vectors])
+    for (document, vector), (result,) in zip(vectors, results, strict=True):
+        name = name_vector(document, vector)
+        assert not result.startswith("error"), name
+        remaining, written, value = parse_read_result(result)
+        assert (remaining, written) == (0, vector["body"]), name
+        assert is_same_value(vector["value"], value), name
+
+
+def test_kafka_reads_and_writes_the_frame_of_each_valid_request_and_response(documents, ask_kafka):
+    vectors = [(document, vector) for document, vector in list_vectors(documents, "valid") if not is_record(document)]
+    results = ask_kafka([[read_frame(*pair), read_header(*pair)] for pair in vectors])
+    for (document, vector), (frame_result, header_result) in zip(vectors, results, strict=True):
+        name = name_vector(document, vector)
+        header_version, _, remaining, body = frame_result.split(" ", 3)
+        assert (header_version, remaining, body) == (str(vector["headerVersion"]), "0", vector["body"]), name
+        # The header is read on its own, since RequestHeader.parse replaces a null client id.
+        _, header, header_value = parse_read_result(header_result)
+        assert header + body == vector["frame"][LENGTH_DIGITS:], name
+        assert is_same_value(vector["header"], header_value), name
+
+
+def test_kafka_reads_and_writes_the_frame_of_each_valid_record(documents, ask_kafka):
+    vectors = [(document, vector) for document, vector in list_vectors(documents, "valid") if is_record(document)]
+    assert {document["type"] for document, _ in vectors} == RECORD_COMMANDS.keys()
+    results = ask_kafka([[read_frame(*pair)] for pair in vectors])
+    for (document, vector), (result,) in zip(vectors, results, strict=True):
+        expected = [document["name"], str(vector["version"]), vector["frame"]]
+        assert result.split(" ")[:3] == expected, name_vector(document, vector)
+        assert vector["frame"].endswith(vector["body"])
+
+
+def test_kafka_rejects_the_body_and_the_frame_of_each_invalid_vector(documents, ask_kafka):
+    vectors = list_vectors(documents, "invalid")
+    assert len(vectors) > 5000
+    lines_by_vector = [
+        [read_frame(document, vector), *([read_body(document, vector)] if "body" in vector else [])]
+        for document, vector in vectors
+    ]
+    accepted = [
+        name_vector(document, vector)
+        for (document, vector), results in zip(vectors, ask_kafka(lines_by_vector), strict=True)
+        if not all(result.startswith("error ") for result in results)
+    ]
+    assert accepted == []

@@ -1,0 +1,117 @@
+"""Real controllers give the errors and write the records of each exchange that claims to be confirmed by Kafka."""
+
+import argparse
+from collections import defaultdict
+from contextlib import ExitStack
+
+import pytest
+
+import kafkaproto
+from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.messages import RegisterControllerRecord, UnregisterControllerRecord
+from kafkaproto.protocol.releases import release_facts
+from kafkaproto.records.entries import read_entries
+from kafkaproto.records.log import read_log
+from tests.golden.exchanges import list_expected_records, send_request
+from tests.golden.fixture_files import KEY_94_EXCHANGES
+
+from .real_kafka import RealController, Voter, free_port, random_uuid, stale_registration, start_voters
+
+VERSIONS = {"4.3": "4.3.1", "4.4": "4.4.0"}
+AUTHORIZERS = {"standard": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+FIRST_NODE_ID = 3000
+
+
+def group_by_cluster():
+    """Exchanges with the same options share a cluster, since none depends on what another one writes."""
+    groups = defaultdict(list)
+    for exchange in KEY_94_EXCHANGES.values():
+        if exchange["confirmedBy"] == "kafka":
+            groups[tuple(exchange["mockOptions"])].append(exchange)
+    return list(groups.values())
+
+
+def parse_mock_options(arguments):
+    """Parse the options that have a counterpart in real Kafka. Any other one fails the test."""
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--behaviour", choices=["vanilla"])
+    parser.add_argument("--release", choices=VERSIONS, default="4.4")
+    parser.add_argument("--metadata-version")
+    parser.add_argument("--authorizer", choices=AUTHORIZERS)
+    parser.add_argument("--quorum", choices=["static", "dynamic"], default="dynamic")
+    parser.add_argument("--register", action="append", default=[])
+    parser.add_argument("--voters", default=str(FIRST_NODE_ID))
+    parser.add_argument("--nodes")
+    options = parser.parse_args(arguments)
+    nodes = options.nodes or f"{FIRST_NODE_ID}={options.release}/{options.behaviour}"
+    options.node_ids = [int(node.removesuffix(f"={options.release}/vanilla")) for node in nodes.split(",")]
+    options.voters = [Voter(int(voter_id), free_port(), random_uuid()) for voter_id in options.voters.split(",")]
+    return options
+
+
+def start_cluster(options, receiver_id, directory, stack):
+    """Start the controllers, and return the active one and the one that receives the requests."""
+
+    def create(node_id, **membership):
+        # Only the receiver gets the authorizer, which would otherwise deny the other controller too.
+        is_secured = options.authorizer and node_id == receiver_id
+        return RealController(
+            VERSIONS[options.release],
+            node_id,
+            options.quorum,
+            metadata_version=options.metadata_version,
+            properties={"authorizer.class.name": AUTHORIZERS[options.authorizer]} if is_secured else {},
+            folder=directory / str(node_id),
+            **membership,
+        )
+
+    voter_ids = [voter.node_id for voter in options.voters if voter.node_id in options.node_ids]
+    if len(options.voters) == 1:
+        active = stack.enter_context(create(FIRST_NODE_ID))
+    else:
+        active = start_voters([create(node_id, voters=options.voters) for node_id in voter_ids], stack)
+    observers = {
+        node_id: stack.enter_context(create(node_id, join=active))
+        for node_id in options.node_ids
+        if node_id not in voter_ids
+    }
+    # The mock's first voter leads. In real Kafka, any voter may win the election.
+    return active, active if receiver_id == FIRST_NODE_ID else observers[receiver_id]
+
+
+def read_registration_records(controller):
+    batches = read_log(controller.data_folder / METADATA_PARTITION)
+    return [
+        (entry.message.NAME, entry.version, kafkaproto.to_json(entry.message, entry.version))
+        for batch in batches
+        for entry in read_entries(batch)
+        if isinstance(entry.message, RegisterControllerRecord | UnregisterControllerRecord)
+    ]
+
+
+def check_response(frame, expected):
+    """Kafka's response must have the same bytes, except for the text of an error."""
+    if expected is None or frame is None:
+        assert frame == expected
+        return
+    response = kafkaproto.decode_response(bytes.fromhex(frame), 94, 0)
+    if response.body.error_code:
+        response.body.error_message = expected["value"]["errorMessage"]
+        frame = kafkaproto.encode_response(response.body, 0, correlation_id=response.correlation_id).hex()
+    assert frame == expected["frame"]
+
+
+@pytest.mark.parametrize("exchanges", group_by_cluster(), ids=lambda exchanges: exchanges[0]["name"])
+def test_real_kafka_gives_the_responses_and_records_of_the_exchanges(kafka_tools, tmp_path, exchanges):
+    options = parse_mock_options(exchanges[0]["mockOptions"])
+    kafka_tools(VERSIONS[options.release])
+    (receiver_id,) = {exchange["nodeId"] for exchange in exchanges}
+    with ExitStack() as stack:
+        active, receiver = start_cluster(options, receiver_id, tmp_path, stack)
+        for registration in options.register:
+            controller_id, release = registration.split("=")
+            stale_registration(active, int(controller_id), features=release_facts(release).feature_ranges())
+        for step in (step for exchange in exchanges for step in exchange["steps"]):
+            log_length = len(read_registration_records(active))
+            check_response(send_request(receiver.bootstrap, step), step["response"])
+            assert read_registration_records(active)[log_length:] == list_expected_records(step)

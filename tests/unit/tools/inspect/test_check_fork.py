@@ -1,0 +1,191 @@
+"""``kafkaproto check-fork`` passes servers that implement API key 94, and names the defects of others."""
+
+import pytest
+
+from kafkaproto.client import observer
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.messages import UnregisterControllerRecord
+from kafkaproto.tools.inspect.kafkaproto_command import main
+from mockcontroller import running, running_cluster
+from mockcontroller.decisions.quorum import decommission
+from mockcontroller.handlers import unregister_controller as handler
+from mockcontroller.metadata.registrations import ControllerRegistration
+from tests.unit.tools.in_process import run
+
+FORK = {"release": "4.2", "metadata_version": "4.0"}
+THREE_FORKS = {"nodes": "1=4.2,2=4.2,3=4.2", "metadata_version": "4.0"}
+
+
+@pytest.fixture(autouse=True)
+def _fetch_without_waiting(monkeypatch):
+    """The checks read the log dozens of times, and the leader would hold each read that finds nothing new."""
+    monkeypatch.setattr(observer, "_WAIT_MS", 0)
+
+
+def check_fork(mock, *arguments):
+    """Return the exit code, and the status and detail of each check by its name."""
+    code, stdout, stderr = run(
+        main,
+        "check-fork",
+        f"--bootstrap-controller={mock.bootstrap}",
+        f"--disposable-cluster-id={mock.cluster_id}",
+        *arguments,
+    )
+    assert stderr == ""
+    results = {}
+    for line in stdout.splitlines()[:-1]:
+        name, _, detail = line[13:].partition(": ")
+        results[name] = (line[:12].strip(), detail)
+    return code, results
+
+
+def find_metadata_version(mock):
+    with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+        return admin.describe_features().finalized_features["metadata.version"]
+
+
+def list_checks(results, status):
+    return [name for name, (found_status, _) in results.items() if found_status == status]
+
+
+@pytest.mark.parametrize(
+    ("options", "record"),
+    [
+        (FORK, "encoding A+G"),
+        ({**FORK, "encoding": "A"}, "(encoding A)"),
+        ({"release": "3.9", "metadata_version": "3.7"}, "encoding A+G"),
+        ({"release": "4.4", "metadata_version": "32"}, "encoding A+G"),
+    ],
+)
+def test_a_fork_passes_and_its_encoding_is_named(options, record):
+    with running(**options) as mock:
+        level = find_metadata_version(mock)
+        code, results = check_fork(mock)
+        assert find_metadata_version(mock) == level + 1
+    assert (code, list_checks(results, "FAILED")) == (0, [])
+    assert record in results["record"][1]
+    assert list_checks(results, "not checked") == ["not the active controller", "authorization", "voter"]
+
+
+def test_an_upgrade_is_not_checked_where_no_feature_can_be_raised():
+    with running(behaviour="vanilla", register="9990=4.0") as mock:
+        code, results = check_fork(mock)
+        assert sorted(mock.registrations) == [3000, 9990]
+    assert code == 0
+    assert "UnregisterControllerRecord" in results["record"][1]
+    assert {"upgrade is blocked", "upgrade is unblocked"} <= set(list_checks(results, "not checked"))
+
+
+@pytest.mark.parametrize(
+    ("options", "status", "detail"),
+    [
+        ({"quorum": "static", "guards": "static"}, "ok", "INVALID_REQUEST (42) for 2"),
+        ({"quorum": "dynamic", "guards": "live"}, "ok", "INVALID_REQUEST (42) for 2"),
+        ({"quorum": "dynamic", "guards": "static"}, "ok", "2 was accepted, as in the fork's published change"),
+        ({"quorum": "static", "guards": "none"}, "FAILED", "although it is in controller.quorum.voters"),
+    ],
+)
+def test_the_voter_guard_is_judged_by_the_kind_of_quorum(options, status, detail):
+    with running_cluster(**THREE_FORKS, **options) as cluster:
+        code, results = check_fork(cluster)
+    assert results["not the active controller"] == ("ok", "NOT_CONTROLLER (41) for 9990 and 1")
+    assert results["voter"][0] == status
+    assert detail in results["voter"][1]
+    assert code == (1 if status == "FAILED" else 0)
+
+
+@pytest.mark.parametrize(("super_users", "status"), [("User:admin", "ok"), ("User:admin;User:guest", "FAILED")])
+def test_a_principal_without_permission_must_be_rejected(tmp_path, super_users, status):
+    for user in ("admin", "guest"):
+        (tmp_path / user).write_text(
+            "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
+            f'org.apache.kafka.common.security.plain.PlainLoginModule required username="{user}" password="secret";\n'
+        )
+    security = {"sasl_user": ["admin=secret", "guest=secret"], "authorizer": "standard", "super_users": super_users}
+    with running_cluster(**THREE_FORKS, **security) as cluster:
+        _, results = check_fork(
+            cluster, "--command-config", tmp_path / "admin", "--unauthorized-config", tmp_path / "guest"
+        )
+    assert results["authorization"][0] == status
+    assert list_checks(results, "not checked") == []
+
+
+@pytest.mark.parametrize("times", [1, "always"])
+def test_a_server_that_acknowledges_an_unknown_id_fails(times):
+    with running(**FORK) as mock:
+        mock.fault("UnregisterController", error="INVALID_REQUEST", edit={"errorCode": 0}, times=times)
+        code, results = check_fork(mock)
+        assert list(mock.registrations) == [3000]
+    assert code == 1
+    assert results["unknown id"] == (
+        "FAILED",
+        "removing 9990 gave NONE (0) instead of CONTROLLER_ID_NOT_REGISTERED (136)",
+    )
+    assert results["record"] == ("not checked", "it depends on the check 'unknown id'")
+
+
+def mark(registration, facts):
+    return decommission.mark_decommissioned(registration, "A+G", facts)
+
+
+DEFECTIVE_RECORDS = {
+    "nothing was written": lambda registration, facts: None,
+    "without __decommissioned_controller": lambda registration, facts: registration.record(),
+    "another incarnation id or other endpoints": (
+        lambda registration, facts: mark(registration, facts)._replace(endpoints=()).record()
+    ),
+    "below 4.4-IV2": lambda registration, facts: UnregisterControllerRecord(controller_id=registration.controller_id),
+    "metadata.version is 0-0": (
+        lambda registration, facts: registration._replace(features=(decommission.MARKER,)).record()
+    ),
+}
+
+
+@pytest.mark.parametrize("detail", DEFECTIVE_RECORDS)
+def test_a_defective_record_fails(monkeypatch, detail):
+    build_record = DEFECTIVE_RECORDS[detail]
+    monkeypatch.setattr(handler, "build_removal_record", lambda old, _, __, facts: build_record(old, facts))
+    with running(**FORK) as mock:
+        code, results = check_fork(mock)
+    assert (code, list_checks(results, "FAILED")) == (1, ["record"])
+    assert detail in results["record"][1]
+
+
+def test_a_repeat_that_writes_the_same_record_fails(monkeypatch):
+    monkeypatch.setattr(handler, "build_removal_record", lambda old, _, __, facts: mark(old, facts).record())
+    with running(**FORK) as mock:
+        code, results = check_fork(mock)
+    assert (code, list_checks(results, "FAILED")) == (1, ["repeat"])
+
+
+def test_a_marker_that_does_not_unblock_the_upgrade_fails(monkeypatch):
+    monkeypatch.setattr(ControllerRegistration, "decommissioned", property(lambda registration: False))
+    with running(**FORK, encoding="A") as mock:
+        code, results = check_fork(mock)
+    assert code == 1
+    assert "INVALID_UPDATE_VERSION (95) instead of NONE" in results["upgrade is unblocked"][1]
+
+
+@pytest.mark.parametrize(
+    ("options", "check", "detail"),
+    [
+        ({"release": "4.3"}, "API key 94", "does not advertise"),
+        ({"metadata_version": "4.3"}, "unknown id", "stock Kafka needs 4.4-IV2"),
+    ],
+)
+def test_a_cluster_that_cannot_serve_key_94_fails_unchanged(options, check, detail):
+    with running(behaviour="vanilla", **options) as mock:
+        code, results = check_fork(mock)
+        assert list(mock.registrations) == [3000]
+    assert (code, list_checks(results, "FAILED")) == (1, [check])
+    assert detail in results[check][1]
+
+
+def test_a_cluster_with_another_id_gets_no_change():
+    with running(**FORK) as mock:
+        code, stdout, stderr = run(
+            main, "check-fork", "--bootstrap-controller", mock.bootstrap, "--disposable-cluster-id", "another"
+        )
+        assert list(mock.registrations) == [3000]
+    assert (code, stdout) == (1, "")
+    assert f"belongs to cluster {mock.cluster_id}" in stderr

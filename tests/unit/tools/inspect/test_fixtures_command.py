@@ -1,0 +1,211 @@
+"""``kafkaproto fixtures`` writes complete, deterministic files in the documented format."""
+
+import json
+import os
+import subprocess
+import sys
+
+import jsonschema
+import pytest
+
+from kafkaproto import SchemaSet
+from kafkaproto.fixtures.files import JSON_SCHEMA, KEY_94
+from kafkaproto.schema.directories import data_directory
+from kafkaproto.schema.model import MessageKind
+from kafkaproto.tools.inspect.kafkaproto_command import main
+from tests.golden.fixture_files import list_vectors, read_documents
+from tests.unit.tools.in_process import run
+
+BUNDLED = SchemaSet.bundled()
+MAX_SAFE_INTEGER = 2**53 - 1
+
+
+def export(directory, *arguments):
+    code, _, stderr = run(main, "fixtures", "--out", directory, *arguments)
+    assert (code, stderr) == (0, "")
+    return read_documents(directory)
+
+
+def read_bytes(directory):
+    return {path.relative_to(directory): path.read_bytes() for path in directory.rglob("*.json")}
+
+
+def write_definition(directory, **definition):
+    directory.mkdir(exist_ok=True)
+    (directory / f"{definition['name']}.json").write_text(json.dumps(definition))
+
+
+@pytest.fixture(scope="module")
+def full_export(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("fixtures")
+    export(directory)
+    return directory
+
+
+@pytest.fixture(scope="module")
+def generated(full_export):
+    return {path: document for path, document in read_documents(full_export).items() if not path.startswith("key-94")}
+
+
+def test_every_version_of_every_request_response_and_record_has_vectors(generated):
+    kinds = (MessageKind.REQUEST, MessageKind.RESPONSE, MessageKind.METADATA)
+    schemas = [BUNDLED.schema(name) for name in BUNDLED.names]
+    expected = {
+        (schema.name, version) for schema in schemas if schema.kind in kinds for version in schema.valid_versions
+    }
+    vectors = list_vectors(generated, "valid")
+    assert {(document["name"], vector["version"]) for document, vector in vectors} == expected
+
+
+def test_a_name_identifies_a_vector_within_its_version(full_export):
+    for document in read_documents(full_export).values():
+        vectors = [*document.get("valid", ()), *document.get("invalid", ())]
+        assert len({(vector["version"], vector["name"]) for vector in vectors}) == len(vectors)
+
+
+def test_every_file_follows_the_json_schema(full_export):
+    schema = json.loads((full_export / JSON_SCHEMA.name).read_text("ascii"))
+    jsonschema.Draft202012Validator.check_schema(schema)
+    validator = jsonschema.Draft202012Validator(schema)
+    documents = read_documents(full_export)
+    for document in documents.values():
+        validator.validate(document)
+    del documents["requests/MetadataRequest.json"]["valid"][0]["header"]
+    assert not validator.is_valid(documents["requests/MetadataRequest.json"])
+
+
+def test_the_json_schema_lists_every_category(full_export):
+    definitions = json.loads(JSON_SCHEMA.read_text("ascii"))["$defs"]
+    documents = read_documents(full_export)
+    for section in ("valid", "invalid"):
+        categories = {vector["category"] for _, vector in list_vectors(documents, section)}
+        assert categories == set(definitions[f"{section}Vector"]["properties"]["category"]["examples"])
+
+
+def test_no_number_exceeds_what_javascript_holds_exactly(full_export):
+    def parse_safe_integer(text):
+        assert abs(int(text)) <= MAX_SAFE_INTEGER
+
+    for text in read_bytes(full_export).values():
+        json.loads(text, parse_int=parse_safe_integer, parse_constant=pytest.fail)
+    assert f'"{2**63 - 1}"' in (full_export / "requests/FetchRequest.json").read_text("ascii")
+
+
+def test_the_vector_with_all_fields_leaves_none_at_its_default(generated):
+    def list_default_fields(struct, value):
+        blank = type(struct)()
+        for attribute in struct.FIELDS:
+            content = getattr(struct, attribute)
+            (json_name,) = [key for key in value if key.lower() == attribute.replace("_", "").lower()] or [None]
+            if json_name is not None and content == getattr(blank, attribute):
+                yield attribute
+
+    vectors = [pair for pair in list_vectors(generated, "valid") if pair[1]["name"] == "all-fields"]
+    assert len(vectors) > 600
+    for document, vector in vectors:
+        message = BUNDLED.decode(document["name"], vector["version"], bytes.fromhex(vector["body"]))
+        assert list(list_default_fields(message, vector["value"])) == []
+
+
+def test_an_export_without_the_c_extension_is_identical(full_export, tmp_path):
+    environment = {**os.environ, "KAFKAPROTO_PURE": "1", "PYTHONHASHSEED": "1"}
+    command = [sys.executable, "-m", "kafkaproto.tools.inspect.kafkaproto_command"]
+    version = subprocess.run([*command, "--version"], env=environment, capture_output=True, text=True, check=True)
+    assert "(pure)" in version.stdout
+    subprocess.run([*command, "fixtures", "--out", tmp_path], env=environment, capture_output=True, check=True)
+    assert read_bytes(tmp_path) == read_bytes(full_export)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "paths"),
+    [
+        (["Heartbeat"], ["requests/HeartbeatRequest.json", "responses/HeartbeatResponse.json"]),
+        (["12", "HEARTBEAT"], ["requests/HeartbeatRequest.json", "responses/HeartbeatResponse.json"]),
+        (["END_TXN_REQUEST", "TopicRecord"], ["metadata-records/TopicRecord.json", "requests/EndTxnRequest.json"]),
+    ],
+)
+def test_a_selection_has_the_same_files_as_the_full_export(generated, tmp_path, arguments, paths):
+    assert export(tmp_path, *arguments) == {path: generated[path] for path in paths}
+
+
+def test_key_94_comes_with_the_committed_files(tmp_path):
+    export(tmp_path, "94")
+    assert read_bytes(tmp_path / "key-94") == read_bytes(KEY_94)
+
+
+def test_only_vectors_of_the_bundled_definitions_claim_kafkas_confirmation(tmp_path):
+    documents = export(tmp_path, "--overlay", "static-configs", "BrokerRegistrationRequest", "HeartbeatRequest")
+    confirmations = {
+        (document["name"], vector["confirmedBy"])
+        for section in ("valid", "invalid")
+        for document, vector in list_vectors(documents, section)
+    }
+    assert confirmations == {("BrokerRegistrationRequest", "codec"), ("HeartbeatRequest", "kafka")}
+
+
+def test_schemas_exports_the_versions_that_kafka_4_removed(tmp_path):
+    documents = export(tmp_path, "--schemas", data_directory() / "removed-in-4.0", "ControlledShutdown")
+    vectors = documents["requests/ControlledShutdownRequest.json"]["valid"]
+    assert {(vector["version"], vector["headerVersion"]) for vector in vectors} == {(0, 0), (1, 1), (2, 1), (3, 2)}
+
+
+def test_a_version_that_cannot_be_encoded_is_reported(tmp_path):
+    write_definition(
+        tmp_path / "overlay",
+        name="ProbeRequest",
+        type="request",
+        apiKey=999,
+        validVersions="0-1",
+        flexibleVersions="none",
+        fields=[{"name": "Items", "type": "[]Item", "versions": "0+"}],
+        commonStructs=[
+            {"name": "Item", "versions": "1+", "fields": [{"name": "Id", "type": "int8", "versions": "1+"}]}
+        ],
+    )
+    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
+    assert code == 0
+    assert stderr.startswith("kafkaproto: skipped ProbeRequest version 0: ")
+    vectors = list_vectors(read_documents(tmp_path / "out"), "valid")
+    assert {vector["version"] for _, vector in vectors} == {1}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "error"),
+    [
+        (["Metdata"], "did you mean Metadata?"),
+        (["999"], "no such API or message"),
+        (["LeaderAndIsr"], "it has no versions in these definitions"),
+        (["RequestHeader"], "only requests, responses and metadata records have fixtures"),
+        (["--overlay", "decommission", "UnregisterController"], "replaces it with DecommissionControllerRequest"),
+    ],
+)
+def test_an_api_without_fixtures_is_rejected_before_anything_is_written(tmp_path, arguments, error):
+    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat", *arguments)
+    assert code == 2
+    assert error in stderr
+    assert not (tmp_path / "out").exists()
+
+
+def test_an_earlier_export_is_overwritten_and_other_files_are_kept(tmp_path):
+    first = export(tmp_path, "Heartbeat")
+    (tmp_path / "requests/notes.txt").write_text("mine")
+    (tmp_path / "requests/HeartbeatRequest.json").write_text('{"format": "kafkaproto-fixtures", "trunca')
+    assert export(tmp_path, "Heartbeat") == first
+    assert (tmp_path / "requests/notes.txt").read_text() == "mine"
+
+
+def test_a_foreign_file_of_the_same_name_stops_the_export(tmp_path):
+    foreign = tmp_path / "responses/HeartbeatResponse.json"
+    foreign.parent.mkdir()
+    foreign.write_text('{"apiKey": 12}')
+    code, _, stderr = run(main, "fixtures", "--out", tmp_path, "Heartbeat")
+    assert code == 1
+    assert f"{foreign} exists and is not a fixture file" in stderr
+    assert read_bytes(tmp_path) == {foreign.relative_to(tmp_path): b'{"apiKey": 12}'}
+
+
+def test_a_file_in_place_of_the_directory_is_an_error_that_names_it(tmp_path):
+    (tmp_path / "out").write_text("")
+    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat")
+    assert code == 1
+    assert stderr.startswith(f"kafkaproto: --out: cannot write {tmp_path / 'out'}")
