@@ -19,11 +19,11 @@ Importing this module loads only its alias table. Each part is imported when it 
 from __future__ import annotations
 
 import importlib as _importlib
-from typing import TYPE_CHECKING as _TYPE_CHECKING
+import typing as _typing
 
 from kafkaproto import _aliases, _compat
 
-if _TYPE_CHECKING:
+if _typing.TYPE_CHECKING:
     from kafkaproto.bundled import decode as decode
     from kafkaproto.bundled import decode_prefix as decode_prefix
     from kafkaproto.bundled import decode_request as decode_request
@@ -69,20 +69,20 @@ _HOMES = {
 }  # fmt: skip
 _HOME = {name: module for module, names in _HOMES.items() for name in names}
 
-__all__ = sorted(_HOME)  # noqa: PLE0605 - the table above is the one list
+# Hidden from type checkers, which accept any name from a module with __getattr__, and can't compute __all__.
+if not _typing.TYPE_CHECKING:
+    __all__ = sorted(_HOME)  # noqa: PLE0605 - the table above is the one list
 
+    def __getattr__(name: str) -> object:
+        module = _HOME.get(name)
+        if module is None:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        found = getattr(_importlib.import_module(module), name)
+        globals()[name] = found
+        return found
 
-def __getattr__(name: str) -> object:
-    module = _HOME.get(name)
-    if module is None:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    found = getattr(_importlib.import_module(module), name)
-    globals()[name] = found
-    return found
-
-
-def __dir__() -> list[str]:
-    return sorted({*globals(), *_HOME})
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *_HOME})
 
 
 _compat.install(__name__, _aliases.MODULES, _aliases.NAMES)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, Protocol, cast, overload
 
 from kafkaproto.codec import REFUSALS, any_request_reader, frame_reader, frame_writer
 from kafkaproto.errors import DecodeError, EncodeError, UnknownMessageError
@@ -27,13 +27,17 @@ if TYPE_CHECKING:
     from kafkaproto.explanation.rows import Explanation
 
 
+class _RequestDecoder(Protocol):
+    def __call__(self, frame: bytes) -> Request: ...
+
+
 class SchemaSet(MessageCodec):
     """Finds messages by their names and API keys, and converts them and their frames to and from bytes and JSON.
 
     A set never changes, so make one and share it.
     """
 
-    decode_request: Callable[[bytes], Request]
+    decode_request: _RequestDecoder
     """Decode a request from its whole frame, which begins with the length.
 
     As in Kafka, trailing bytes are allowed; they are counted. Any other problem, such as an unknown API key or version,
@@ -43,9 +47,9 @@ class SchemaSet(MessageCodec):
     def __init__(self, definitions: Definitions) -> None:
         super().__init__(definitions)
         self._request_readers: dict[bytes, Callable[[bytes], Request]] = {}
-        self._response_readers: dict[tuple[int, int], Callable[[bytes], Response]] = {}
+        self._response_readers: dict[tuple[int | type[Message], int], Callable[[bytes], Response]] = {}
         self._frame_writers: dict[tuple[type[Message], int], Callable[..., bytes]] = {}
-        self.decode_request = any_request_reader(self._request_readers, self._unusual_request)
+        self.decode_request = cast("_RequestDecoder", any_request_reader(self._request_readers, self._unusual_request))
 
     # -- Making a set
 
@@ -162,8 +166,14 @@ class SchemaSet(MessageCodec):
         body, consumed = self._body(class_of(schema), version, frame, start)
         return Request(header, header_version, body, len(frame) - start - consumed)
 
-    def decode_response(self, frame: bytes, api_key: int, version: int) -> Response:
+    @overload
+    def decode_response(self, frame: bytes, api_key: type[M], version: int) -> Response[M]: ...
+    @overload
+    def decode_response(self, frame: bytes, api_key: int, version: int) -> Response: ...
+    def decode_response(self, frame: bytes, api_key: int | type[Message], version: int) -> Response:
         """Decode a response from its whole frame. ``api_key`` and ``version`` are those of the request.
+
+        With the response's class in place of the API key, type checkers know the class of the body.
 
         Trailing bytes are allowed, and counted. Raises ``DecodeError`` for invalid bytes, and ``UnknownMessageError``
         or ``UnsupportedVersionError`` if there is no such response.
@@ -176,16 +186,24 @@ class SchemaSet(MessageCodec):
         except REFUSALS:
             return self._response_in_parts(frame, api_key, version)
 
-    def _response_reader(self, frame: bytes, api_key: int, version: int) -> Callable[[bytes], Response]:
+    def _find_response(self, which: int | type[Message]) -> MessageSchema:
+        if not isinstance(which, type):
+            return self.definitions.by_key(MessageKind.RESPONSE, which)
+        schema = which.schema()
+        if schema.kind is not MessageKind.RESPONSE:
+            raise UnknownMessageError(f"response {schema.name}", f"it is a message of type {schema.kind.value}")
+        return schema
+
+    def _response_reader(self, frame: bytes, api_key: int | type[Message], version: int) -> Callable[[bytes], Response]:
         frames.check_length(frame)
-        schema = self.definitions.by_key(MessageKind.RESPONSE, api_key)
+        schema = self._find_response(api_key)
         header = codec_of(*frames.header_of(self.definitions, schema, version))
         read = self._response_readers[api_key, version] = frame_reader(header, codec_of(schema, version), Response)
         return read
 
-    def _response_in_parts(self, frame: bytes, api_key: int, version: int) -> Response:
+    def _response_in_parts(self, frame: bytes, api_key: int | type[Message], version: int) -> Response:
         frames.check_length(frame)
-        schema = self.definitions.by_key(MessageKind.RESPONSE, api_key)
+        schema = self._find_response(api_key)
         header_version = frames.response_header_version(schema, version)
         header, start = self._header(ResponseHeader, frame, header_version)
         body, consumed = self._body(class_of(schema), version, frame, start)
@@ -205,11 +223,11 @@ class SchemaSet(MessageCodec):
 
         return explain_request(bytes(frame), self._request_of, self.definitions)
 
-    def explain_response(self, frame: bytes, api_key: int, version: int) -> Explanation:
-        """Explain the whole frame of a response. ``api_key`` and ``version`` are those of the request."""
+    def explain_response(self, frame: bytes, api_key: int | type[Message], version: int) -> Explanation:
+        """Explain the whole frame of a response. The arguments are those of ``decode_response``."""
         from kafkaproto.explanation.frames import explain_response
 
-        schema = self.definitions.by_key(MessageKind.RESPONSE, api_key)
+        schema = self._find_response(api_key)
         return explain_response(bytes(frame), schema, version, self.definitions)
 
     # -- Writing frames

@@ -29,6 +29,7 @@ EXTENDED = (
     "tests/unit/failure_points/test_plugin.py",
     "tests/unit/test_native_build.py",
     "tests/unit/test_platforms.py::test_the_code_type_checks",
+    "tests/unit/test_type_checkers.py",
     "tests/unit/test_wheel.py",
 )
 ALWAYS_QUICK = ("tests/interop/test_mock_with_real_tools.py", "tests/interop/test_kafka_cluster_tool.py")

@@ -16,9 +16,9 @@ Each part is imported only when it is first used.
 from __future__ import annotations
 
 import importlib as _importlib
-from typing import TYPE_CHECKING as _TYPE_CHECKING
+import typing as _typing
 
-if _TYPE_CHECKING:
+if _typing.TYPE_CHECKING:
     from kafkaproto.config.builtin import broker_configs as broker_configs
     from kafkaproto.config.builtin import topic_configs as topic_configs
     from kafkaproto.config.constraints import EXAMPLES as EXAMPLES
@@ -53,17 +53,17 @@ _HOMES = {
 }
 _HOME = {name: module for module, names in _HOMES.items() for name in names}
 
-__all__ = sorted(_HOME)  # noqa: PLE0605 - the table above is the one list
+# Hidden from type checkers, which accept any name from a module with __getattr__, and can't compute __all__.
+if not _typing.TYPE_CHECKING:
+    __all__ = sorted(_HOME)  # noqa: PLE0605 - the table above is the one list
 
+    def __getattr__(name: str) -> object:
+        module = _HOME.get(name)
+        if module is None:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        found = getattr(_importlib.import_module(f"{__name__}.{module}"), name)
+        globals()[name] = found
+        return found
 
-def __getattr__(name: str) -> object:
-    module = _HOME.get(name)
-    if module is None:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    found = getattr(_importlib.import_module(f"{__name__}.{module}"), name)
-    globals()[name] = found
-    return found
-
-
-def __dir__() -> list[str]:
-    return sorted({*globals(), *_HOME})
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *_HOME})

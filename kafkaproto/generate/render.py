@@ -14,6 +14,23 @@ from kafkaproto.schema.parse import parse_message
 
 _NOTE = "made by `make generate` from the definitions; do not edit."
 
+_LAZY_IMPORTS = """\
+# Hidden from type checkers, which accept any name from a module with __getattr__, and can't compute __all__.
+if not _typing.TYPE_CHECKING:
+    __all__ = list(_MODULES)
+
+    def __getattr__(name: str) -> object:
+        module = _MODULES.get(name)
+        if module is None:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        found = getattr(_importlib.import_module(f"{__name__}.{module}"), name)
+        globals()[name] = found
+        return found
+
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *_MODULES})
+"""
+
 
 def rendered_files() -> dict[str, str]:
     """The text of each generated file, by its path in the package ``kafkaproto``."""
@@ -111,19 +128,7 @@ def _exports(definitions: list[tuple[str, MessageSchema]], package: str, overlay
         *(f'    "{definition.name}": "{snake_case(definition.name)}",' for _, definition in definitions),
         "}",
         "",
-        "",
-        "def __getattr__(name: str) -> object:",
-        "    module = _MODULES.get(name)",
-        "    if module is None:",
-        '        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")',
-        '    found = getattr(_importlib.import_module(f"{__name__}.{module}"), name)',
-        "    globals()[name] = found",
-        "    return found",
-        "",
-        "",
-        "def __dir__() -> list[str]:",
-        "    return sorted({*globals(), *_MODULES})",
-        "",
+        _LAZY_IMPORTS,
     ]
     return "\n".join(lines)
 

@@ -14,12 +14,21 @@ from __future__ import annotations
 import struct
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import TYPE_CHECKING, Generic, TypeVar
 
 from kafkaproto.errors import DecodeError
 from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.model import MessageKind, MessageSchema
+
+if TYPE_CHECKING:
+    import typing_extensions
+
+    # With the default, a plain `Response` has any message as its body. Python has such defaults only from 3.13 on.
+    Body_co = typing_extensions.TypeVar("Body_co", bound=Message, covariant=True, default=Message)
+else:
+    Body_co = TypeVar("Body_co", bound=Message, covariant=True)
 
 LENGTH_BYTES = 4
 """The size of a frame's length field, which is not included in that length."""
@@ -57,12 +66,12 @@ class Request:
 
 
 @dataclass(slots=True)
-class Response:
+class Response(Generic[Body_co]):
     """A response with its header. ``trailing`` is the number of bytes after the body."""
 
     header: ResponseHeader
     header_version: int
-    body: Message
+    body: Body_co
     trailing: int = 0
 
     @property

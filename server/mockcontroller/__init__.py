@@ -41,16 +41,17 @@ _HOMES = {
     "ClusterOptions": "options.typed",
 }
 
-__all__ = [*_HOMES]  # noqa: PLE0604
+# Hidden from type checkers, which accept any name from a module with __getattr__, and can't compute __all__.
+if not _typing.TYPE_CHECKING:
+    __all__ = [*_HOMES]  # noqa: PLE0604
 
+    def __getattr__(name: str) -> object:
+        # Every pytest run loads the plugin from this package, so all imports are lazy.
+        if name in _HOMES:
+            from importlib import import_module
 
-def __getattr__(name: str) -> object:
-    # Every pytest run loads the plugin from this package, so all imports are lazy.
-    if name in _HOMES:
-        from importlib import import_module
-
-        return getattr(import_module(f"{__name__}.{_HOMES[name]}"), name)
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+            return getattr(import_module(f"{__name__}.{_HOMES[name]}"), name)
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
 _compat.install(__name__, _aliases.MODULES, _aliases.NAMES)

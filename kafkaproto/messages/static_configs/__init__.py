@@ -23,15 +23,17 @@ _MODULES = {
     "RegisterBrokerRecord": "register_broker_record",
 }
 
+# Hidden from type checkers, which accept any name from a module with __getattr__, and can't compute __all__.
+if not _typing.TYPE_CHECKING:
+    __all__ = list(_MODULES)
 
-def __getattr__(name: str) -> object:
-    module = _MODULES.get(name)
-    if module is None:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    found = getattr(_importlib.import_module(f"{__name__}.{module}"), name)
-    globals()[name] = found
-    return found
+    def __getattr__(name: str) -> object:
+        module = _MODULES.get(name)
+        if module is None:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        found = getattr(_importlib.import_module(f"{__name__}.{module}"), name)
+        globals()[name] = found
+        return found
 
-
-def __dir__() -> list[str]:
-    return sorted({*globals(), *_MODULES})
+    def __dir__() -> list[str]:
+        return sorted({*globals(), *_MODULES})
