@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Protocol
 
+from kafkaproto.client.acls import AclsAdmin
 from kafkaproto.client.configs import ConfigsAdmin
 from kafkaproto.client.features import FeaturesAdmin
 from kafkaproto.client.quorum import QuorumAdmin
 from kafkaproto.client.quotas import QuotasAdmin
 from kafkaproto.client.scram_credentials import ScramAdmin
+from kafkaproto.client.topics import TopicsAdmin
 from kafkaproto.client.views import ClusterDescription, Node, NodeApiVersions
 
 
@@ -24,11 +26,12 @@ class Admin(Protocol):
     async def unregister_controller(self, controller_id: int) -> None: ...
 
 
-class AdminClient(QuorumAdmin, FeaturesAdmin, ConfigsAdmin, QuotasAdmin, ScramAdmin):
+class AdminClient(QuorumAdmin, FeaturesAdmin, AclsAdmin, TopicsAdmin, ConfigsAdmin, QuotasAdmin, ScramAdmin):
     """An admin client for trio. It is an async context manager, which closes all connections at its end.
 
     * ``bootstrap_controllers`` or ``bootstrap_servers`` has ``host:port`` entries, which are tried in turn. Exactly one
       of the two must be given. Raises ``ConfigError`` for an invalid address.
+    * ``config`` is a ``ClientConfig``, or a mapping with Kafka's names of the settings.
     * ``connect`` opens a stream to an address. The default is TCP.
     * ``on_retry`` is called with each failure that is retried.
     """

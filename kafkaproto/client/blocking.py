@@ -9,15 +9,17 @@ Written by ``make generate`` from the client for trio, `kafkaproto.client.AdminC
 from __future__ import annotations
 
 import uuid
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
+from kafkaproto.client.acl_views import AclBinding, AclBindingFilter
 from kafkaproto.client.configs import ConfigChange, ConfigEntry, Resource
-from kafkaproto.client.errors import AdminError
+from kafkaproto.client.errors import AdminError, ClientError
 from kafkaproto.client.features import FeatureUpdate
 from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint
 from kafkaproto.client.quotas import ClientQuota
 from kafkaproto.client.router import R
 from kafkaproto.client.thread_bridge import Blocking
+from kafkaproto.client.topic_views import NewTopic, TopicDescription
 from kafkaproto.client.views import ClusterDescription, Decommission, Node, NodeApiVersions
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages.base import Message
@@ -29,15 +31,21 @@ class AdminClient(Blocking):
     ``on_retry`` is called in that thread.
     """
 
-    def request(self, message: Message, answer: type[R], *, final: Collection[int] = ()) -> R:
+    def request(
+        self, message: Message, answer: type[R], *, final: Collection[int] = (), version: int | None = None
+    ) -> R:
         """Send any request to the active controller, or to a broker if the client has bootstrap servers.
 
             admin.request(CreateTopicsRequest(topics=[...]), CreateTopicsResponse)
 
+        Without ``version``, it is sent in the highest common version that carries all its fields, or else in the
+        highest. Raises ``UnsupportedVersionError`` if the message lacks ``version``, and ``UnsupportedByServerError``
+        if the server does.
+
         Raises ``AdminError`` for a top-level error code; the caller checks those of single topics and the like. Error
         codes in ``final`` are not retried.
         """
-        return self._do(self._admin.request, message, answer, final=final)
+        return self._do(self._admin.request, message, answer, final=final, version=version)
 
     def describe_cluster(self, *, include_fenced_brokers: bool = False) -> ClusterDescription:
         """The cluster's id and its nodes: controllers if the client has bootstrap controllers, else brokers.
@@ -48,8 +56,8 @@ class AdminClient(Blocking):
         """
         return self._do(self._admin.describe_cluster, include_fenced_brokers=include_fenced_brokers)
 
-    def api_versions(self, node: Node) -> NodeApiVersions:
-        """The node's supported APIs and features. Not retried."""
+    def api_versions(self, node: Node | int) -> NodeApiVersions:
+        """The supported APIs and features of a node, or of the node with this id. Not retried."""
         return self._do(self._admin.api_versions, node)
 
     def find_active_controller(self) -> Node:
@@ -123,8 +131,8 @@ class AdminClient(Blocking):
         """Set quotas of an entity such as ``{"user": "alice"}``. The value ``None`` removes a quota."""
         return self._do(self._admin.alter_client_quotas, entity, values)
 
-    def describe_configs(self, resource: Resource) -> Sequence[ConfigEntry]:
-        """All configs of the resource, ordered by name.
+    def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]:
+        """All configs of the resource, ordered by name. A string is the name of a topic.
 
         Raises ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST or CLUSTER_AUTHORIZATION_FAILED, and
         ``NotReadyError`` if no node of that id is listed.
@@ -132,9 +140,15 @@ class AdminClient(Blocking):
         return self._do(self._admin.describe_configs, resource)
 
     def alter_configs(
-        self, resource: Resource, changes: Sequence[ConfigChange], *, validate_only: bool = False
+        self,
+        resource: Resource | str,
+        changes: Sequence[ConfigChange] | Mapping[str, str | int | float | bool | None],
+        *,
+        validate_only: bool = False,
     ) -> None:
         """Make these changes: all of them or none.
+
+        A string is the name of a topic. A mapping sets its values, and deletes the configs whose value is ``None``.
 
         Raises ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
         UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. Its text never has the value of a sensitive or unknown
@@ -162,6 +176,64 @@ class AdminClient(Blocking):
         """Ids of all groups that a broker coordinates. Raises ``UnsupportedByServerError`` if a controller is asked."""
         return self._do(self._admin.list_groups)
 
+    def create_topics(
+        self, topics: NewTopic | Iterable[NewTopic | str], *, validate_only: bool = False
+    ) -> Mapping[str, ClientError | None]:
+        """Create topics. Returns the error of each name, or ``None`` if the controller has created the topic.
+
+        A name alone takes the cluster's defaults. The errors include TOPIC_ALREADY_EXISTS, INVALID_REPLICATION_FACTOR,
+        INVALID_CONFIG and TOPIC_AUTHORIZATION_FAILED.
+        """
+        return self._do(self._admin.create_topics, topics, validate_only=validate_only)
+
+    def describe_topics(self, names: Iterable[str]) -> Mapping[str, TopicDescription | ClientError]:
+        """The partitions of each topic, or its error, such as UNKNOWN_TOPIC_OR_PARTITION. Needs bootstrap servers.
+
+        A broker may show a change a moment after the call that made it has returned.
+        """
+        return self._do(self._admin.describe_topics, names)
+
+    def create_partitions(
+        self, counts: Mapping[str, int], *, validate_only: bool = False
+    ) -> Mapping[str, ClientError | None]:
+        """Increase each topic's partitions to this total. Returns the error of each name, or ``None``.
+
+        The errors include UNKNOWN_TOPIC_OR_PARTITION, and INVALID_PARTITIONS if the topic has that many or more.
+        """
+        return self._do(self._admin.create_partitions, counts, validate_only=validate_only)
+
+    def delete_topics(self, names: Iterable[str]) -> Mapping[str, ClientError | None]:
+        """Delete topics. Returns the error of each name, or ``None`` if the controller has deleted the topic.
+
+        The errors include UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED and TOPIC_DELETION_DISABLED.
+        """
+        return self._do(self._admin.delete_topics, names)
+
+    def create_acls(self, acls: AclBinding | Iterable[AclBinding]) -> Mapping[AclBinding, ClientError | None]:
+        """Create ACLs. Returns the error of each, or ``None`` if it was created or existed already.
+
+        The errors include INVALID_REQUEST, CLUSTER_AUTHORIZATION_FAILED, and SECURITY_DISABLED without an authorizer.
+        """
+        return self._do(self._admin.create_acls, acls)
+
+    def describe_acls(self, acl_filter: AclBindingFilter | AclBinding | None = None) -> Sequence[AclBinding]:
+        """The ACLs that match the filter, or all, ordered by resource.
+
+        The errors are CLUSTER_AUTHORIZATION_FAILED, and SECURITY_DISABLED without an authorizer. A node may show a
+        change a moment after the call that made it has returned.
+        """
+        return self._do(self._admin.describe_acls, acl_filter)
+
+    def delete_acls(
+        self, filters: AclBindingFilter | AclBinding | Iterable[AclBindingFilter | AclBinding]
+    ) -> Mapping[AclBindingFilter | AclBinding, Sequence[AclBinding] | ClientError]:
+        """Delete every ACL that a filter matches. Returns the deleted ACLs of each filter, or its error.
+
+        An ``AclBinding`` matches only itself, and ``AclBindingFilter()`` every ACL. The errors are those of
+        ``create_acls``.
+        """
+        return self._do(self._admin.delete_acls, filters)
+
     def describe_features(self, node_id: int | None = None) -> NodeApiVersions:
         """One node's view of the features. Without ``node_id`` this is the active controller, or any broker.
 
@@ -174,9 +246,11 @@ class AdminClient(Blocking):
         return self._do(self._admin.has_dynamic_quorum)
 
     def update_features(
-        self, updates: Sequence[FeatureUpdate], *, validate_only: bool = False
+        self, updates: Sequence[FeatureUpdate] | Mapping[str, int], *, validate_only: bool = False
     ) -> Mapping[str, AdminError | None]:
         """Finalize these levels. Returns the error of each feature, or ``None`` if the controller accepted it.
+
+        A mapping from features to levels is an upgrade.
 
         Kafka raises kraft.version irreversibly even when it rejects another feature of the request, so such a request
         is validated first. `has_dynamic_quorum` shows whether kraft.version took effect.

@@ -8,6 +8,7 @@ from typing import Any
 
 import trio
 
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS
 from kafkaproto.client.errors import (
     AdminError,
@@ -17,7 +18,9 @@ from kafkaproto.client.errors import (
     OutcomeUnknownError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.router import RequestRouter, is_retriable
+from kafkaproto.client.observation import Observation
+from kafkaproto.client.quorum_info import QuorumInfo
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.client.views import ClusterDescription, Decommission, Node, NodeApiVersions
 from kafkaproto.client.write_journal import find_written_api
 from kafkaproto.messages import (
@@ -30,8 +33,6 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 
-_STATE_READS = 5
-"""How often reading the state may fail before a change is sent without it."""
 _PUBLISH_DELAYS_S = (0, 0.1, 0.3, 0.6, 1, 2)
 """The waits between reads, until a node has published a committed change."""
 
@@ -42,6 +43,7 @@ Verifier = Callable[[], Awaitable[bool]]
 class ClusterAdmin(RequestRouter):
     """The calls about nodes. `AdminClient` documents the arguments."""
 
+    @check_arguments
     async def describe_cluster(self, *, include_fenced_brokers: bool = False) -> ClusterDescription:
         """The cluster's id and its nodes: controllers if the client has bootstrap controllers, else brokers.
 
@@ -55,9 +57,12 @@ class ClusterAdmin(RequestRouter):
 
         return await self._call(attempt)
 
-    async def api_versions(self, node: Node) -> NodeApiVersions:
-        """The node's supported APIs and features. Not retried."""
+    @check_arguments
+    async def api_versions(self, node: Node | int) -> NodeApiVersions:
+        """The supported APIs and features of a node, or of the node with this id. Not retried."""
         deadline = self._compute_deadline()
+        if isinstance(node, int):
+            return (await self._listed(node, deadline)).versions
         if self.known_cluster_id is None and node not in self._discovery.book.nodes:
             # The caller chose this address, and there is no id to compare with.
             return (await self._discovery.pool.connect(node.address, deadline)).versions
@@ -74,6 +79,7 @@ class ClusterAdmin(RequestRouter):
 
         return await self._call(attempt)
 
+    @check_arguments
     async def unregister_broker(self, broker_id: int) -> None:
         """Delete a broker's registration. The error can be BROKER_ID_NOT_REGISTERED."""
 
@@ -91,6 +97,7 @@ class ClusterAdmin(RequestRouter):
         request = UnregisterBrokerRequest(broker_id=broker_id)
         await self._change(request, UnregisterBrokerResponse, ErrorCode.BROKER_ID_NOT_REGISTERED, observe)
 
+    @check_arguments
     async def unregister_controller(self, controller_id: int) -> None:
         """Delete a controller's registration (KIP-1312, Kafka 4.4).
 
@@ -136,6 +143,7 @@ class ClusterAdmin(RequestRouter):
                 "does not support can stop it. Restarting it before that undoes the mark."
             )
 
+    @check_arguments
     async def decommission_controller(
         self,
         controller_id: int,
@@ -207,27 +215,15 @@ class ClusterAdmin(RequestRouter):
         invalid target, and raises ``ClientError`` if it can't tell. Errors in ``retried_once`` get one retry if the
         state can show its outcome.
         """
-        verify: Verifier | ClientError | None = None
-        reads_left = _STATE_READS
+        before = Observation(observe, self._config)
         final_codes = {*final, *retried_once}
 
         async def attempt(deadline: float) -> None:
-            nonlocal verify, reads_left
             (await self._for_writing(deadline)).version_of(type(message))
             final_codes.update(retried_once)
-            if reads_left:
-                reads_left -= 1
-                now = trio.current_time()
-                try:
-                    # A read that hangs must leave time for the change.
-                    verify = await observe(now + (deadline - now) / _STATE_READS)
-                except ClientError as error:
-                    if reads_left and self._config.retries >= _STATE_READS and is_retriable(error):
-                        raise
-                    verify = error
-                reads_left = 0
-                if callable(verify):
-                    final_codes.difference_update(retried_once)
+            is_first_send = await before.read(deadline)
+            if is_first_send and callable(before.state):
+                final_codes.difference_update(retried_once)
             await self._send(message, answer, deadline, results)
 
         try:
@@ -236,7 +232,7 @@ class ClusterAdmin(RequestRouter):
             if error.code != rejection or not error.outcome_unknown:
                 raise
             error.outcome_unknown = False
-            if not await _verified(verify, error):
+            if not await _verified(before.state, error):
                 raise
 
     async def _eventually(self, verify: Verifier) -> bool:
@@ -253,12 +249,17 @@ class ClusterAdmin(RequestRouter):
 
         return await self._eventually(verify)
 
-    async def _observe_log(self, broker_id: int, deadline: float) -> Verifier:
-        """Controllers don't list brokers, so note the end of the log and later look for the record after it."""
+    async def _read_log_end(self, deadline: float) -> QuorumInfo:
+        """The quorum, with a known high watermark. Every later change has its records from that offset on."""
         connection = await self._for_writing(deadline)
         quorum = await self._read_quorum(deadline)
         if quorum.high_watermark < 0:
             raise NotReadyError(connection.address, "the new leader has no high watermark yet")
+        return quorum
+
+    async def _observe_log(self, broker_id: int, deadline: float) -> Verifier:
+        """Controllers don't list brokers, so note the end of the log and later look for the record after it."""
+        quorum = await self._read_log_end(deadline)
 
         async def verify() -> bool:
             from kafkaproto.client.registrations import RegistrationReader, Registrations
@@ -279,7 +280,14 @@ async def _verified(verify: Verifier | ClientError | None, rejection: AdminError
             return verify is not None and await verify()
         except ClientError as error:
             verify = error
-    raise OutcomeUnknownError(
+    raise build_unknown_outcome(rejection, verify)
+
+
+def build_unknown_outcome(rejection: AdminError, reason: object) -> OutcomeUnknownError:
+    """The error for a rejected retry, if ``reason`` keeps the state from showing what the earlier attempt did."""
+    error = OutcomeUnknownError(
         f"a retry of {rejection.api} got {rejection.name} ({rejection.code}), so either an earlier attempt succeeded "
-        f"or the target is invalid, and the state does not show which ({verify})"
-    ) from rejection
+        f"or the target is invalid, and the state does not show which ({reason})"
+    )
+    error.__cause__ = rejection
+    return error

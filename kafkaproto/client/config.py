@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
+from kafkaproto.client.arguments import convert_argument
 from kafkaproto.client.errors import ConfigError
 from kafkaproto.constants import SecurityProtocol
-from kafkaproto.protocol.addresses import AddressMap, AddressMappings
+from kafkaproto.protocol.addresses import Address, AddressMap, AddressMappings
 
 if TYPE_CHECKING:
     import ssl
@@ -78,9 +79,12 @@ class ClientConfig:
     """Names in the properties that Kafka's admin client does not have. They have no effect."""
 
     def __post_init__(self) -> None:
+        self._check_types()
+        forms = str | Iterable[str] | Mapping[str | Address, str | Address]
+        connect_to = convert_argument("connect_to", self.connect_to, forms)
         try:
             # A tuple keeps the config immutable and hashable.
-            object.__setattr__(self, "connect_to", AddressMap.parse(self.connect_to).format_entries())
+            object.__setattr__(self, "connect_to", AddressMap.parse(connect_to).format_entries())
         except ValueError as error:
             raise ConfigError("connect_to", str(error)) from None
         for field in fields(self):
@@ -92,6 +96,20 @@ class ClientConfig:
                 "default.api.timeout.ms",
                 f"{self.default_api_timeout_ms} is below request.timeout.ms, which is {self.request_timeout_ms}",
             )
+
+    def _check_types(self) -> None:
+        for name in (*_NUMBERS.values(), "max_frame_bytes"):
+            value = getattr(self, name)
+            # A time that was computed from seconds is often a float.
+            if not isinstance(value, float):
+                convert_argument(name, value, int)
+        convert_argument("client_id", self.client_id, str | None)
+        convert_argument("expect_cluster_id", self.expect_cluster_id, str | None)
+        convert_argument("resolve_canonical_names", self.resolve_canonical_names, bool)
+        if self.tls is not None and not hasattr(self.tls, "wrap_bio"):
+            raise TypeError(f"tls: expected ssl.SSLContext or None, got {type(self.tls).__name__}")
+        if self.login is not None and not hasattr(self.login, "mechanism"):
+            raise TypeError(f"login: expected SaslCredentials or None, got {type(self.login).__name__}")
 
     @property
     def security_protocol(self) -> SecurityProtocol:
@@ -142,6 +160,14 @@ class ClientConfig:
         raise ConfigError(name, values.redact(reason, about=name), file)
 
     @classmethod
+    def from_mapping(cls, settings: Mapping[str, str | int | float | bool]) -> ClientConfig:
+        """Like `from_properties`, but a value may be a number or a flag, and an unknown name is a ``ConfigError``."""
+        for name in settings:
+            if not _is_known(name):
+                raise ConfigError(name, "unknown setting; a mapping has Kafka's names, such as request.timeout.ms")
+        return cls.from_properties({name: format_value(value) for name, value in settings.items()})
+
+    @classmethod
     def from_file(cls, path: str | Path) -> ClientConfig:
         """Like `from_properties`, from a Java properties file.
 
@@ -157,6 +183,11 @@ class ClientConfig:
         except InvalidValue as error:
             raise ConfigError("", f"not a properties file: {error.rule}", str(path)) from None
         return cls.from_properties(properties, str(path))
+
+
+def format_value(value: str | float | bool) -> str:
+    """The text of a setting or config, as Kafka reads it."""
+    return str(value).lower() if isinstance(value, bool) else str(value)
 
 
 def _is_known(name: str) -> bool:

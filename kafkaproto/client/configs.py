@@ -13,13 +13,15 @@ retried as those of `AdminClient`.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields
 
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster import ClusterAdmin
-from kafkaproto.client.cluster_description import BROKERS
+from kafkaproto.client.cluster_description import BROKERS, is_broker
+from kafkaproto.client.config import format_value
 from kafkaproto.client.connection import Connection, check
-from kafkaproto.client.errors import AdminError, ProtocolError, UnsupportedByServerError
+from kafkaproto.client.errors import AdminError, ConfigError, ProtocolError, UnsupportedByServerError
 from kafkaproto.constants import ConfigOperation, ConfigResourceType, ConfigSource
 from kafkaproto.messages import (
     DescribeConfigsRequest,
@@ -99,7 +101,22 @@ class ConfigChange(_Redacted):
     operation: ConfigOperation = ConfigOperation.SET
 
 
-def _without_values(text: str, resource: Resource, changes: Sequence[ConfigChange]) -> str:
+def list_changes(values: Mapping[str, str | int | float | bool | None]) -> list[ConfigChange]:
+    """The changes that set these values, and delete the configs whose value is ``None``."""
+    changes = []
+    for name, value in values.items():
+        if value is None:
+            changes.append(ConfigChange(name, None, ConfigOperation.DELETE))
+        else:
+            changes.append(ConfigChange(name, format_value(value)))
+    return changes
+
+
+def _to_resource(resource: Resource | str) -> Resource:
+    return Resource(ConfigResourceType.TOPIC, resource) if isinstance(resource, str) else resource
+
+
+def redact_values(text: str, resource: Resource, changes: Sequence[ConfigChange]) -> str:
     """Redact the secret values that a server's error message repeats."""
     from kafkaproto.secrets import HIDDEN, is_open
 
@@ -113,13 +130,15 @@ def _without_values(text: str, resource: Resource, changes: Sequence[ConfigChang
 class ConfigsAdmin(ClusterAdmin):
     """An admin client that also has the calls about configs."""
 
-    async def describe_configs(self, resource: Resource) -> Sequence[ConfigEntry]:
-        """All configs of the resource, ordered by name.
+    @check_arguments
+    async def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]:
+        """All configs of the resource, ordered by name. A string is the name of a topic.
 
         Raises ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST or CLUSTER_AUTHORIZATION_FAILED, and
         ``NotReadyError`` if no node of that id is listed.
         """
         name = "DescribeConfigs"
+        resource = _to_resource(resource)
 
         async def attempt(deadline: float) -> Sequence[ConfigEntry]:
             connection = await self._for_configs(resource, deadline, own_node=True)
@@ -153,16 +172,26 @@ class ConfigsAdmin(ClusterAdmin):
 
         return await self._call(attempt, _FINAL)
 
+    @check_arguments
     async def alter_configs(
-        self, resource: Resource, changes: Sequence[ConfigChange], *, validate_only: bool = False
+        self,
+        resource: Resource | str,
+        changes: Sequence[ConfigChange] | Mapping[str, str | int | float | bool | None],
+        *,
+        validate_only: bool = False,
     ) -> None:
         """Make these changes: all of them or none.
+
+        A string is the name of a topic. A mapping sets its values, and deletes the configs whose value is ``None``.
 
         Raises ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
         UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. Its text never has the value of a sensitive or unknown
         config, even if the server's text had it.
         """
         name = "IncrementalAlterConfigs"
+        resource = _to_resource(resource)
+        if isinstance(changes, Mapping):
+            changes = list_changes(changes)
 
         async def attempt(deadline: float) -> None:
             own_node = self._endpoint_type == BROKERS or resource.type is ConfigResourceType.BROKER_LOGGER
@@ -185,7 +214,7 @@ class ConfigsAdmin(ClusterAdmin):
                 raise ProtocolError(connection.address, f"{name} has no result for the resource")
             for result in response.responses:
                 if result.error_code:
-                    text = _without_values(result.error_message or "", resource, changes)
+                    text = redact_values(result.error_message or "", resource, changes)
                     raise AdminError(name, result.error_code, text, connection.address)
 
         await self._call(attempt, _FINAL, None if validate_only else name)
@@ -197,7 +226,7 @@ class ConfigsAdmin(ClusterAdmin):
         """
 
         async def attempt(deadline: float) -> Sequence[str]:
-            connection = await self._any(deadline)
+            connection = await self._for_metadata(deadline)
             request = MetadataRequest(topics=None, allow_auto_topic_creation=False)
             response = await connection.request(request, MetadataResponse, deadline)
             check("Metadata", response.error_code, None, connection)
@@ -205,6 +234,7 @@ class ConfigsAdmin(ClusterAdmin):
 
         return await self._call(attempt)
 
+    @check_arguments
     async def list_config_resources(self, resource_type: ConfigResourceType) -> Sequence[str]:
         """Names of all resources of that type that have configs (KIP-1142).
 
@@ -243,8 +273,19 @@ class ConfigsAdmin(ClusterAdmin):
 
         return await self._call(attempt)
 
+    async def _for_metadata(self, deadline: float) -> Connection:
+        connection = await self._any(deadline)
+        if not is_broker(connection):
+            reason = "it is a controller, and only brokers list and describe topics"
+            raise UnsupportedByServerError(connection.address, "Metadata", reason)
+        return connection
+
     async def _for_configs(self, resource: Resource, deadline: float, *, own_node: bool) -> Connection:
         of_a_node = resource.type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER)
         if not own_node or not of_a_node or not resource.name:
             return await self._for_writing(deadline)
-        return await self._listed(int(resource.name), deadline)
+        try:
+            node_id = int(resource.name)
+        except ValueError:
+            raise ConfigError("resource", f"the name of a broker is its id, not {resource.name!r}") from None
+        return await self._listed(node_id, deadline)

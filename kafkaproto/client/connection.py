@@ -26,7 +26,7 @@ from kafkaproto.client.errors import (
 from kafkaproto.client.tls import raise_refusal
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.client.write_journal import note_sending
-from kafkaproto.errors import DecodeError
+from kafkaproto.errors import DecodeError, UnsupportedVersionError
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.addresses import Address
@@ -122,6 +122,10 @@ class Connection:
 
         Raises ``UnsupportedByServerError`` if there is none.
         """
+        return self.list_common_versions(request)[-1]
+
+    def list_common_versions(self, request: type[Message]) -> range:
+        """The versions of the request that both sides have. Raises ``UnsupportedByServerError`` if there is none."""
         schema = request.schema()
         name = schema.name.removesuffix("Request")
         assert schema.api_key is not None
@@ -129,26 +133,39 @@ class Connection:
         if theirs is None:
             raise UnsupportedByServerError(self.address, name, f"it does not list API key {schema.api_key}")
         ours = schema.valid_versions
-        version = min(ours.highest, theirs.max)
-        if version < max(ours.lowest, theirs.min):
+        common = range(max(ours.lowest, theirs.min), min(ours.highest, theirs.max) + 1)
+        if not common:
             raise UnsupportedByServerError(
                 self.address, name, f"it supports versions {theirs.min} to {theirs.max}, this client {ours}"
             )
-        return version
+        return common
 
-    async def request(self, message: Message, answer: type[R], deadline: float = float("inf")) -> R:
-        """Send the request in the highest common version, and return its response.
+    async def request(
+        self, message: Message, answer: type[R], deadline: float = float("inf"), version: int | None = None
+    ) -> R:
+        """Send the request in this version, or else in the highest common one, and return its response.
 
-        Raises ``UnsupportedByServerError`` before anything is sent, ``UnsupportedVersionError`` for a field that the
-        version lacks, ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
+        Raises ``UnsupportedByServerError`` before anything is sent, ``UnsupportedVersionError`` for a version or field
+        that the message lacks, ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on
+        reauthentication.
         """
-        version = self.version_of(type(message))
+        if version is None:
+            version = self.version_of(type(message))
+        else:
+            self._require_version(type(message), version)
         async with self._lock:
             await self._authenticate(deadline)
-            got = await self._exchange(message, version, deadline)
+            got = await self._exchange(message, version, deadline, answer)
         assert isinstance(got, answer)
         self.has_answered = True
         return got
+
+    def _require_version(self, request: type[Message], version: int) -> None:
+        require_valid_version(request, version)
+        common = self.list_common_versions(request)
+        if version not in common:
+            reason = f"version {version} was requested, but the common versions are {common[0]} to {common[-1]}"
+            raise UnsupportedByServerError(self.address, request.NAME.removesuffix("Request"), reason)
 
     async def aclose(self) -> None:
         """Close the connection without waiting for the peer. It may be closed already."""
@@ -185,7 +202,9 @@ class Connection:
 
     # -- frames
 
-    async def _exchange(self, message: Message, version: int, deadline: float) -> Message:
+    async def _exchange(
+        self, message: Message, version: int, deadline: float, answer: type[Message] = Message
+    ) -> Message:
         """Send a message and return its response. The caller must hold the lock."""
         api_key = message.schema().api_key
         assert api_key is not None
@@ -202,7 +221,7 @@ class Connection:
         try:
             with trio.fail_at(min(deadline, trio.current_time() + self._config.request_timeout_ms / 1000)):
                 got = await self._send_and_receive(frame, name)
-            return self._decode(got, api_key, version, correlation_id, name)
+            return self._decode(got, api_key, version, correlation_id, name, answer)
         except BaseException as error:
             await self.aclose()
             if isinstance(error, trio.TooSlowError):
@@ -242,7 +261,9 @@ class Connection:
                 return f"it speaks {protocol}"
         return f"a response of {size} bytes (expected {_CORRELATION_BYTES} to {self._config.max_frame_bytes})"
 
-    def _decode(self, frame: bytes, api_key: int, version: int, correlation_id: int, name: str) -> Message:
+    def _decode(
+        self, frame: bytes, api_key: int, version: int, correlation_id: int, name: str, answer: type[Message]
+    ) -> Message:
         came = int.from_bytes(frame[_LENGTH_BYTES : _LENGTH_BYTES + _CORRELATION_BYTES], "big", signed=True)
         if came != correlation_id:
             raise ProtocolError(
@@ -251,12 +272,21 @@ class Connection:
         if api_key == ApiKey.API_VERSIONS and version > 0 and _first_error(frame) == ErrorCode.UNSUPPORTED_VERSION:
             # This error always comes in version 0, which every client can read (KIP-511).
             version = 0
+        # The caller's class may be an overlay's, which the set does not have under this key.
+        which = api_key if answer is Message else answer
         try:
-            response = self._set.decode_response(frame, api_key, version)
+            response = self._set.decode_response(frame, which, version)
         except DecodeError as error:
             raise ProtocolError(self.address, f"{name} version {version}: {error}") from error
         # Bytes left over are ignored, as Kafka's clients do.
         return response.body
+
+
+def require_valid_version(request: type[Message], version: int) -> None:
+    """Raise ``UnsupportedVersionError`` unless the message has this version."""
+    valid = request.schema().valid_versions
+    if version not in valid:
+        raise UnsupportedVersionError(request.NAME, version, valid=str(valid))
 
 
 def check(api: str, code: int, message: str | None, connection: Connection) -> None:

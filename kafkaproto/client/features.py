@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.connection import check
 from kafkaproto.client.errors import AdminError, UnsupportedByServerError
@@ -37,6 +38,7 @@ class FeatureUpdate:
 class FeaturesAdmin(ClusterAdmin):
     """An admin client that also has the calls about features."""
 
+    @check_arguments
     async def describe_features(self, node_id: int | None = None) -> NodeApiVersions:
         """One node's view of the features. Without ``node_id`` this is the active controller, or any broker.
 
@@ -59,10 +61,13 @@ class FeaturesAdmin(ClusterAdmin):
 
         return await self._call(attempt)
 
+    @check_arguments
     async def update_features(
-        self, updates: Sequence[FeatureUpdate], *, validate_only: bool = False
+        self, updates: Sequence[FeatureUpdate] | Mapping[str, int], *, validate_only: bool = False
     ) -> Mapping[str, AdminError | None]:
         """Finalize these levels. Returns the error of each feature, or ``None`` if the controller accepted it.
+
+        A mapping from features to levels is an upgrade.
 
         Kafka raises kraft.version irreversibly even when it rejects another feature of the request, so such a request
         is validated first. `has_dynamic_quorum` shows whether kraft.version took effect.
@@ -70,6 +75,8 @@ class FeaturesAdmin(ClusterAdmin):
         Raises ``AdminError`` if the whole request is rejected; INVALID_UPDATE_VERSION names the first blocked feature
         and the blocking node. Raises ``UnsupportedByServerError`` for servers before 3.3.
         """
+        if isinstance(updates, Mapping):
+            updates = [FeatureUpdate(feature, level) for feature, level in updates.items()]
         if not validate_only and len(updates) > 1 and any(u.feature == KRAFT_VERSION and u.level for u in updates):
             await self.update_features(updates, validate_only=True)
 

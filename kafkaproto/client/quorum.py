@@ -14,6 +14,7 @@ import uuid
 from collections.abc import Sequence
 from functools import partial
 
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster import ClusterAdmin, Verifier
 from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint
 from kafkaproto.messages import (
@@ -42,6 +43,7 @@ class QuorumAdmin(ClusterAdmin):
 
         return await self._call(attempt)
 
+    @check_arguments
     async def add_raft_voter(self, voter_id: int, directory_id: uuid.UUID, endpoints: Sequence[RaftEndpoint]) -> None:
         """Make an observer a voter. Returns when the change is committed.
 
@@ -60,6 +62,7 @@ class QuorumAdmin(ClusterAdmin):
         observe = partial(self._observe_voter, (voter_id, directory_id), wanted=True)
         await self._change(request, AddRaftVoterResponse, ErrorCode.DUPLICATE_VOTER, observe, retried_once=_MAY_BE_MADE)
 
+    @check_arguments
     async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID) -> None:
         """Make a voter an observer. Returns when the change is committed.
 

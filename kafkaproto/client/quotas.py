@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.messages import (
     AlterClientQuotasRequest,
@@ -30,6 +31,7 @@ class ClientQuota:
 class QuotasAdmin(ClusterAdmin):
     """An admin client that also has the calls about quotas."""
 
+    @check_arguments
     async def describe_client_quotas(
         self, entity: Mapping[str, str | None], *, any_name: Collection[str] = ()
     ) -> Sequence[ClientQuota]:
@@ -47,6 +49,7 @@ class QuotasAdmin(ClusterAdmin):
             for entry in (await self.request(request, DescribeClientQuotasResponse)).entries or ()
         ]
 
+    @check_arguments
     async def alter_client_quotas(self, entity: Mapping[str, str | None], values: Mapping[str, float | None]) -> None:
         """Set quotas of an entity such as ``{"user": "alice"}``. The value ``None`` removes a quota."""
         entry = EntryData(

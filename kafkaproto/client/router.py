@@ -9,7 +9,7 @@ got NOT_CONTROLLER or a timeout, may still be committed: any later error of that
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Collection, Iterable
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from types import TracebackType
 from typing import Self, TypeVar
@@ -17,10 +17,11 @@ from typing import Self, TypeVar
 import trio
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, require_broker
 from kafkaproto.client.config import ClientConfig
 from kafkaproto.client.connect import Connector, open_stream
-from kafkaproto.client.connection import Connection, check
+from kafkaproto.client.connection import Connection, check, require_valid_version
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import (
     AdminError,
@@ -36,13 +37,15 @@ from kafkaproto.client.errors import (
 )
 from kafkaproto.client.leader import LeaderFinder
 from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
+from kafkaproto.client.version_choice import choose_version
 from kafkaproto.client.views import ClusterDescription, Node
 from kafkaproto.client.write_journal import SETUP_APIS, find_written_api
 from kafkaproto.event_loops import require_trio
 from kafkaproto.messages.base import Message
-from kafkaproto.protocol.addresses import parse_addresses
+from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
+from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 
 T = TypeVar("T")
@@ -62,12 +65,13 @@ class RequestRouter:
 
     _FINDS_LEADER_BY_FETCH = False
 
+    @check_arguments
     def __init__(
         self,
         *,
-        bootstrap_controllers: str | Iterable[str] | None = None,
-        bootstrap_servers: str | Iterable[str] | None = None,
-        config: ClientConfig | None = None,
+        bootstrap_controllers: str | Address | Iterable[str | Address] | None = None,
+        bootstrap_servers: str | Address | Iterable[str | Address] | None = None,
+        config: ClientConfig | Mapping[str, str | int | float | bool] | None = None,
         connect: Connector = open_stream,
         schema_set: SchemaSet | None = None,
         on_retry: Callable[[ClientError], None] | None = None,
@@ -78,10 +82,13 @@ class RequestRouter:
         assert given is not None
         self._endpoint_type = BROKERS if bootstrap_controllers is None else CONTROLLERS
         option = "bootstrap.servers" if bootstrap_controllers is None else "bootstrap.controllers"
+        entries = [given] if isinstance(given, str | Address) else given
         try:
-            self._bootstrap = parse_addresses(given)
+            self._bootstrap = parse_addresses(map(str, entries))
         except ValueError as error:
             raise ConfigError(option, str(error)) from None
+        if isinstance(config, Mapping):
+            config = ClientConfig.from_mapping(config)
         self._config = config or ClientConfig()
         self._connect = connect
         self._set = schema_set or SchemaSet.bundled()
@@ -106,30 +113,61 @@ class RequestRouter:
 
     # -- calls
 
-    async def request(self, message: Message, answer: type[R], *, final: Collection[int] = ()) -> R:
+    @check_arguments
+    async def request(
+        self, message: Message, answer: type[R], *, final: Collection[int] = (), version: int | None = None
+    ) -> R:
         """Send any request to the active controller, or to a broker if the client has bootstrap servers.
 
             await admin.request(CreateTopicsRequest(topics=[...]), CreateTopicsResponse)
 
+        Without ``version``, it is sent in the highest common version that carries all its fields, or else in the
+        highest. Raises ``UnsupportedVersionError`` if the message lacks ``version``, and ``UnsupportedByServerError``
+        if the server does.
+
         Raises ``AdminError`` for a top-level error code; the caller checks those of single topics and the like. Error
         codes in ``final`` are not retried.
         """
-        return await self._call(
-            lambda deadline: self._send(message, answer, deadline), final, find_written_api(message)
-        )
+        _require_pair(message, answer)
+        if version is not None:
+            require_valid_version(type(message), version)
+
+        async def attempt(deadline: float) -> R:
+            connection = await self._for_writing(deadline)
+            chosen = version
+            if chosen is None:
+                chosen = choose_version(message, connection.list_common_versions(type(message)))
+            return await self._send_on(connection, message, answer, deadline, version=chosen)
+
+        return await self._call(attempt, final, find_written_api(message))
 
     async def _send(self, message: Message, answer: type[R], deadline: float, results: str = "") -> R:
         """Send a request once. ``results`` names a list in the response whose errors are raised too."""
-        connection = await self._for_writing(deadline)
-        if connection.address in self._discovery.identity.unverified and find_written_api(message):
-            raise ClusterIdError(connection.address, "may belong to another cluster: no cluster id could be learned")
-        response = await connection.request(message, answer, deadline)
+        return await self._send_on(await self._for_writing(deadline), message, answer, deadline, results)
+
+    async def _send_on(
+        self,
+        connection: Connection,
+        message: Message,
+        answer: type[R],
+        deadline: float,
+        results: str = "",
+        version: int | None = None,
+    ) -> R:
+        if find_written_api(message):
+            self._require_verified(connection)
+        response = await connection.request(message, answer, deadline, version)
         name = message.NAME.removesuffix("Request")
         for part in (response, *getattr(response, results, ())):
             check(name, getattr(part, "error_code", 0), getattr(part, "error_message", None), connection)
         if ErrorCode.NOT_CONTROLLER in errors_of(response):
             check(name, ErrorCode.NOT_CONTROLLER, None, connection)
         return response
+
+    def _require_verified(self, connection: Connection) -> None:
+        """A change must not go to a node whose cluster is not known."""
+        if connection.address in self._discovery.identity.unverified:
+            raise ClusterIdError(connection.address, "may belong to another cluster: no cluster id could be learned")
 
     # -- retries
 
@@ -158,7 +196,7 @@ class RequestRouter:
                     if isinstance(error, AdminError):
                         error.after_lost_connection = lost
                     await self._discovery.pool.check_sasl(error)
-                    in_doubt = in_doubt or _may_have_written(error, writes)
+                    in_doubt = in_doubt or may_have_written(error, writes)
                     if not is_retriable(error, final) or tried == self._config.retries:
                         raise
                     lost = lost or (isinstance(error, ConnectionLostError) and error.api not in SETUP_APIS)
@@ -228,6 +266,18 @@ class RequestRouter:
         return quorum
 
 
+def _require_pair(message: Message, answer: type[Message]) -> None:
+    """Raise ``TypeError`` unless these are a request and the class of its response."""
+    request = message.schema()
+    if request.kind is not MessageKind.REQUEST:
+        raise TypeError(f"message: expected a request, got {message.NAME}")
+    if answer is Message:
+        return
+    response = answer.schema()
+    if response.kind is not MessageKind.RESPONSE or response.api_key != request.api_key:
+        raise TypeError(f"answer: expected the class of the response to {message.NAME}, got {answer.NAME}")
+
+
 def _require_trio() -> None:
     require_trio("kafkaproto.client.AdminClient", "kafkaproto.client.asyncio.AdminClient")
 
@@ -238,7 +288,8 @@ def is_retriable(error: ClientError, final: Collection[int] = ()) -> bool:
     return isinstance(error, NodeUnreachableError | NotReadyError)
 
 
-def _may_have_written(error: ClientError, api: str | None) -> bool:
+def may_have_written(error: ClientError, api: str | None) -> bool:
+    """Whether a request of this API may have made its change in spite of the error."""
     if isinstance(error, AdminError):
         return error.api == api and error.code in _INCONCLUSIVE
     return isinstance(error, ConnectionLostError | ProtocolError) and error.api == api

@@ -7,7 +7,7 @@ calls are written by ``make generate`` from those of the client for trio.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from concurrent.futures import Future
 from contextlib import suppress
 from threading import Lock, Thread
@@ -18,6 +18,7 @@ import trio
 from kafkaproto.client.admin import AdminClient
 from kafkaproto.client.config import ClientConfig
 from kafkaproto.client.errors import ClientError
+from kafkaproto.protocol.addresses import Address
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -53,9 +54,9 @@ class ThreadBridge:
     def __init__(
         self,
         *,
-        bootstrap_controllers: str | Iterable[str] | None = None,
-        bootstrap_servers: str | Iterable[str] | None = None,
-        config: ClientConfig | None = None,
+        bootstrap_controllers: str | Address | Iterable[str | Address] | None = None,
+        bootstrap_servers: str | Address | Iterable[str | Address] | None = None,
+        config: ClientConfig | Mapping[str, str | int | float | bool] | None = None,
         on_retry: Callable[[ClientError], None] | None = None,
     ) -> None:
         self._admin = AdminClient(

@@ -51,7 +51,7 @@ def _module(base: str, whose: str, example: str) -> str:
     for call in _calls():
         (tree,) = ast.parse(textwrap.dedent(inspect.getsource(call))).body
         assert isinstance(tree, ast.AsyncFunctionDef)
-        imports |= set(_imports(tree, call.__globals__))
+        imports |= set(_imports(tree, inspect.unwrap(call).__globals__))
         calls += _method(tree, blocks=base == "Blocking")
     return _MODULE.format(base=base, whose=whose, example=example, imports="\n".join(sorted(imports)), calls=calls)
 

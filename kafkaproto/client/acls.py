@@ -1,0 +1,198 @@
+"""Calls that create, describe and delete ACLs (KIP-140, KIP-290)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import astuple, fields
+from enum import IntEnum
+from functools import partial
+from typing import Any, TypeVar
+
+from kafkaproto.client.acl_views import AclBinding, AclBindingFilter
+from kafkaproto.client.arguments import check_arguments
+from kafkaproto.client.connection import Connection, check
+from kafkaproto.client.errors import AdminError, ClientError, ConfigError, OutcomeUnknownError, ProtocolError
+from kafkaproto.client.item_calls import ItemAdmin, ItemResult, find_error
+from kafkaproto.client.observation import Observation
+from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.messages import (
+    CreateAclsRequest,
+    CreateAclsResponse,
+    DeleteAclsRequest,
+    DeleteAclsResponse,
+    DescribeAclsRequest,
+    DescribeAclsResponse,
+)
+from kafkaproto.messages.create_acls_request import AclCreation
+from kafkaproto.messages.delete_acls_request import DeleteAclsFilter
+from kafkaproto.messages.delete_acls_response import DeleteAclsFilterResult, DeleteAclsMatchingAcl
+from kafkaproto.messages.describe_acls_response import AclDescription, DescribeAclsResource
+
+E = TypeVar("E", bound=IntEnum)
+K = TypeVar("K")
+V = TypeVar("V")
+
+_Selector = AclBinding | AclBindingFilter
+
+# Kafka closes the connection for UNKNOWN, and fails the whole request for an ACL with a filter's value.
+_NOT_IN_FILTERS = ("UNKNOWN",)
+_NOT_IN_ACLS = (*_NOT_IN_FILTERS, "ANY", "MATCH")
+
+
+class AclsAdmin(ItemAdmin):
+    """An admin client that also has the calls about ACLs."""
+
+    @check_arguments
+    async def create_acls(self, acls: AclBinding | Iterable[AclBinding]) -> Mapping[AclBinding, ClientError | None]:
+        """Create ACLs. Returns the error of each, or ``None`` if it was created or existed already.
+
+        The errors include INVALID_REQUEST, CLUSTER_AUTHORIZATION_FAILED, and SECURITY_DISABLED without an authorizer.
+        """
+        api = "CreateAcls"
+        bindings = [acls] if isinstance(acls, AclBinding) else list(acls)
+        _reject_members("acls", bindings, _NOT_IN_ACLS)
+
+        async def send(
+            connection: Connection, pending: Sequence[AclBinding], deadline: float
+        ) -> Mapping[AclBinding, AdminError | None]:
+            request = CreateAclsRequest(creations=[_build_creation(acl) for acl in pending])
+            response = await connection.request(request, CreateAclsResponse, deadline)
+            errors = [find_error(api, result, connection) for result in response.results]
+            return _pair_by_position(api, pending, errors, connection)
+
+        # Creating an ACL again succeeds, so a retry needs no verification.
+        return (await self._call_for_items(api, bindings, send, writes=True)).by_item
+
+    @check_arguments
+    async def describe_acls(self, acl_filter: AclBindingFilter | AclBinding | None = None) -> Sequence[AclBinding]:
+        """The ACLs that match the filter, or all, ordered by resource.
+
+        The errors are CLUSTER_AUTHORIZATION_FAILED, and SECURITY_DISABLED without an authorizer. A node may show a
+        change a moment after the call that made it has returned.
+        """
+        selector = acl_filter or AclBindingFilter()
+        _reject_members("acl_filter", [selector], _NOT_IN_FILTERS)
+        return await self._call(partial(self._read_acls, selector))
+
+    @check_arguments
+    async def delete_acls(
+        self, filters: AclBindingFilter | AclBinding | Iterable[AclBindingFilter | AclBinding]
+    ) -> Mapping[AclBindingFilter | AclBinding, Sequence[AclBinding] | ClientError]:
+        """Delete every ACL that a filter matches. Returns the deleted ACLs of each filter, or its error.
+
+        An ``AclBinding`` matches only itself, and ``AclBindingFilter()`` every ACL. The errors are those of
+        ``create_acls``.
+        """
+        api = "DeleteAcls"
+        selectors = [filters] if isinstance(filters, _Selector) else list(filters)
+        _reject_members("filters", selectors, _NOT_IN_FILTERS)
+
+        async def observe(deadline: float) -> Mapping[_Selector, Sequence[AclBinding]]:
+            return {selector: await self._read_acls(selector, deadline) for selector in selectors}
+
+        async def send(
+            connection: Connection, pending: Sequence[_Selector], deadline: float
+        ) -> Mapping[_Selector, Sequence[AclBinding] | AdminError]:
+            request = DeleteAclsRequest(filters=[DeleteAclsFilter(**_list_filter_fields(one)) for one in pending])
+            response = await connection.request(request, DeleteAclsResponse, deadline)
+            deleted = [_convert_deletion(api, result, connection) for result in response.filter_results]
+            return _pair_by_position(api, pending, deleted, connection)
+
+        before = Observation(observe, self._config)
+        results = await self._call_for_items(api, selectors, send, writes=True, before=before)
+        # A retry does not list what an earlier attempt deleted. Its success shows that every earlier match is gone.
+        for selector in results.in_doubt:
+            listed = results.by_item[selector]
+            if isinstance(listed, ClientError):
+                continue
+            if isinstance(before.state, ClientError):
+                reason = f"no ACL matches any more, but a retry of {api} can't show which were deleted ({before.state})"
+                results.by_item[selector] = OutcomeUnknownError(reason)
+            else:
+                results.by_item[selector] = _sort({*before.state[selector], *listed})
+        return results.by_item
+
+    async def _read_acls(self, selector: _Selector, deadline: float) -> Sequence[AclBinding]:
+        connection = await self._for_writing(deadline)
+        request = DescribeAclsRequest(**_list_filter_fields(selector))
+        response = await connection.request(request, DescribeAclsResponse, deadline)
+        check("DescribeAcls", response.error_code, response.error_message, connection)
+        return _sort(_convert_acl(resource, entry) for resource in response.resources for entry in resource.acls)
+
+
+def _reject_members(argument: str, selectors: Iterable[_Selector], names: Collection[str]) -> None:
+    for selector in selectors:
+        for field in fields(selector):
+            value = getattr(selector, field.name)
+            if isinstance(value, IntEnum) and value.name in names:
+                raise ConfigError(argument, f"the {field.name} of an {type(selector).__name__} can't be {value.name}")
+
+
+def _pair_by_position(api: str, items: Sequence[K], results: Sequence[V], connection: Connection) -> dict[K, V]:
+    if len(results) != len(items):
+        error = ProtocolError(connection.address, f"{api} has {len(results)} results for {len(items)} items")
+        error.api = api
+        raise error
+    return dict(zip(items, results, strict=True))
+
+
+def _build_creation(acl: AclBinding) -> AclCreation:
+    return AclCreation(
+        resource_type=acl.resource_type,
+        resource_name=acl.resource_name,
+        resource_pattern_type=acl.pattern_type,
+        principal=acl.principal,
+        host=acl.host,
+        operation=acl.operation,
+        permission_type=acl.permission,
+    )
+
+
+def _list_filter_fields(selector: _Selector) -> dict[str, Any]:
+    """The fields that DescribeAcls and DeleteAcls share."""
+    return {
+        "resource_type_filter": selector.resource_type,
+        "resource_name_filter": selector.resource_name,
+        "pattern_type_filter": selector.pattern_type,
+        "principal_filter": selector.principal,
+        "host_filter": selector.host,
+        "operation": selector.operation,
+        "permission_type": selector.permission,
+    }
+
+
+def _convert_deletion(
+    api: str, result: DeleteAclsFilterResult, connection: Connection
+) -> Sequence[AclBinding] | AdminError:
+    # An authorizer may fail to delete one of the matches.
+    parts: list[ItemResult] = [result, *result.matching_acls]
+    for part in parts:
+        if error := find_error(api, part, connection):
+            return error
+    return _sort(_convert_acl(match, match) for match in result.matching_acls)
+
+
+def _convert_acl(
+    resource: DescribeAclsResource | DeleteAclsMatchingAcl, entry: AclDescription | DeleteAclsMatchingAcl
+) -> AclBinding:
+    return AclBinding(
+        resource_type=_find_member(AclResourceType, resource.resource_type),
+        resource_name=resource.resource_name,
+        principal=entry.principal,
+        operation=_find_member(AclOperation, entry.operation),
+        permission=_find_member(AclPermission, entry.permission_type),
+        host=entry.host,
+        pattern_type=_find_member(PatternType, resource.pattern_type),
+    )
+
+
+def _find_member(enum: type[E], code: int) -> E:
+    """A code of a later release is UNKNOWN, as in Kafka's client."""
+    try:
+        return enum(code)
+    except ValueError:
+        return enum["UNKNOWN"]
+
+
+def _sort(acls: Iterable[AclBinding]) -> list[AclBinding]:
+    return sorted(acls, key=astuple)

@@ -1,0 +1,91 @@
+"""The states of some topics, read from the metadata log: controllers have no API that describes topics."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Collection, Mapping
+from typing import cast
+
+from kafkaproto.client.committed_batches import read_committed
+from kafkaproto.client.errors import ClientError
+from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.topic_states import TopicState
+from kafkaproto.constants import ConfigResourceType
+from kafkaproto.errors import DecodeError
+from kafkaproto.messages import ConfigRecord, PartitionRecord, RemoveTopicRecord, TopicRecord
+from kafkaproto.messages.base import Message
+from kafkaproto.protocol.prefixes import METADATA_FRAME_VERSION, decode_metadata_record
+from kafkaproto.records import BatchError, RecordBatch
+from kafkaproto.records.snapshot import SnapshotId
+from kafkaproto.sets import SchemaSet
+
+_RECORDS: tuple[type[Message], ...] = (ConfigRecord, PartitionRecord, RemoveTopicRecord, TopicRecord)
+_PREFIXES = tuple(bytes([METADATA_FRAME_VERSION, cast("int", record.schema().api_key)]) for record in _RECORDS)
+
+
+class TopicLogReader(MetadataObserver):
+    """Reads topics from the leader's log. Needs CLUSTER_ACTION on the cluster."""
+
+    async def read_topics(
+        self, names: Collection[str], offset: int
+    ) -> tuple[Mapping[str, TopicState], Mapping[str, TopicState]]:
+        """Those of the topics that existed before the record at ``offset``, and those that exist now."""
+        consumer = _TopicConsumer(frozenset(names), offset, self._set)
+        try:
+            await read_committed(self, consumer)
+        except (BatchError, DecodeError) as error:
+            raise ClientError(f"invalid metadata log: {error}") from error
+        if consumer.snapshot_end > offset:
+            raise ClientError("a snapshot has replaced that part of the log")
+        earlier = consumer.topics if consumer.earlier is None else consumer.earlier
+        return earlier, consumer.topics
+
+
+class _TopicConsumer:
+    """Keeps only the named topics, so memory use does not grow with the cluster."""
+
+    def __init__(self, names: Collection[str], offset: int, schema_set: SchemaSet) -> None:
+        self._names = names
+        self._offset = offset
+        self._set = schema_set
+        self.reset()
+
+    def reset(self) -> None:
+        self.topics: dict[str, TopicState] = {}
+        self.earlier: dict[str, TopicState] | None = None
+        self.snapshot_end = 0
+        self._names_by_id: dict[object, str] = {}
+
+    def begin_snapshot(self, snapshot: SnapshotId) -> None:
+        self.snapshot_end = snapshot.end_offset
+
+    def apply_snapshot_batch(self, batch: RecordBatch, position: int, snapshot_size: int) -> None:
+        self._replay(batch)
+
+    def end_snapshot(self) -> None:
+        """The topics are complete as they are."""
+
+    def apply_batch(self, batch: RecordBatch, high_watermark: int) -> None:
+        if self.earlier is None and batch.last_offset >= self._offset:
+            self.earlier = copy.deepcopy(self.topics)
+        self._replay(batch)
+
+    def _replay(self, batch: RecordBatch) -> None:
+        if batch.is_control:
+            return
+        for record in batch:
+            if record.value and record.value.startswith(_PREFIXES):
+                self._apply(decode_metadata_record(self._set, record.value).message)
+
+    def _apply(self, record: Message) -> None:
+        match record:
+            case TopicRecord() if record.name in self._names:
+                self.topics[record.name] = TopicState(record.topic_id)
+                self._names_by_id[record.topic_id] = record.name
+            case RemoveTopicRecord() if record.topic_id in self._names_by_id:
+                del self.topics[self._names_by_id.pop(record.topic_id)]
+            case PartitionRecord() if record.topic_id in self._names_by_id:
+                topic = self.topics[self._names_by_id[record.topic_id]]
+                topic.replicas[record.partition_id] = tuple(record.replicas)
+            case ConfigRecord(resource_type=ConfigResourceType.TOPIC) if record.resource_name in self.topics:
+                self.topics[record.resource_name].configs[record.name] = record.value

@@ -1,0 +1,120 @@
+"""The admin client changes topics and ACLs of real Kafka, whose own tools confirm the result."""
+
+import re
+
+import pytest
+import trio
+
+from kafkaproto.client import (
+    AclBinding,
+    AclOperation,
+    AclPermission,
+    AclResourceType,
+    AdminClient,
+    AdminError,
+    Connection,
+    ConnectionLostError,
+    NewTopic,
+    PatternType,
+    UnsupportedByServerError,
+)
+from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse
+from kafkaproto.uuids import uuid_to_text
+
+from .real_kafka import RealCombined
+from .test_acls import STANDARD
+
+CHANGES = ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls", "DeleteAcls")
+
+
+def name_errors(results):
+    return {item: result.name if isinstance(result, AdminError) else result for item, result in results.items()}
+
+
+def lose_first_responses(patch):
+    """Lose the first response to each changing API. Returns the APIs that this happened to."""
+    request, lost = Connection.request, []
+
+    async def send(self, message, *arguments):
+        response = await request(self, message, *arguments)
+        api = message.NAME.removesuffix("Request")
+        if api in CHANGES and api not in lost:
+            lost.append(api)
+            await self.aclose()
+            raise ConnectionLostError(self.address, api, "dropped")
+        return response
+
+    patch.setattr(Connection, "request", send)
+    return lost
+
+
+async def wait_until(read, is_done):
+    """A node shows a committed change a moment later."""
+    with trio.fail_after(60):
+        while not is_done(await read()):
+            await trio.lowlevel.checkpoint()
+
+
+async def change_everything(admin, broker, name):
+    """Leaves the topic ``name`` with three partitions, and one ACL for it."""
+    gone = f"{name}-gone"
+    topics = [NewTopic(name, 2, 1, {"retention.ms": 60_000}), gone, "old", NewTopic("wide", 1, 5)]
+    errors = {"old": "TOPIC_ALREADY_EXISTS", "wide": "INVALID_REPLICATION_FACTOR"}
+    assert name_errors(await admin.create_topics(topics)) == {name: None, gone: None, **errors}
+    await wait_until(broker.list_topics, lambda names: gone in names)
+    grown = await admin.create_partitions({name: 3, "old": 1})
+    assert name_errors(grown) == {name: None, "old": "INVALID_PARTITIONS"}
+    deleted = await admin.delete_topics([gone, "none"])
+    assert name_errors(deleted) == {gone: None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}
+
+    read = AclBinding(AclResourceType.TOPIC, name, "User:alice", AclOperation.READ)
+    deny = AclBinding(
+        AclResourceType.GROUP, name, "User:bob", AclOperation.ALL, AclPermission.DENY, "10.0.0.1", PatternType.PREFIXED
+    )
+    invalid = AclBinding(AclResourceType.CLUSTER, "other", "User:alice", AclOperation.ALTER)
+    created = await admin.create_acls([read, invalid, deny])
+    assert name_errors(created) == {read: None, invalid: "INVALID_REQUEST", deny: None}
+    await wait_until(admin.describe_acls, lambda acls: deny in acls)
+    assert await admin.delete_acls([read]) == {read: [read]}
+    await wait_until(broker.describe_acls, lambda acls: deny in acls and read not in acls)
+
+
+async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
+    tools = kafka_tools(any_release)
+    # The shared nodes have no authorizer, and one combined node has both kinds of listener.
+    with RealCombined(any_release, folder=tmp_path, properties=STANDARD) as node:
+        async with (
+            AdminClient(bootstrap_servers=node.bootstrap_server) as broker,
+            AdminClient(bootstrap_controllers=node.bootstrap) as controller,
+        ):
+            assert await broker.create_topics(["old"]) == {"old": None}
+            await wait_until(broker.list_topics, lambda names: "old" in names)
+            names = []
+            for kind, admin in (("broker", broker), ("controller", controller)):
+                await change_everything(admin, broker, kind)
+                with pytest.MonkeyPatch.context() as patch:
+                    lost = lose_first_responses(patch)
+                    await change_everything(admin, broker, f"{kind}-lost")
+                assert tuple(lost) == CHANGES
+                names += [kind, f"{kind}-lost"]
+            with pytest.raises(UnsupportedByServerError, match="only brokers"):
+                await controller.describe_topics(names)
+            await broker.request(DeleteTopicsRequest(topic_names=["old"], timeout_ms=30_000), DeleteTopicsResponse)
+            await wait_until(broker.list_topics, lambda listed: listed == sorted(names))
+            described = await broker.describe_topics(names)
+
+        bootstrap = ("--bootstrap-server", node.bootstrap_server)
+        topics = tools.run("org.apache.kafka.tools.TopicCommand", *bootstrap, "--describe").stdout
+        acls = tools.acls(*bootstrap, "--list").stdout
+
+    summaries = re.findall(r"Topic: (\S+)\s+TopicId: (\S+)\s+PartitionCount: 3\s.*retention\.ms=60000", topics)
+    assert dict(summaries) == {name: uuid_to_text(topic.topic_id) for name, topic in described.items()}
+    partitions = re.findall(r"Topic: (\S+)\s+Partition: (\d+)\s+Leader: (\d+)\s+Replicas: (\d+)\s+Isr: (\d+)", topics)
+    assert {(name, *map(int, numbers)) for name, *numbers in partitions} == {
+        (name, partition.index, partition.leader, *partition.replicas, *partition.isr)
+        for name, topic in described.items()
+        for partition in topic.partitions
+    }
+    assert sorted(re.findall(r"resourceType=GROUP, name=(\S+), patternType=PREFIXED", acls)) == sorted(names)
+    assert acls.count("principal=User:bob, host=10.0.0.1, operation=ALL, permissionType=DENY") == len(names)
+    assert "User:alice" not in acls

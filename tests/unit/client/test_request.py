@@ -1,0 +1,72 @@
+"""``request`` chooses a version that carries the caller's fields, or takes the caller's version."""
+
+import pytest
+
+from kafkaproto import UnsupportedVersionError
+from kafkaproto.client import UnsupportedByServerError
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.messages import (
+    DeleteTopicsRequest,
+    DeleteTopicsResponse,
+    FindCoordinatorRequest,
+    FindCoordinatorResponse,
+    MetadataRequest,
+    MetadataResponse,
+)
+from kafkaproto.messages.decommission import DecommissionControllerRequest, DecommissionControllerResponse
+from kafkaproto.messages.delete_topics_request import DeleteTopicState
+from mockcontroller import running
+
+
+@pytest.fixture
+def mock():
+    with running(release="3.9", broker_listen="127.0.0.1:0", topic=["a", "b"]) as mock:
+        yield mock
+
+
+@pytest.fixture
+def admin(mock):
+    with AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
+        yield admin
+
+
+def test_a_field_that_the_highest_version_omits_is_sent(admin):
+    admin.request(DeleteTopicsRequest(topic_names=["a"], timeout_ms=1000), DeleteTopicsResponse)
+    assert admin.list_topics() == ["b"]
+
+
+def test_a_field_that_the_highest_version_rejects_is_sent(admin):
+    assert admin.request(FindCoordinatorRequest(key="g"), FindCoordinatorResponse).node_id == 3000
+
+
+def test_fields_that_no_version_has_together_are_sent_in_the_highest(admin):
+    request = DeleteTopicsRequest(topic_names=["a"], topics=[DeleteTopicState(name="b")], timeout_ms=1000)
+    admin.request(request, DeleteTopicsResponse)
+    assert admin.list_topics() == ["a"]
+
+
+def test_the_given_version_is_used(admin):
+    assert admin.request(MetadataRequest(), MetadataResponse, version=1).cluster_id is None
+    assert admin.request(MetadataRequest(), MetadataResponse, version=2).cluster_id is not None
+
+
+def test_a_version_that_either_side_lacks_is_an_error(admin):
+    with pytest.raises(UnsupportedVersionError, match=r"version 99 is not one of its versions \(0-13\)"):
+        admin.request(MetadataRequest(), MetadataResponse, version=99)
+    with pytest.raises(UnsupportedByServerError, match="version 13 was requested, but the common versions are 0 to 12"):
+        admin.request(MetadataRequest(), MetadataResponse, version=13)
+
+
+def test_the_response_class_is_checked_before_anything_is_sent(admin):
+    request = DeleteTopicsRequest(topic_names=["a"], timeout_ms=1000)
+    with pytest.raises(TypeError, match="answer: expected the class of the response to DeleteTopicsRequest"):
+        admin.request(request, MetadataResponse)
+    with pytest.raises(TypeError, match="message: expected a request, got MetadataResponse"):
+        admin.request(MetadataResponse(), MetadataResponse)
+    assert admin.list_topics() == ["a", "b"]
+
+
+def test_the_response_of_an_overlay_has_the_given_class():
+    with running(register="9990=4.0") as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+        response = admin.request(DecommissionControllerRequest(controller_id=9990), DecommissionControllerResponse)
+    assert type(response) is DecommissionControllerResponse

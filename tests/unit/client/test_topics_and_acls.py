@@ -1,0 +1,238 @@
+"""The calls about topics and ACLs, through brokers and at controllers."""
+
+import asyncio
+
+import pytest
+
+from kafkaproto.client import (
+    AclBinding,
+    AclBindingFilter,
+    AclOperation,
+    AclPermission,
+    AclResourceType,
+    AdminError,
+    ClientConfig,
+    ConfigError,
+    ConnectionLostError,
+    NewTopic,
+    OutcomeUnknownError,
+    PartitionDescription,
+    PatternType,
+    ProtocolError,
+    UnsupportedByServerError,
+)
+from kafkaproto.client import asyncio as for_asyncio
+from kafkaproto.client.blocking import AdminClient
+from mockcontroller import running
+
+OPTIONS = {"broker_listen": "127.0.0.1:0", "authorizer": "standard", "super_users": "User:ANONYMOUS", "topic": "old:2"}
+READ = AclBinding(AclResourceType.TOPIC, "orders", "User:alice", AclOperation.READ)
+DENY = AclBinding(
+    AclResourceType.TOPIC, "ord", "User:bob", AclOperation.ALL, AclPermission.DENY, "10.0.0.1", PatternType.PREFIXED
+)
+
+
+@pytest.fixture(autouse=True)
+def _no_waits(monkeypatch):
+    monkeypatch.setattr("kafkaproto.client.cluster._PUBLISH_DELAYS_S", (0, 0))
+    monkeypatch.setattr("kafkaproto.client.observer._WAIT_MS", 0)
+
+
+@pytest.fixture
+def mock(request):
+    with running(release=getattr(request, "param", "4.4"), **OPTIONS) as mock:
+        yield mock
+
+
+@pytest.fixture(params=["servers", "controllers"])
+def connect(request, mock):
+    address = mock.bootstrap_server if request.param == "servers" else mock.bootstrap
+
+    def connect(on_retry=None, **settings):
+        config = ClientConfig(retry_backoff_ms=0, **settings)
+        return AdminClient(**{f"bootstrap_{request.param}": address}, config=config, on_retry=on_retry)
+
+    return connect
+
+
+@pytest.fixture
+def admin(connect):
+    with connect() as admin:
+        yield admin
+
+
+@pytest.fixture
+def other(mock):
+    """Another client, through a broker."""
+    with AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
+        yield admin
+
+
+def name_errors(results):
+    return {item: result.name if isinstance(result, AdminError) else result for item, result in results.items()}
+
+
+@pytest.mark.parametrize("mock", ["3.9", "4.0", "4.4"], indirect=True)
+def test_each_topic_has_its_own_result(admin, other):
+    topics = [NewTopic("a", 2, 1, {"retention.ms": 5}), "old", "b c", NewTopic("d", assignments=[[3000]])]
+    expected = {"a": None, "old": "TOPIC_ALREADY_EXISTS", "b c": "INVALID_TOPIC_EXCEPTION", "d": None}
+    assert name_errors(admin.create_topics(topics, validate_only=True)) == expected
+    assert other.list_topics() == ["old"]
+    assert list(name_errors(admin.create_topics(topics)).items()) == list(expected.items())
+    assert {entry.name: entry.value for entry in other.describe_configs("a")}["retention.ms"] == "5"
+
+    assert admin.create_partitions({"a": 9}, validate_only=True) == {"a": None}
+    grown = admin.create_partitions({"a": 3, "old": 2, "none": 2})
+    assert name_errors(grown) == {"a": None, "old": "INVALID_PARTITIONS", "none": "UNKNOWN_TOPIC_OR_PARTITION"}
+    described = name_errors(other.describe_topics(["a", "none"]))
+    assert described["a"].partitions == tuple(PartitionDescription(i, 3000, 0, (3000,), (3000,), ()) for i in range(3))
+    assert described["none"] == "UNKNOWN_TOPIC_OR_PARTITION"
+
+    assert name_errors(admin.delete_topics(["a", "none", "a"])) == {"a": None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}
+    assert other.list_topics() == ["d", "old"]
+
+
+@pytest.mark.parametrize("mock", ["3.9", "4.0", "4.4"], indirect=True)
+def test_each_acl_has_its_own_result(admin):
+    invalid = AclBinding(AclResourceType.TOPIC, "orders", "alice", AclOperation.READ)
+    assert name_errors(admin.create_acls([READ, invalid, DENY])) == {READ: None, invalid: "INVALID_REQUEST", DENY: None}
+    assert admin.describe_acls() == [DENY, READ]
+    assert admin.describe_acls(AclBindingFilter(resource_name="orders")) == [READ]
+    assert admin.describe_acls(AclBindingFilter(resource_name="orders", pattern_type=PatternType.MATCH)) == [DENY, READ]
+    of_carol = AclBindingFilter(principal="User:carol")
+    assert admin.delete_acls([DENY, of_carol]) == {DENY: [DENY], of_carol: []}
+    assert admin.describe_acls() == [READ]
+
+
+def test_the_calls_work_on_asyncio(mock):
+    async def main():
+        async with for_asyncio.AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
+            return await asyncio.gather(admin.create_topics(["a"]), admin.create_acls([READ]))
+
+    assert asyncio.run(main()) == [{"a": None}, {READ: None}]
+
+
+def test_controllers_do_not_describe_topics(mock):
+    with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+        for call in (admin.list_topics, lambda: admin.describe_topics(["old"])):
+            with pytest.raises(UnsupportedByServerError, match="only brokers list and describe topics"):
+                call()
+
+
+def test_empty_and_invalid_arguments_send_nothing(mock, admin):
+    for call in (admin.create_topics, admin.describe_topics, admin.delete_topics, admin.create_acls, admin.delete_acls):
+        assert call([]) == {}
+    with pytest.raises(ConfigError, match="topics: 'a' is given twice"):
+        admin.create_topics([NewTopic("a", 1), NewTopic("a", 2)])
+    with pytest.raises(ConfigError, match="acls: the operation of an AclBinding can't be ANY"):
+        admin.create_acls([AclBinding(AclResourceType.TOPIC, "a", "User:a", AclOperation.ANY)])
+    with pytest.raises(ConfigError, match="filters: the permission of an AclBindingFilter can't be UNKNOWN"):
+        admin.delete_acls([AclBindingFilter(permission=AclPermission.UNKNOWN)])
+    assert not mock.received
+
+
+def test_an_error_does_not_repeat_a_secret_config(mock, admin):
+    mock.fault("CreateTopics", error="INVALID_CONFIG", message="hunter2 is too short")
+    topic = NewTopic("a", configs={"plugin.password": "hunter2"})
+    error = admin.create_topics([topic])["a"]
+    assert error.server_message == "[hidden] is too short"
+    assert "hunter2" not in repr(topic)
+
+
+def test_only_items_with_a_retriable_error_are_sent_again(mock, admin, other):
+    mock.fault("CreateTopics", item="b", error="THROTTLING_QUOTA_EXCEEDED")
+    assert admin.create_topics(["a", "b"]) == {"a": None, "b": None}
+    assert other.list_topics() == ["a", "b", "old"]
+
+
+@pytest.mark.parametrize(("code", "unknown"), [("THROTTLING_QUOTA_EXCEEDED", False), ("REQUEST_TIMED_OUT", True)])
+def test_results_survive_when_the_retries_run_out(mock, connect, code, unknown):
+    mock.fault("CreateTopics", item="b", error=code, times=None)
+    with connect(retries=2) as admin:
+        results = admin.create_topics(["a", "b", "old"])
+    assert name_errors(results) == {"a": None, "b": code, "old": "TOPIC_ALREADY_EXISTS"}
+    assert (results["b"].outcome_unknown, results["old"].outcome_unknown) == (unknown, False)
+
+
+def test_a_call_without_any_result_raises(mock, connect):
+    mock.fault("DeleteTopics", drop="after")
+    with connect(retries=0) as admin, pytest.raises(ConnectionLostError) as caught:
+        admin.delete_topics(["old"])
+    assert caught.value.outcome_unknown
+
+
+def test_an_item_that_the_response_omits_is_not_a_success(mock, admin):
+    mock.fault("CreateTopics", edit=lambda response: response.topics.clear())
+    error = admin.create_topics(["a"])["a"]
+    assert isinstance(error, ProtocolError)
+    assert error.outcome_unknown
+    mock.fault("CreateAcls", edit=lambda response: response.results.clear())
+    with pytest.raises(ProtocolError, match="0 results for 1 items; the outcome is unknown"):
+        admin.create_acls([READ])
+
+
+@pytest.mark.parametrize("drop", ["before", "after"])
+def test_a_lost_response_does_not_change_the_results(mock, admin, drop):
+    for api in ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls", "DeleteAcls"):
+        mock.fault(api, drop=drop)
+    created = admin.create_topics([NewTopic("a", 2, 1, {"retention.ms": 5}), NewTopic("old", 2)])
+    assert name_errors(created) == {"a": None, "old": "TOPIC_ALREADY_EXISTS"}
+    grown = admin.create_partitions({"a": 3, "old": 2})
+    assert name_errors(grown) == {"a": None, "old": "INVALID_PARTITIONS"}
+    deleted = admin.delete_topics(["a", "none"])
+    assert name_errors(deleted) == {"a": None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}
+    for error in (created["old"], grown["old"], deleted["none"]):
+        assert error.after_lost_connection
+        assert not error.outcome_unknown
+    assert admin.create_acls([READ]) == {READ: None}
+    assert admin.delete_acls([READ, DENY]) == {READ: [READ], DENY: []}
+
+
+@pytest.mark.parametrize("theirs", [NewTopic("a", 1, configs={"retention.ms": 5}), NewTopic("a", 2)])
+def test_the_topic_of_another_client_is_not_taken_for_ours(mock, connect, other, theirs):
+    mock.fault("CreateTopics", drop="before")
+    with connect(on_retry=lambda _: other.create_topics([theirs])) as admin:
+        error = admin.create_topics([NewTopic("a", 2, configs={"retention.ms": 5})])["a"]
+    assert isinstance(error, OutcomeUnknownError)
+    assert "the topic is not as requested" in str(error)
+
+
+def test_an_unreadable_state_leaves_the_outcome_unknown(mock, admin):
+    admin.create_acls([READ])
+    mock.fault("Metadata", error="TOPIC_AUTHORIZATION_FAILED", times=None, optional=True)
+    for api in ("DescribeQuorum", "DescribeAcls"):
+        mock.fault(api, error="CLUSTER_AUTHORIZATION_FAILED", times=None, optional=True)
+    assert admin.create_topics(["a"]) == {"a": None}
+    for api in ("CreateTopics", "DeleteTopics", "DeleteAcls"):
+        mock.fault(api, drop="after")
+    for results in (admin.create_topics(["b"]), admin.delete_topics(["a"]), admin.delete_acls([READ])):
+        (error,) = results.values()
+        assert isinstance(error, OutcomeUnknownError)
+        assert "AUTHORIZATION_FAILED" in str(error)
+
+
+def test_a_deletion_is_retried_after_a_leader_change(mock, admin, other):
+    mock.fault("DeleteTopics", error="NOT_CONTROLLER")
+    assert name_errors(admin.delete_topics(["old", "none"])) == {"old": None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}
+    assert other.list_topics() == []
+
+
+def test_a_snapshot_shows_the_earlier_state_only_if_it_precedes_the_change(tmp_path):
+    def replace_log_by_snapshot(_=None):
+        for retention in range(1, 30):
+            other.alter_configs("filler", {"retention.ms": retention})
+            mock.snapshot()
+
+    storage = {"data_dir": tmp_path, "metadata_log_segment_bytes": 1500, "metadata_max_retention_bytes": 3000}
+    with running(**OPTIONS, **storage) as mock, AdminClient(bootstrap_servers=mock.bootstrap_server) as other:
+        other.create_topics(["filler"])
+        replace_log_by_snapshot()
+        mock.fault("DeleteTopics", drop="after")
+        with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+            assert admin.delete_topics(["old"]) == {"old": None}
+
+        mock.fault("CreateTopics", drop="after")
+        with AdminClient(bootstrap_controllers=mock.bootstrap, on_retry=replace_log_by_snapshot) as admin:
+            error = admin.create_topics(["a"])["a"]
+    assert isinstance(error, OutcomeUnknownError)
+    assert "a snapshot has replaced that part of the log" in str(error)
