@@ -22,6 +22,7 @@ EXTENDED = (
     "tests/interop/",
     "tests/soak/",
     "tests/unit/docs/test_pages.py",
+    "tests/unit/client/test_item_calls_under_every_fault.py",
     "tests/unit/command/test_every_fault.py",
     "tests/unit/config/test_canary_cluster.py",
     "tests/unit/config/test_canary_errors.py",

@@ -18,6 +18,7 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
     UnregisterControllerResponse,
 )
+from kafkaproto.messages.decommission import DecommissionControllerResponse
 from kafkaproto.protocol import frames
 
 from .samples import decode_error
@@ -195,3 +196,17 @@ def test_frames_of_every_kind_of_bytes() -> None:
     for kind in kinds:
         assert kafkaproto.decode_request(kind(REQUEST)) == expected
         assert kafkaproto.decode(ProduceRequest, 13, kind(kafkaproto.encode(ProduceRequest(), 13))) == ProduceRequest()
+
+
+def test_a_response_class_can_replace_the_api_key() -> None:
+    frame = kafkaproto.encode_response(UnregisterControllerResponse(error_code=41), 0, correlation_id=7)
+    for data in (frame, framed(frame[4:] + b"more")):
+        by_key = kafkaproto.decode_response(data, api_key=94, version=0)
+        assert kafkaproto.decode_response(data, UnregisterControllerResponse, 0) == by_key
+    assert str(kafkaproto.explain_response(frame, UnregisterControllerResponse, 0)) == str(
+        kafkaproto.explain_response(frame, 94, 0)
+    )
+    overlaid = kafkaproto.decode_response(frame, DecommissionControllerResponse, 0)
+    assert type(overlaid.body) is DecommissionControllerResponse
+    with pytest.raises(UnknownMessageError, match=r"no response MetadataRequest .*it is a message of type request"):
+        kafkaproto.decode_response(frame, MetadataRequest, 0)

@@ -8,6 +8,8 @@ import sys
 
 import pytest
 
+from kafkaproto.schema.bundled_index import MESSAGES, OVERLAYS
+
 HEAVY = (
     "trio",
     "construct",
@@ -77,3 +79,11 @@ def test_using_the_codec_loads_no_event_loop() -> None:
         "k.encode(message, 0), k.to_json(message, 0)"
     )
     assert not loaded & {"trio", "asyncio", "socket", "ssl", "rich", "mockcontroller"}
+
+
+@pytest.mark.parametrize("package", ["", "decommission", "static_configs"])
+def test_a_star_import_provides_every_message_class(package: str) -> None:
+    module = f"kafkaproto.messages.{package}".rstrip(".")
+    rows = OVERLAYS[package.replace("_", "-")] if package else MESSAGES
+    loaded = loaded_after(f"from {module} import *\n{', '.join(rows)}")
+    assert {f"kafkaproto.messages.{row.module}" for row in rows.values()} <= loaded
