@@ -8,7 +8,7 @@ from typing import cast
 
 import trio
 
-from kafkaproto.client.admin import AdminClient
+from kafkaproto.client.config_entities import ConfigEntitiesAdmin
 from kafkaproto.client.configs import ConfigChange
 from kafkaproto.config.values import ConfigError, ConfigType, parse_value, text_of
 from kafkaproto.protocol.scram import ITERATIONS, MECHANISMS
@@ -22,7 +22,7 @@ _IP_QUOTAS = ("connection_creation_rate",)
 _CREDENTIAL = re.compile(r"(?:iterations=(-?[0-9]{1,9}),)?password=(.*)")
 
 
-async def describe_quotas(admin: AdminClient, entities: Mapping[str, str | None]) -> None:
+async def describe_quotas(admin: ConfigEntitiesAdmin, entities: Mapping[str, str | None]) -> None:
     """Print the quotas and, for users, the credentials."""
     any_name = [_WIRE_TYPES[kind] for kind, name in entities.items() if name is None]
     lines = []
@@ -42,7 +42,9 @@ async def describe_quotas(admin: AdminClient, entities: Mapping[str, str | None]
             print(f"SCRAM credential configs for user-principal '{user}' are {values}")
 
 
-async def alter_quotas(admin: AdminClient, entities: Mapping[str, str | None], changes: Sequence[ConfigChange]) -> None:
+async def alter_quotas(
+    admin: ConfigEntitiesAdmin, entities: Mapping[str, str | None], changes: Sequence[ConfigChange]
+) -> None:
     """Alter quotas, or one credential. Raises ``ToolError`` for changes that the entity can't have."""
     user = entities.get(USERS) if len(entities) == 1 else None
     allowed = _IP_QUOTAS if IPS in entities else (*_CLIENT_QUOTAS, *(MECHANISMS if user else ()))
@@ -65,7 +67,7 @@ async def alter_quotas(admin: AdminClient, entities: Mapping[str, str | None], c
     await admin.alter_client_quotas(entity, values)
 
 
-async def _alter_credential(admin: AdminClient, user: str, change: ConfigChange) -> None:
+async def _alter_credential(admin: ConfigEntitiesAdmin, user: str, change: ConfigChange) -> None:
     if change.value is None:
         await admin.delete_scram_credential(user, change.name)
         return

@@ -43,13 +43,13 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments.entity_type, arguments.entity = next(iter(entities.items()))
 
     async def run() -> int:
-        from kafkaproto.client.admin import AdminClient
+        from kafkaproto.client.config_entities import ConfigEntitiesAdmin
         from kafkaproto.tools.kafka.config_changes import config_changes
         from kafkaproto.tools.kafka.config_quotas import alter_quotas, describe_quotas
 
         changes = config_changes(arguments) if arguments.alter else []
         config = load_config(arguments, TOOL)
-        async with AdminClient(**client_arguments(arguments, config, TOOL)) as admin:
+        async with ConfigEntitiesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             if arguments.entity_type in WITHOUT_CONFIGS:
                 await (alter_quotas(admin, entities, changes) if arguments.alter else describe_quotas(admin, entities))
             elif arguments.alter:
