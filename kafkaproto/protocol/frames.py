@@ -4,6 +4,7 @@ A frame has its length as an int32, then the header, then the body. Unless the d
 the header version follows from the body's:
 
 * A request has header version 2 if its version is flexible, and 1 otherwise.
+* ControlledShutdown version 0, which Kafka 4.0 removed, has header version 0, without a client id.
 * A response has header version 1 if its version is flexible, and 0 otherwise.
 * An ApiVersions response always has header version 0, so that a client can read it even if the server does not support
   the requested version (KIP-511).
@@ -81,6 +82,8 @@ class Response(Generic[Body_co]):
 
 def request_header_version(request: MessageSchema, version: int) -> int:
     """The version of the request's header, also for versions that the request doesn't have."""
+    if request.api_key == ApiKey.CONTROLLED_SHUTDOWN and version == 0:
+        return 0
     return _header_version(request, version, 2 if version in request.flexible_versions else 1)
 
 
