@@ -64,7 +64,7 @@ TARGETS = (
     ),
     Target("requests a second against kfake, 1 × 64", "serve", "kfake", ("1 × 64",), min, 2.5, 4, part="server"),
     Target("requests a second against kfake, 100 × 16", "serve", "kfake", ("100 × 16",), min, 1.5, 2.5, part="server"),
-    Target("requests a second against kfake, 100 × 1", "serve", "kfake", ("100 × 1",), min, 0.8, 1.2, part="server"),
+    Target("requests a second against kfake, 100 × 1", "serve", "kfake", ("100 × 1",), min, 1, 1.2, part="server"),
     *(
         Target(f"{case} against {against}", "scale", against, (case,), max, must, aim, most=True, part="scale")
         for case, against, must, aim in (
@@ -72,7 +72,7 @@ TARGETS = (
             ("Metadata, 1,000 topics", "kfake", 1, 0.3),
             ("a topic change and Metadata", "kfake", 1, 0.3),
             ("DescribeConfigs", "kfake", 3, 1),
-            ("CreateTopics", "kfake", 4, 1),
+            ("CreateTopics", "kfake", 1.5, 1),
             ("CreateTopics", "20,000 partitions", 1.5, 1),
             ("DescribeTopicPartitions", "20,000 partitions", 1.5, 1),
             ("ListPartitionReassignments", "20,000 partitions", 1.5, 1),

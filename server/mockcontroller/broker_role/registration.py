@@ -13,11 +13,13 @@ A killed mock leaves its registration in the log. The next one recognizes the in
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
+from functools import cache
 from itertools import islice
 
 from kafkaproto.messages import PartitionChangeRecord, UnregisterBrokerRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
+from kafkaproto.protocol.releases import release_facts
 from mockcontroller.decisions.broker_records import UNFENCED, data_batch, fencing_record
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER, RECOVERED, PartitionChange
 from mockcontroller.decisions.partitions.events import (
@@ -104,7 +106,14 @@ def _is_outdated(node: NodeState, broker: BrokerRegistration, endpoints: tuple[E
 def _list_features(node: NodeState, broker_id: int) -> tuple[FeatureRange, ...]:
     """The ranges of the broker's own release. ``node`` is the leader, which may run another."""
     facts = node.raft.broker_releases.get(broker_id, node.facts)
-    return tuple(FeatureRange(name, low, high) for name, (low, high) in facts.feature_ranges().items())
+    return _list_release_features(facts.release)
+
+
+@cache
+def _list_release_features(release: str) -> tuple[FeatureRange, ...]:
+    """Cached, since the registrations are compared with these after every commit."""
+    ranges = release_facts(release).feature_ranges()
+    return tuple(FeatureRange(name, lowest, highest) for name, (lowest, highest) in ranges.items())
 
 
 def _registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> BrokerRegistration:

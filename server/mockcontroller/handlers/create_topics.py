@@ -24,7 +24,7 @@ from __future__ import annotations
 
 import uuid
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from functools import lru_cache, partial
 from typing import NamedTuple
 
@@ -67,10 +67,10 @@ def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     """Create the valid topics."""
     request = context.request.body
     assert isinstance(request, CreateTopicsRequest)
-    counts = Counter(topic.name for topic in request.topics)
     any_topic = node.permits(context, AclOperation.CREATE, quietly=True)
     topics = {topic.name: topic for topic in request.topics}
-    rejections = {name: _rejection_at_once(node, context, name, counts[name], any_topic=any_topic) for name in topics}
+    duplicates = _find_duplicates(request) if len(topics) < len(request.topics) else ()
+    rejections = {name: _rejection_at_once(node, context, name, duplicates, any_topic=any_topic) for name in topics}
     requested = [topic for topic in topics.values() if rejections[topic.name] is None]
     whole = _whole_rejection(node, request.timeout_ms, requested)
     if whole is not None:
@@ -91,6 +91,11 @@ def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     waits = any(not result.error_code for result in results)
     lost = _rejected_as_one(request, node.not_controller())
     return ControllerResult(CreateTopicsResponse(topics=results), batches, waits=waits, lost=lost)
+
+
+def _find_duplicates(request: CreateTopicsRequest) -> set[str]:
+    counts = Counter(topic.name for topic in request.topics)
+    return {name for name, count in counts.items() if count > 1}
 
 
 def _whole_rejection(node: NodeState, timeout_ms: int, requested: Sequence[CreatableTopic]) -> Refusal | None:
@@ -118,10 +123,10 @@ def _partitions(node: NodeState, creatable: CreatableTopic) -> int:
 
 
 def _rejection_at_once(
-    node: NodeState, context: RequestContext, name: str, count: int, *, any_topic: bool
+    node: NodeState, context: RequestContext, name: str, duplicates: Container[str], *, any_topic: bool
 ) -> Refusal | None:
     """The checks that precede the leadership check."""
-    if count > 1:
+    if name in duplicates:
         return ErrorCode.INVALID_REQUEST, "duplicate topic in the request"
     if name == METADATA_TOPIC:
         return ErrorCode.INVALID_REQUEST, f"{name} is reserved for the metadata log"

@@ -130,30 +130,55 @@ def format_record(record: Struct) -> str:
 
 
 def _format_fields(struct: Struct) -> str:
-    # Imported lazily, to keep start-up fast.
-    from kafkaproto.config.secrets import HIDDEN, is_hidden
-
+    hidden_fields = _find_hidden_fields(struct)
     fields = []
     for name in struct.FIELDS:
         value = getattr(struct, name)
-        # Most fields are numbers, which are never secret.
-        text = value if type(value) is int else HIDDEN if is_hidden(struct, name) else _text(value)
-        fields.append(f"{name}={text}")
+        if name in hidden_fields:
+            fields.append(f"{name}={hidden_fields[name]}")
+        elif type(value) is int:
+            # Most fields are numbers, and this saves a call for each.
+            fields.append(f"{name}={value}")
+        else:
+            fields.append(f"{name}={_text(value)}")
     return ", ".join(fields)
 
 
+def _find_hidden_fields(struct: Struct) -> Mapping[str, str]:
+    """The text that replaces each secret value of a struct."""
+    if not _may_have_secrets(type(struct)):
+        return {}
+    from kafkaproto.config.secrets import HIDDEN, is_hidden
+
+    return {name: HIDDEN for name in struct.FIELDS if is_hidden(struct, name)}
+
+
+@lru_cache(maxsize=1024)
+def _may_have_secrets(struct_class: type[Struct]) -> bool:
+    # Imported lazily, to keep start-up fast.
+    from kafkaproto.secrets import may_be_in
+
+    return may_be_in(struct_class.__name__)
+
+
+_format_uuid = lru_cache(maxsize=64)(uuid_to_text)
+"""The records of one request repeat the ids of their topic and directories."""
+
+
 def _text(value: object) -> str:
-    if type(value) is list and (not value or type(value[0]) is int):
-        return str(value)
+    # The most frequent types come first.
     match value:
+        case list() | tuple():
+            has_numbers = type(value) is list and (not value or type(value[0]) is int)
+            return str(value) if has_numbers else "[" + ", ".join(map(_text, value)) + "]"
         case None:
             return "null"
+        case uuid.UUID():
+            return _format_uuid(value)
         case bool():
             return str(value).lower()
         case str():
             return escape(value) or '""'
-        case uuid.UUID():
-            return uuid_to_text(value)
         case bytes() | bytearray() | memoryview():
             return f"<{len(value)} bytes>"
         case Struct():
@@ -161,8 +186,6 @@ def _text(value: object) -> str:
                 name, low, high = (getattr(value, field) for field in value.FIELDS)
                 return f"{escape(name)}: {low}-{high}"
             return "{" + _format_fields(value) + "}"
-        case list() | tuple():
-            return "[" + ", ".join(map(_text, value)) + "]"
         case _:
             return str(value)
 
@@ -175,7 +198,12 @@ def _time(created: float) -> str:
 def _time_of(milliseconds: int) -> str:
     # Many lines of a burst have the same millisecond.
     seconds, rest = divmod(milliseconds, 1000)
-    return f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(seconds))}.{rest:03d}Z"
+    return f"{_format_second(seconds)}.{rest:03d}Z"
+
+
+@lru_cache(maxsize=2)
+def _format_second(seconds: int) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(seconds))
 
 
 class _Formatter(logging.Formatter):

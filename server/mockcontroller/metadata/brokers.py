@@ -8,7 +8,7 @@ that the records declare.
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterator, Mapping
+from collections.abc import ItemsView, Iterator, Mapping, ValuesView
 from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
@@ -157,6 +157,17 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
 
     def __len__(self) -> int:
         return len(self._by_id)
+
+    # Every commit and most writes read the brokers. Mapping's own methods would call ``__getitem__`` for each.
+
+    def items(self) -> ItemsView[int, BrokerRegistration]:
+        return self._sort().items()
+
+    def values(self) -> ValuesView[BrokerRegistration]:
+        return self._sort().values()
+
+    def _sort(self) -> dict[int, BrokerRegistration]:
+        return dict(sorted(self._by_id.items()))
 
     def record_offset(self, broker_id: int) -> int:
         """The offset of the broker's latest RegisterBrokerRecord. A broker that has read that far has caught up.

@@ -8,9 +8,8 @@ Brokers in controlled shutdown, and those whose log directories are all cordoned
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterable, Iterator, Sequence
-from functools import cache, partial
-from itertools import chain, count
+from collections.abc import Container, Iterable, Iterator, Sequence
+from itertools import count
 from typing import NamedTuple
 
 from kafkaproto.messages import PartitionRecord
@@ -25,8 +24,8 @@ from mockcontroller.state.node import NodeState
 class _Rack(NamedTuple):
     """The brokers of one rack that take replicas. Those without a rack make one together."""
 
-    unfenced: Sequence[int]
-    fenced: Sequence[int]
+    unfenced: list[int]
+    fenced: list[int]
 
     def broker(self, number: int, start: int) -> int | None:
         """The rack's broker at this position, with the unfenced ones rotated by ``start``."""
@@ -40,34 +39,34 @@ class ReplicaPlacer:
     """Places replicas for one request, on the brokers that are there then."""
 
     def __init__(self, node: NodeState) -> None:
-        brokers = node.pending.brokers
-        self._registered = frozenset(brokers)
-        self._active = frozenset(broker_id for broker_id, broker in brokers.items() if broker.active)
-        self._cordoned = frozenset(broker_id for broker_id, broker in brokers.items() if _is_cordoned(broker))
-        takers: dict[str, list[int]] = {}
-        for broker_id, broker in brokers.items():
+        self._active: set[int] = set()
+        self._cordoned: set[int] = set()
+        self._directories: dict[int, uuid.UUID] = {}
+        """The directory of a new replica, for every registered broker."""
+        usable: list[BrokerRegistration] = []
+        for broker_id, broker in node.pending.brokers.items():
+            self._directories[broker_id] = choose_directory(node, broker_id)
+            if broker.active:
+                self._active.add(broker_id)
+            if _is_cordoned(broker):
+                self._cordoned.add(broker_id)
             # A broker that has shut down keeps its controlled-shutdown flag, and counts like any fenced broker.
-            if (broker.fenced or broker.active) and broker_id not in self._cordoned:
-                takers.setdefault(broker.rack or "", []).append(broker_id)
+            elif broker.fenced or broker.active:
+                usable.append(broker)
         # Clients cannot reach a copied broker, so any other one is preferred as the leader.
+        brokers = node.pending.brokers
         leaders = {broker_id for broker_id in self._active if not brokers[broker_id].is_copied} or self._active
-        self._racks = [
-            _Rack(
-                [broker_id for broker_id in ids if broker_id in leaders],
-                [broker_id for broker_id in ids if broker_id not in leaders],
-            )
-            for _, ids in sorted(takers.items())
-        ]
-        self._takers = [sum(len(rack[at]) for rack in self._racks) for at in (0, 1)]
+        self._racks = _group_by_rack(usable, leaders)
+        self._unfenced_count = len(leaders - self._cordoned)
+        self._fenced_count = len(usable) - self._unfenced_count
         self._has_directories = node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL)
-        self._directory_of = cache(partial(choose_directory, node))
 
     def place(self, first: int, partitions: int, replicas: int) -> list[list[int]]:
         """The replicas of ``partitions`` new partitions, starting at index ``first``.
 
         Raises ``ApiError`` with INVALID_REPLICATION_FACTOR (38) if there are too few brokers.
         """
-        unfenced, fenced = self._takers
+        unfenced, fenced = self._unfenced_count, self._fenced_count
         if not unfenced or replicas > unfenced + fenced:
             text = f"replication factor {replicas} exceeds the usable brokers: {unfenced} unfenced, {fenced} fenced"
             raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, text)
@@ -76,20 +75,20 @@ class ReplicaPlacer:
     def _spread(self, index: int, replicas: int) -> list[int]:
         """The brokers of one partition: one of each rack in turn, until there are enough."""
         turn, first = divmod(index, len(self._racks))
-        leading = next(at for at in self._from(first) if self._racks[at].unfenced)
+        racks = self._racks[first:] + self._racks[:first]
+        if not racks[0].unfenced:
+            # The first replica leads, so its rack must have an unfenced broker.
+            leading = next(position for position, rack in enumerate(racks) if rack.unfenced)
+            racks.insert(0, racks.pop(leading))
         found: list[int] = []
         for number in count():
-            for at in chain([leading], (rack for rack in self._from(first) if rack != leading)):
-                broker = self._racks[at].broker(number, turn)
+            for rack in racks:
+                broker = rack.broker(number, turn)
                 if broker is not None:
                     found.append(broker)
                     if len(found) == replicas:
                         return found
         raise AssertionError("there are enough")
-
-    def _from(self, first: int) -> Iterator[int]:
-        """The numbers of all racks, from that one on."""
-        return chain(range(first, len(self._racks)), range(first))
 
     def check(self, index: int, replicas: Sequence[int], *, leads: bool = True) -> None:
         """Raise ``ApiError`` with INVALID_REPLICA_ASSIGNMENT (39) if a partition can't be put on these brokers.
@@ -100,8 +99,8 @@ class ReplicaPlacer:
         fault = ""
         if not replicas:
             fault = "no replica"
-        elif not chosen <= self._registered:
-            fault = f"broker {min(chosen - self._registered)} is not registered"
+        elif unregistered := [broker_id for broker_id in chosen if broker_id not in self._directories]:
+            fault = f"broker {min(unregistered)} is not registered"
         elif len(chosen) < len(replicas):
             fault = "duplicate broker"
         elif chosen & self._cordoned:
@@ -123,10 +122,22 @@ class ReplicaPlacer:
                 leader=in_sync[0],
                 leader_epoch=0,
                 partition_epoch=0,
-                directories=[self._directory_of(replica) for replica in replicas] if self._has_directories else [],
+                directories=[self._directories[replica] for replica in replicas] if self._has_directories else [],
             )
+
+
+def _group_by_rack(brokers: Iterable[BrokerRegistration], leaders: Container[int]) -> list[_Rack]:
+    """Group brokers, with the racks in the order of their names. All but ``leaders`` count as fenced."""
+    racks: dict[str, _Rack] = {}
+    for broker in brokers:
+        rack = racks.setdefault(broker.rack or "", _Rack([], []))
+        members = rack.unfenced if broker.broker_id in leaders else rack.fenced
+        members.append(broker.broker_id)
+    return [racks[name] for name in sorted(racks)]
 
 
 def _is_cordoned(broker: BrokerRegistration) -> bool:
     """Whether all its log directories are cordoned. A broker that reports none is not."""
-    return bool(broker.log_dirs) and set(broker.log_dirs) <= set(broker.cordoned_log_dirs or ())
+    if not broker.log_dirs or not broker.cordoned_log_dirs:
+        return False
+    return set(broker.log_dirs) <= set(broker.cordoned_log_dirs)
