@@ -4,9 +4,12 @@ In pipeline order:
 
 * ``dumps`` parses the text forms in which programs print bytes.
 * ``pcap_reader`` reads pcap and pcapng; ``pcap_writer`` writes pcap.
-* ``packets`` strips the link, IP and TCP headers, and ``tcp_reassembly`` orders each connection's bytes.
-* ``frames`` splits them into frames, and ``conversations`` matches responses to requests.
+* ``headers`` parses links, IP and tunnels, and ``packets`` finds the TCP segment behind them.
+* ``tcp_reassembly`` orders each connection's bytes; ``sequence_index`` recognizes it across NAT and tunnels.
+* ``preamble`` removes the headers of ``proxy_protocol``, and detects TLS.
+* ``frames`` splits the rest into frames, and ``conversations`` matches responses to requests.
 * ``flows`` applies that to one captured connection, and ``capture`` to all, in bounded memory.
+* ``packet_counts`` accounts for every packet.
 * ``summary`` and ``formatter`` present the result.
 
 The maintained libraries for the first half are large and slow, or under another licence. Nothing here uses sockets.

@@ -1,7 +1,7 @@
 """Reads a capture of any size in bounded memory: each request with its response, and notes on what is unreadable.
 
 Packets are read in windows. Requests are parsed one window late and responses two, so that packets captured out of
-order find their place.
+order find their place. Every packet is counted under one outcome, and each outcome that may hide a request gets a note.
 """
 
 from __future__ import annotations
@@ -9,13 +9,16 @@ from __future__ import annotations
 import math
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from kafkaproto.captures.conversations import Conversation, Exchange, is_request, may_be_request
-from kafkaproto.captures.flows import TLS as TLS  # noqa: PLC0414 - a re-export
 from kafkaproto.captures.flows import Flow
-from kafkaproto.captures.packets import FIN, RST, SYN, PacketError, guess_link, segment_of
+from kafkaproto.captures.headers import PacketError
+from kafkaproto.captures.packet_counts import Outcome, PacketCounts
+from kafkaproto.captures.packets import FIN, RST, SYN, guess_link, read_segment
 from kafkaproto.captures.pcap_reader import CaptureError, Packet, is_capture, read_packets
+from kafkaproto.captures.preamble import TLS as TLS  # noqa: PLC0414 - a re-export
+from kafkaproto.captures.proxy_protocol import SIGNATURES
 from kafkaproto.captures.response_detection import detect_responses
 from kafkaproto.captures.tcp_reassembly import ConnectionTable, Piece
 from kafkaproto.protocol.addresses import Address
@@ -40,11 +43,21 @@ _OVERHEAD = 700
 
 @dataclass(frozen=True, slots=True)
 class CapturedConnection:
-    """A connection with requests or responses, numbered from 1. Bare frames have no addresses."""
+    """A connection with requests or responses, numbered from 1. Bare frames have no addresses.
+
+    ``proxy`` is the load balancer whose PROXY protocol header named the client. ``tunnel`` describes the tunnels that
+    the connection was captured in.
+    """
 
     number: int
     client: Address | None = None
     server: Address | None = None
+    proxy: Address | None = None
+    tunnel: str = ""
+
+    def with_original_client(self, client: Address | None) -> CapturedConnection:
+        """The connection with the client that a PROXY protocol header named, if any."""
+        return self if client is None else replace(self, client=client, proxy=self.client)
 
 
 @dataclass(slots=True)
@@ -54,6 +67,8 @@ class Capture:
     dialogues: list[CapturedConnection] = field(default_factory=list)
     exchanges: list[tuple[CapturedConnection, Exchange]] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
+    packets: Counter[Outcome] = field(default_factory=Counter)
+    """What became of the packets of the whole capture. Only its last part has this."""
 
     def add(self, exchanges: Iterable[Exchange], client: Address | None = None, server: Address | None = None) -> int:
         """Add the exchanges of one connection. Returns its number."""
@@ -68,6 +83,7 @@ class Capture:
         self.dialogues += part.dialogues
         self.exchanges += part.exchanges
         self.notes += part.notes
+        self.packets += part.packets
 
 
 def read_input(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
@@ -81,7 +97,13 @@ def read_input(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
         for number, block in enumerate(blocks, 1)
         if (link := guess_link(block)) is not None
     ]
-    return read_capture(schemas, packets, is_whole=False) if packets else _read_frames(schemas, blocks)
+    if not packets:
+        return _read_frames(schemas, blocks)
+    capture = read_capture(schemas, packets, is_whole=False)
+    others = PacketCounts()
+    others.add(Outcome.NOT_A_PACKET, count=len(blocks) - len(packets))
+    capture.extend(Capture(notes=list(others.format_notes()), packets=others.totals))
+    return capture
 
 
 def _read_frames(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
@@ -96,11 +118,14 @@ def _read_frames(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
     exchanges = [exchange for piece in requests for exchange in conversation.asked(piece)]
     exchanges += [exchange for piece in responses for exchange in conversation.answered(piece) if not exchange.request]
     capture.add([*exchanges, *conversation.end()])
+    capture.notes += conversation.describe_losses()
     return capture
 
 
 def _as_frames(schemas: SchemaSet, data: bytes) -> tuple[bytes, bool]:
     """The bytes with their length prefix, which logs often omit, and whether they are requests."""
+    if data.startswith(SIGNATURES):
+        return data, True
     forms = (data, with_length(data))
     for form in forms:
         if is_request(schemas, form):
@@ -125,19 +150,21 @@ def stream_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: b
 
     Unless ``is_whole``, the user selected the packets, so a missing TCP handshake is not worth a note.
     """
-    table, notes = ConnectionTable(), []
-    timeline = _Timeline(table, is_whole)
-    unreadable: Counter[str] = Counter()
-    size = previous = before_previous = 0
+    table, counts, notes = ConnectionTable(), PacketCounts(), []
+    timeline = _Timeline(table, counts, is_whole)
+    size = previous = before_previous = without_payload = 0
     try:
         for packet in packets:
             try:
-                segment = segment_of(packet)
+                segment = read_segment(packet)
             except PacketError as error:
-                unreadable[str(error)] += 1
+                counts.add(error.outcome, error.example)
                 continue
-            if segment is None or not (segment.size or segment.flags & (SYN | FIN | RST)):
-                continue
+            # Packets with payload are counted when their connection ends, and its outcome is known.
+            if not segment.size:
+                without_payload += 1
+                if not segment.flags & (SYN | FIN | RST):
+                    continue
             if (connection := table.add(segment)) is not None:
                 timeline.flows.append(_NumberedFlow(schemas, connection))
             size += len(segment.data) + _OVERHEAD
@@ -148,13 +175,17 @@ def stream_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: b
     except CaptureError as error:
         notes.append(str(error))
     last = timeline.advance(math.inf, math.inf)
-    last.notes[:0] = notes + [f"unreadable packets ({reason}): {count}" for reason, count in unreadable.items()]
+    counts.add(Outcome.NO_PAYLOAD, count=without_payload)
+    last.notes[:0] = [*notes, *counts.format_notes()]
+    last.packets = counts.totals
     yield last
 
 
 class _NumberedFlow(Flow):
     label = CapturedConnection(0)
     """Replaced at the flow's first exchange."""
+    labelled_addresses: tuple[Address, Address] | None = None
+    """The flow's addresses then. They were a guess if it had no requests yet."""
 
 
 _Entry = tuple[_NumberedFlow, Exchange]
@@ -163,9 +194,9 @@ _Entry = tuple[_NumberedFlow, Exchange]
 class _Timeline:
     """Numbers the exchanges of all connections by time, and releases them when they are complete."""
 
-    def __init__(self, table: ConnectionTable, is_whole: bool) -> None:
+    def __init__(self, table: ConnectionTable, counts: PacketCounts, is_whole: bool) -> None:
         self.flows: list[_NumberedFlow] = []
-        self._table, self._is_whole = table, is_whole
+        self._table, self._counts, self._is_whole = table, counts, is_whole
         self._connections = self._exchanges = 0
         self._unnumbered: list[_Entry] = []
         self._windows: deque[deque[_Entry]] = deque()
@@ -193,16 +224,29 @@ class _Timeline:
             ends = is_over and connection.last_packet <= response_horizon
             if ends:
                 exchanges += flow.end()
-            if exchanges and flow.label.client != flow.addresses[0]:
-                self._connections += 1
-                flow.label = CapturedConnection(self._connections, *flow.addresses)
+            if exchanges and flow.labelled_addresses != flow.addresses:
+                self._label(flow)
                 part.dialogues.append(flow.label)
             self._unnumbered += [(flow, exchange) for exchange in exchanges]
             if ends:
-                part.notes += flow.notes(flow.label.number or None, is_whole=self._is_whole)
-                self._table.remove(connection)
+                self._close(flow, part)
             else:
                 self.flows.append(flow)
+
+    def _label(self, flow: _NumberedFlow) -> None:
+        self._connections += 1
+        label = CapturedConnection(self._connections, *flow.addresses, tunnel=flow.connection.tunnel)
+        flow.label = label.with_original_client(flow.original_client)
+        flow.labelled_addresses = flow.addresses
+
+    def _close(self, flow: _NumberedFlow, part: Capture) -> None:
+        count = flow.connection.payload_packets
+        if flow.label.number:
+            self._counts.add(Outcome.READ, count=count)
+            part.notes += flow.notes(flow.label.number, is_whole=self._is_whole)
+        else:
+            self._counts.add(*flow.diagnose(), count=count)
+        self._table.remove(flow.connection)
 
     def _limit_incomplete_frames(self, part: Capture) -> None:
         conversations = (flow.conversation for flow in self.flows if flow.conversation is not None)

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from kafkaproto.captures.frames import Frame, FrameCutter
+from kafkaproto.captures.preamble import Preamble
 from kafkaproto.captures.tcp_reassembly import Piece
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.layout.text import text_in
@@ -67,6 +68,7 @@ class Conversation:
         self._pending: dict[int | None, list[Exchange]] = {}
         """The requests that await a response, by correlation id; SASL tokens under ``None``."""
         self._expects_tokens = False
+        self.preamble = Preamble(from_begin=from_begin)
         self.requests = FrameCutter(partial(is_request, schemas, from_client=True), in_step=from_begin)
         self.responses = FrameCutter(partial(_is_response, self._pending), in_step=from_begin)
 
@@ -75,12 +77,24 @@ class Conversation:
         """The number of bytes that belong to no frame."""
         return self.requests.skipped + self.responses.skipped
 
+    def describe_losses(self, also_skipped: int = 0) -> list[str]:
+        """Notes on the bytes that could not be read, including ``also_skipped`` bytes that the caller discarded."""
+        errors = [self.preamble.error] if self.preamble.error else []
+        return errors + describe_skipped(self.skipped + also_skipped)
+
     def asked(self, piece: Piece) -> Iterator[Exchange]:
         """The requests that end in this piece from the client."""
+        if not self.preamble.is_complete:
+            rest = self.preamble.strip(piece)
+            if rest is None:
+                return
+            if self.preamble.error or self.preamble.is_tls:
+                self.requests.lose_step()
+            piece = rest
         for frame in self.requests.add(piece):
             exchange = self._add_request(frame)
             if exchange is None:
-                self.requests.lose_step()
+                self.requests.reject(frame)
             else:
                 yield exchange
 
@@ -91,8 +105,13 @@ class Conversation:
     def end(self) -> Iterator[Exchange]:
         """The exchanges that start with a frame which the last pieces left incomplete."""
         request, response = self.requests.rest(), self.responses.rest()
-        if request is not None and (exchange := self._add_request(request)) is not None:
-            yield exchange
+        self.requests.skipped += len(self.preamble.held)
+        if request is not None:
+            exchange = self._add_request(request)
+            if exchange is None:
+                self.requests.reject(request)
+            else:
+                yield exchange
         if response is not None and (exchange := self._add_response(response)).request is None:
             yield exchange
 
@@ -138,6 +157,11 @@ class Conversation:
             del self._pending[exchange.correlation_id]
         exchange.answer = frame
         return exchange
+
+
+def describe_skipped(size: int) -> list[str]:
+    """The note on skipped bytes, if there are any."""
+    return [f"{size} bytes belong to no recognizable request or response"] if size else []
 
 
 def _is_response(pending: dict[int | None, list[Exchange]], data: bytes) -> bool:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kafkaproto.captures.conversations import Conversation, Exchange, is_request
+from kafkaproto.captures.conversations import Conversation, Exchange, describe_skipped, is_request
 from kafkaproto.captures.frames import Frame
-from kafkaproto.captures.tcp_reassembly import Connection
+from kafkaproto.captures.packet_counts import Outcome
+from kafkaproto.captures.preamble import TLS as TLS  # noqa: PLC0414 - a re-export
+from kafkaproto.captures.proxy_protocol import SIGNATURES
+from kafkaproto.captures.tcp_reassembly import Connection, Stream
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.sets import SchemaSet
-
-TLS = b"\x16\x03"
-"""The start of a TLS handshake."""
 
 _TLS_DATA = b"\x17\x03\x03"
 
@@ -25,9 +25,16 @@ class Flow:
         self.connection = connection
         self.conversation: Conversation | None = None
         self.addresses = self._with_peer(next(iter(connection.streams)))
-        self._has_data = self._has_requests = self._is_tls = self._has_ended = False
+        self._has_requests = self._is_tls = self._has_ended = self._is_truncated = False
         self._missing = 0
+        self._skipped = 0
+        """The number of bytes that were discarded here, apart from those that the conversation skipped."""
         self._last_answered = 0.0, 0
+
+    @property
+    def original_client(self) -> Address | None:
+        """The client that a PROXY protocol header named."""
+        return None if self.conversation is None else self.conversation.preamble.client
 
     def read(self, request_horizon: float, response_horizon: float) -> list[Exchange]:
         """Read each side up to a packet number. Returns the new exchanges; a later call may add their responses."""
@@ -41,6 +48,9 @@ class Flow:
         for piece in client.take(request_horizon):
             self._missing += piece.missing
             exchanges += conversation.asked(piece)
+        if conversation.preamble.is_tls and not self._has_requests:
+            self._is_tls, self.conversation = True, None
+            return list(self._read_lone_responses(response_horizon))
         self._has_requests |= bool(exchanges)
         answered = None
         for piece in server.take(response_horizon):
@@ -50,6 +60,8 @@ class Flow:
                     answered = exchange
                 elif self._has_requests:
                     exchanges.append(exchange)
+                else:
+                    self._discard(exchange)
         if answered is not None:
             self._last_answered = answered.begin
         return exchanges
@@ -59,7 +71,11 @@ class Flow:
         self._has_ended = True
         exchanges = [] if self.conversation is None else list(self.conversation.end())
         self._has_requests |= any(exchange.request for exchange in exchanges)
-        return exchanges if self._has_requests else []
+        if self._has_requests:
+            return exchanges
+        for exchange in exchanges:
+            self._discard(exchange)
+        return []
 
     def awaits_response(self, exchange: Exchange) -> bool:
         """Whether the response may still come. Kafka responds in the order of the requests."""
@@ -67,22 +83,46 @@ class Flow:
             return False
         return self.conversation is not None and self.conversation.expects_response(exchange)
 
+    def diagnose(self) -> tuple[Outcome, str]:
+        """Why the connection had no exchanges, and its description."""
+        first, second = self._with_peer(self.connection.client or self.addresses[0])
+        description = f"{first} to {second}"
+        if self._is_tls:
+            return Outcome.TLS, description
+        return Outcome.TRUNCATED_PAYLOAD if self._is_truncated else Outcome.NO_REQUESTS, description
+
     def notes(self, number: int | None, *, is_whole: bool) -> list[str]:
         """What could not be read. ``number`` is the connection's, or ``None`` if it had no exchanges."""
-        streams = self.connection.streams
         if number is None:
-            reason = "cannot read the TLS traffic" if self._is_tls else "no requests"
-            return [f"{reason} between {' and '.join(map(str, streams))}"] if self._has_data else []
-        if self.conversation is None:
-            return [f"connection {number}: no requests were captured, so the APIs of the responses are unknown"]
-        skipped = self.conversation.skipped
+            outcome, description = self.diagnose()
+            return [f"{outcome.value} ({description})"] if self.connection.payload_packets else []
+        conversation, streams = self.conversation, self.connection.streams.values()
+        losses = (
+            describe_skipped(self._skipped) if conversation is None else conversation.describe_losses(self._skipped)
+        )
+        conflicting = sum(stream.conflicting for stream in streams)
+        other_routes = self._describe_other_routes()
+        # On several routes, every packet repeats.
+        was_retransmitted = not other_routes and any(stream.repeated for stream in streams)
         notes = {
-            "begins before the capture": is_whole and self.connection.client is None,
+            "no requests were captured, so the APIs of the responses are unknown": not self._has_requests,
+            "begins before the capture": self._has_requests and is_whole and self.connection.client is None,
+            f"also captured as {', '.join(other_routes)}": other_routes,
             f"{self._missing} bytes weren't captured": self._missing,
-            f"{skipped} bytes belong to no recognizable request or response": skipped,
-            "some packets were retransmitted": any(stream.repeated for stream in streams.values()),
+            **dict.fromkeys(losses, True),
+            "some packets were retransmitted": was_retransmitted,
+            f"{conflicting} repeated packets differ from their first copies, which were used": conflicting,
         }
         return [f"connection {number}: {note}" for note, applies in notes.items() if applies]
+
+    def _describe_other_routes(self) -> list[str]:
+        routes = [route for route, sender in self.connection.routes.items() if sender == self.addresses[0]]
+        return [describe_route(*route) for route in routes[1:]]
+
+    def _discard(self, exchange: Exchange) -> None:
+        """Count a response that is not listed: without any request, the connection may not be Kafka's."""
+        if exchange.answer is not None:
+            self._skipped += len(exchange.answer.data)
 
     def _with_peer(self, address: Address) -> tuple[Address, Address]:
         return address, next((other for other in self.connection.streams if other != address), address)
@@ -93,19 +133,23 @@ class Flow:
             address: [segment for _, segment in stream.parts if segment.size]
             for address, stream in self.connection.streams.items()
         }
-        self._has_data |= any(sent.values())
+        self._is_truncated |= any(len(segment.data) < segment.size for side in sent.values() for segment in side)
         client = self.connection.client
         if client is None:
             senders = (
                 address for address in sent for segment in sent[address] if is_request(self._schemas, segment.data)
             )
-            client = next(senders, None) or self._match_correlation_ids()
+            client = next(senders, None) or self._find_proxy() or self._match_correlation_ids()
         if client is None or self.connection.client is not None:
-            firsts = (min(stream.parts)[1] for stream in self.connection.streams.values() if stream.parts)
-            self._is_tls = any(segment.data.startswith((TLS, _TLS_DATA)) for segment in firsts)
+            self._is_tls = any(_starts_with(stream, (TLS, _TLS_DATA)) for stream in self.connection.streams.values())
         if client is not None and sent[client] and not self._is_tls:
             self.addresses = self._with_peer(client)
             self.conversation = Conversation(self._schemas, from_begin=self.connection.client is not None)
+
+    def _find_proxy(self) -> Address | None:
+        """The sender of a PROXY protocol header."""
+        streams = self.connection.streams
+        return next((address for address in streams if _starts_with(streams[address], SIGNATURES)), None)
 
     def _match_correlation_ids(self) -> Address | None:
         """The sender of a doubtful request whose correlation id came back later."""
@@ -128,3 +172,15 @@ class Flow:
                     server, client = self._with_peer(address)
                     self.addresses = client, server
                     yield Exchange(None, Frame(packet, time, data, len(data)))
+                else:
+                    self._skipped += len(data)
+                    self._missing += missing
+
+
+def describe_route(client: Address, server: Address, tunnel: str) -> str:
+    return f"{client} to {server} in {tunnel}" if tunnel else f"{client} to {server}"
+
+
+def _starts_with(stream: Stream, signatures: tuple[bytes, ...]) -> bool:
+    """Whether the first unread segment starts with one of the signatures."""
+    return bool(stream.parts) and min(stream.parts)[1].data.startswith(signatures)

@@ -86,8 +86,13 @@ class FrameCutter:
         self._chunks.clear()
         self._seen = self._size = self.buffered = 0
 
+    def reject(self, frame: Frame) -> None:
+        """Count the last frame as skipped, and resynchronize."""
+        self.skipped += len(frame.data)
+        self.lose_step()
+
     def lose_step(self) -> None:
-        """Resynchronize, because the last frame was invalid."""
+        """Skip the incomplete frame, and resynchronize."""
         self.skipped += self.buffered
         self._reset()
         self._in_step = False
@@ -98,5 +103,8 @@ class FrameCutter:
         self.buffered = sum(map(len, self._chunks))
 
     def rest(self) -> Frame | None:
-        """The frame that the last piece left incomplete."""
-        return Frame(*self._latest, b"".join(self._chunks), self._size) if self._size else None
+        """Take the frame that the last piece left incomplete. Part of a length prefix counts as skipped."""
+        if self._size:
+            return self._finish()
+        self.lose_step()
+        return None

@@ -18,9 +18,14 @@ _PCAP = {0xA1B2C3D4: 1e-6, 0xA1B23C4D: 1e-9}
 _PCAP_HEADER, _PCAP_PACKET = "IHHiIII", "IIII"
 
 _SECTION, _INTERFACE, _OLD_PACKET, _SIMPLE_PACKET, _PACKET = 0x0A0D0D0A, 1, 2, 3, 6
+_WITHOUT_PACKETS = {_SECTION, 4, 5, 10, 0x80000001}
+"""The other block types are name resolution, interface statistics, decryption secrets, and macOS's process list."""
 _SECTION_MAGIC = 0x1A2B3C4D
 _END_OF_OPTIONS, _TIME_UNIT, _TIME_OFFSET = 0, 9, 14
 _MIN_BLOCK, _MAX_BLOCK = 12, 16 * 2**20
+
+UNKNOWN_BLOCK = -1
+"""The link type of a pcapng block of an unknown type, which may hold packets. Its data is that type, big-endian."""
 
 new_tuple = tuple.__new__
 """Builds a named tuple in half the time of its constructor, for the code that runs once per packet."""
@@ -95,6 +100,7 @@ class _Interface(NamedTuple):
     link: int
     unit: float
     offset: int
+    snapshot_length: int
 
 
 def _read_pcapng(start: bytes, file: IO[bytes]) -> Iterator[Packet]:
@@ -120,6 +126,9 @@ def _read_pcapng(start: bytes, file: IO[bytes]) -> Iterator[Packet]:
             elif kind in (_PACKET, _OLD_PACKET, _SIMPLE_PACKET):
                 number += 1
                 yield _packet(kind, body, order, number, interfaces)
+            elif kind not in _WITHOUT_PACKETS:
+                number += 1
+                yield Packet(number, 0.0, UNKNOWN_BLOCK, kind.to_bytes(4), size)
         except (struct.error, IndexError):
             raise CaptureError(f"the block at byte {at} is incomplete") from None
         at += size
@@ -127,7 +136,7 @@ def _read_pcapng(start: bytes, file: IO[bytes]) -> Iterator[Packet]:
 
 
 def _interface(body: bytes, order: str) -> _Interface:
-    (link,) = struct.unpack_from(f"{order}H", body)
+    link, snapshot_length = struct.unpack_from(f"{order}H2xI", body)
     unit, offset, at = 1e-6, 0, 8
     while at + 4 <= len(body):
         code, size = struct.unpack_from(f"{order}HH", body, at)
@@ -139,13 +148,15 @@ def _interface(body: bytes, order: str) -> _Interface:
         elif code == _TIME_OFFSET and size == 8:
             (offset,) = struct.unpack(f"{order}q", value)
         at += 4 + size + -size % 4
-    return _Interface(link, unit, offset)
+    return _Interface(link, unit, offset, snapshot_length)
 
 
 def _packet(kind: int, body: bytes, order: str, number: int, interfaces: list[_Interface]) -> Packet:
     if kind == _SIMPLE_PACKET:
         (size,) = struct.unpack_from(f"{order}I", body)
-        return Packet(number, 0.0, interfaces[0].link, body[4 : 4 + size], size)
+        # Without this limit, the block's padding would count as data. Zero means no limit.
+        captured = min(size, interfaces[0].snapshot_length or size)
+        return Packet(number, 0.0, interfaces[0].link, body[4 : 4 + captured], size)
     # The older kind has a count of lost packets beside the number of the interface.
     form = "HxxIIII" if kind == _OLD_PACKET else "IIIII"
     interface_id, high, low, captured, size = struct.unpack_from(order + form, body)

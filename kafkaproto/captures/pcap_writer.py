@@ -6,7 +6,8 @@ import struct
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from typing import BinaryIO
 
-from kafkaproto.captures.packets import ACK, FIN, PSH, RAW, SYN
+from kafkaproto.captures.headers import RAW
+from kafkaproto.captures.packets import ACK, FIN, PSH, SYN
 from kafkaproto.protocol.addresses import Address
 
 _MAGIC, _MOST = 0xA1B2C3D4, 262_144

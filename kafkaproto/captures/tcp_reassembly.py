@@ -1,4 +1,8 @@
-"""Orders the segments of TCP connections. Retransmissions count once, and missing segments leave a gap."""
+"""Orders the segments of TCP connections. Retransmissions count once, and missing segments leave a gap.
+
+A capture may show one connection on several routes: before and after NAT, inside and outside a tunnel, or with another
+tunnel per direction. Routes are separate connections unless their sequence numbers show otherwise.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +14,7 @@ from typing import NamedTuple
 
 from kafkaproto.captures.packets import ACK, FIN, RST, SYN, Segment
 from kafkaproto.captures.pcap_reader import new_tuple
+from kafkaproto.captures.sequence_index import SequenceIndex, measure_distance
 from kafkaproto.protocol.addresses import Address
 
 
@@ -37,6 +42,8 @@ class Stream:
     is_finished: bool = False
     _taken: int | None = None
     _time: float = 0.0
+    conflicting: int = 0
+    """The number of retransmitted packets whose bytes differ from the first transmission."""
 
     @property
     def is_used(self) -> bool:
@@ -44,11 +51,14 @@ class Stream:
         return self._last is not None
 
     def add(self, segment: Segment) -> None:
-        if segment.flags & SYN:
-            self.begin = segment.sequence + 1
-        elif segment.size or segment.flags & FIN:  # a FIN shows where the last bytes ended
-            last = self._last or self.begin or segment.sequence
-            self._last = last + (segment.sequence - last + 2**31) % 2**32 - 2**31
+        sequence, flags = segment.sequence, segment.flags
+        if flags & SYN:
+            # The SYN takes one number. With TCP Fast Open, data follows it in the same packet.
+            sequence += 1
+            self.begin = sequence
+        if segment.size or flags & FIN:  # a FIN shows where the last bytes ended
+            last = self._last or self.begin or sequence
+            self._last = last + measure_distance(last, sequence)
             self.parts.append((self._last, segment))
 
     def pieces(self) -> Iterator[Piece]:
@@ -66,8 +76,10 @@ class Stream:
         self.parts = parts[count:]
         pieces: list[Piece] = []
         end, time = self.begin if self._taken is None else self._taken, self._time
-        for start, (packet, sent, _, _, _, _, data, size) in parts[:count]:
+        for start, (packet, sent, _, _, _, _, data, size, _, _) in parts[:count]:
             overlap = 0 if end is None else end - start
+            if overlap > 0 and size > 1 and pieces:
+                self.conflicting += _contradicts(pieces[-1], data, overlap)
             if overlap >= size:
                 self.repeated += size > 1  # a single repeated byte is a keep-alive
                 continue
@@ -84,6 +96,20 @@ class Stream:
         return pieces
 
 
+def _contradicts(last: Piece, data: bytes, overlap: int) -> bool:
+    """Whether bytes that start ``overlap`` bytes before the end of a piece differ from it, where both were captured."""
+    offset = len(last.data) + last.missing - overlap
+    earlier, later = last.data[max(offset, 0) :], data[max(-offset, 0) :]
+    return not (earlier.startswith(later) or later.startswith(earlier))
+
+
+Route = tuple[Address, Address, str]
+"""The source, target and tunnel of packets."""
+
+_MAX_ROUTES = 64
+"""A connection that appears on more routes continues as another one, which bounds the memory for each."""
+
+
 @dataclass(slots=True)
 class Connection:
     """A TCP connection, with a stream per sender. ``client`` is ``None`` if the handshake was not captured."""
@@ -94,40 +120,94 @@ class Connection:
     time: float = 0.0
     last_packet: int = 0
     is_closed: bool = False
+    routes: dict[Route, Address] = field(default_factory=dict)
+    """Where it was captured, each with the key of its stream. The first route has the addresses of the streams."""
+    payload_packets: int = 0
+
+    @property
+    def tunnel(self) -> str:
+        """The tunnel of the first route."""
+        return next((tunnel for _, _, tunnel in self.routes), "")
+
+
+class _Direction(NamedTuple):
+    """One direction of a connection, by the addresses of its streams."""
+
+    connection: Connection
+    stream: Stream
+    sender: Address
+    receiver: Address
+
+    def reverse(self) -> _Direction:
+        return _Direction(self.connection, self.connection.streams[self.receiver], self.receiver, self.sender)
 
 
 class ConnectionTable:
     """Assigns segments to their connections."""
 
     def __init__(self) -> None:
-        self._by_direction: dict[tuple[Address, Address], tuple[Connection, Stream]] = {}
+        self._by_route: dict[Route, _Direction] = {}
+        self._by_sequence = SequenceIndex[_Direction]()
 
     def add(self, segment: Segment) -> Connection | None:
         """Add a segment. Returns its connection if that is new."""
-        packet, time, source, target, sequence, flags, _, _ = segment
-        entry, new = self._by_direction.get((source, target)), None
-        if entry is not None and flags & (SYN | ACK) == SYN and entry[1].begin != sequence + 1:
+        packet, time, source, target, sequence, flags, _, size, _, tunnel = segment
+        route = source, target, tunnel
+        direction, new = self._by_route.get(route), None
+        if direction is not None and flags & (SYN | ACK) == SYN and direction.stream.begin != sequence + 1:
             # The addresses are reused for another connection.
-            entry[0].is_closed |= any(stream.is_used for stream in entry[0].streams.values())
-            entry = None if entry[0].is_closed else entry
-        if entry is None:
-            new = Connection({source: Stream(), target: Stream()}, None, packet, time)
-            self._by_direction[target, source] = new, new.streams[target]
-            entry = self._by_direction[source, target] = new, new.streams[source]
-        connection, stream = entry
+            earlier = direction.connection
+            earlier.is_closed |= any(stream.is_used for stream in earlier.streams.values())
+            direction = None if earlier.is_closed else direction
+        if direction is None:
+            new = Connection({source: Stream(), target: Stream()}, None, packet, time, packet)
+            direction = _Direction(new, new.streams[source], source, target)
+            self._assign(route, direction)
+        if size:
+            # Only the first payload is compared: a SYN has just one random number, which may be equal by chance.
+            if not direction.connection.payload_packets:
+                direction = self._merge(route, direction, segment)
+            direction.connection.payload_packets += 1
+            self._by_sequence.add(segment, direction)
+        connection, stream, sender, receiver = direction
         connection.last_packet = packet
         if flags & SYN:
-            connection.client = target if flags & ACK else source
+            connection.client = receiver if flags & ACK else sender
         elif flags & (FIN | RST):
             stream.is_finished = True
-            connection.is_closed |= bool(flags & RST) or connection.streams[target].is_finished
+            connection.is_closed |= bool(flags & RST) or connection.streams[receiver].is_finished
         stream.add(segment)
-        return new
+        return new if new is connection else None
 
     def remove(self, connection: Connection) -> None:
-        for direction in zip(connection.streams, reversed(connection.streams), strict=True):
-            if direction in self._by_direction and self._by_direction[direction][0] is connection:
-                del self._by_direction[direction]
+        for route in connection.routes:
+            if route in self._by_route and self._by_route[route].connection is connection:
+                del self._by_route[route]
+        connection.routes = {}
+
+    def _assign(self, route: Route, direction: _Direction) -> None:
+        source, target, tunnel = route
+        for one_route, one_direction in ((route, direction), ((target, source, tunnel), direction.reverse())):
+            self._by_route[one_route] = one_direction
+            direction.connection.routes[one_route] = one_direction.sender
+
+    def _merge(self, route: Route, own: _Direction, segment: Segment) -> _Direction:
+        """Move a route without payload so far to the connection that the segment continues or repeats, if any."""
+        match = self._by_sequence.find(segment)
+        if match is None:
+            return own
+        known = match.owner.reverse() if match.is_opposite else match.owner
+        connection = known.connection
+        was_removed = not connection.routes
+        if was_removed or route in connection.routes or len(connection.routes) >= _MAX_ROUTES:
+            return own
+        # The handshake may have been captured only on this route.
+        for own_side, known_side in ((own, known), (own.reverse(), known.reverse())):
+            if not known_side.stream.is_used and known_side.stream.begin is None:
+                known_side.stream.begin = own_side.stream.begin
+        own.connection.is_closed = True
+        self._assign(route, known)
+        return known
 
 
 def reassemble(segments: Iterable[Segment]) -> list[Connection]:

@@ -28,11 +28,17 @@ def capture_lines(
         if dialogue.client is not None:
             yield [
                 Segment("place", f"connection {dialogue.number}: "),
-                Segment("title", f"{dialogue.client} to {dialogue.server}"),
+                Segment("title", _describe_connection(dialogue)),
             ]
     for dialogue, exchange in capture.exchanges:
         begin = exchange.begin[0] if begin is None else begin
         yield exchange_line(exchange.number, begin, dialogue, exchange, teller, width)
+
+
+def _describe_connection(connection: CapturedConnection) -> str:
+    proxy = "" if connection.proxy is None else f" via {connection.proxy}"
+    tunnel = f" in {connection.tunnel}" if connection.tunnel else ""
+    return f"{connection.client}{proxy} to {connection.server}{tunnel}"
 
 
 def exchange_line(
@@ -81,6 +87,8 @@ def exchange_object(
         "connection": dialogue.number,
         "client": None if dialogue.client is None else str(dialogue.client),
         "server": None if dialogue.server is None else str(dialogue.server),
+        **({} if dialogue.proxy is None else {"proxy": str(dialogue.proxy)}),
+        **({"tunnel": dialogue.tunnel} if dialogue.tunnel else {}),
         **teller.to_json(exchange),
     }
 

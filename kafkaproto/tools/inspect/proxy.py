@@ -15,7 +15,7 @@ from itertools import count
 
 import trio
 
-from kafkaproto.captures.capture import TLS, CapturedConnection
+from kafkaproto.captures.capture import CapturedConnection
 from kafkaproto.captures.conversations import Conversation, Exchange
 from kafkaproto.captures.nodes import may_name_nodes, named_nodes
 from kafkaproto.captures.pcap_writer import CaptureWriter
@@ -128,7 +128,7 @@ class _Connection:
         self._tap, self._dialogue, self._client, self._server = tap, dialogue, client, server
         self._conversation = Conversation(tap.schemas, from_begin=True)
         self._waiting: deque[Exchange] = deque()
-        self._is_readable = self._is_new = True
+        self._is_readable = True
         self._saved = None
         if tap.save is not None:
             self._saved = tap.save.connection(dialogue.client, dialogue.server, time.time())
@@ -165,15 +165,19 @@ class _Connection:
         if not self._is_readable:
             return []
         found = list(self._conversation.asked(Piece(0, time.time(), data)))
+        preamble = self._conversation.preamble
+        if preamble.is_complete and self._dialogue.proxy is None:
+            self._dialogue = self._dialogue.with_original_client(preamble.client)
         for exchange in found:
             exchange.number = next(self._tap.numbers)
             if self._conversation.expects_response(exchange):
                 self._waiting.append(exchange)
             else:
                 self._report(exchange)
-        is_first, self._is_new = self._is_new, False
-        if is_first and data.startswith(TLS):
+        if preamble.is_tls:
             self._give_up("is encrypted by TLS, so that it can't be read, and neither can other nodes be found in it")
+        elif preamble.error:
+            self._give_up(preamble.error)
         elif self._conversation.skipped:
             self._give_up("does not use the Kafka protocol")
         return found

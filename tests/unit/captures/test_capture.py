@@ -13,7 +13,7 @@ import pytest
 import kafkaproto
 from kafkaproto import Message, SchemaSet
 from kafkaproto.captures.capture import Capture, read_capture, read_input
-from kafkaproto.captures.packets import ETHERNET, IPV4, LINUX, LINUX_2, LOOP, NULL, RAW
+from kafkaproto.captures.headers import ETHERNET, IPV4, LINUX, LINUX_2, LOOP, NULL, RAW
 from kafkaproto.captures.pcap_reader import CaptureError, Packet, is_capture, read_packets
 from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.messages import (
@@ -233,13 +233,13 @@ def test_tls_is_told() -> None:
     hello = bytes.fromhex("16030100050100000100")
     found = read_capture(BUNDLED, packets([hello]))
     assert found.exchanges == []
-    assert found.notes == [f"cannot read the TLS traffic between {CLIENT} and {SERVER}"]
+    assert found.notes == [f"skipped 1 packet: TLS, which cannot be read ({CLIENT} to {SERVER})"]
 
 
 def test_another_protocol_is_told() -> None:
     found = read_capture(BUNDLED, packets([b"GET / HTTP/1.1\r\n\r\n", b"HTTP/1.1 200 OK\r\n\r\n"]))
     assert found.exchanges == []
-    assert found.notes == [f"no requests between {CLIENT} and {SERVER}"]
+    assert found.notes == [f"skipped 2 packets: TCP without a recognizable Kafka request ({CLIENT} to {SERVER})"]
 
 
 # -- Which answer belongs to which request

@@ -21,6 +21,7 @@ from kafkaproto.messages import HeartbeatRequest, HeartbeatResponse, MetadataReq
 from kafkaproto.messages.metadata_response import MetadataResponseBroker
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.tools.inspect.proxy import Tap
+from tests.unit.captures.builders import PROXY_HEADERS
 from tests.unit.captures.test_capture import pairs, request
 from tests.unit.tools.inspect.command_runs import Capture, failure
 
@@ -209,3 +210,25 @@ async def test_nothing_is_kept_of_finished_requests(nursery):
         await trio.testing.wait_all_tasks_blocked()
         (conversation,) = [found for found in gc.get_objects() if type(found) is Conversation and found not in earlier]
         assert (len(tapped.told), conversation._pending) == (100, {})
+
+
+@pytest.mark.parametrize("name", PROXY_HEADERS)
+async def test_a_proxy_protocol_header_is_forwarded_and_names_the_client(nursery: trio.Nursery, name: str) -> None:
+    header, named = PROXY_HEADERS[name]
+    sent = header + request(HeartbeatRequest(), 4, 7)
+    response = kafkaproto.encode_response(HeartbeatResponse(), 4, correlation_id=7)
+
+    async def speak(stream: trio.SocketStream) -> None:
+        async with stream:
+            assert await exactly(stream, len(sent)) == sent
+            await stream.send_all(response)
+
+    tapped, reported = Tapped(nursery), []
+    tapped.tap.exchanged = lambda _, connection, exchange: reported.append((connection.client, exchange.api_key))
+    async with tapped.client(await node(nursery, speak)) as client:
+        await client.send_all(sent)
+        assert await frame(client) == response
+        assert await client.receive_some() == b""
+        assert reported == [(named or Address(*client.socket.getsockname()), 12)]
+    assert tapped.notes == []
+    assert pairs(read_input(BUNDLED, [tapped.file.getvalue()])) == [(sent.removeprefix(header), response)]

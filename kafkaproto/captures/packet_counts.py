@@ -1,0 +1,67 @@
+"""Counts what became of the packets of a capture. Each packet has exactly one outcome."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from enum import Enum
+
+_MAX_EXAMPLES = 5
+
+
+class Outcome(Enum):
+    """What became of a packet. The value is the text in a note."""
+
+    READ = "payload of a listed connection"
+    NO_PAYLOAD = "TCP without payload"
+    NETWORK_CONTROL = "network control"
+    TLS = "TLS, which cannot be read"
+    ENCRYPTED_TUNNEL = "encrypted tunnel"
+    NO_REQUESTS = "TCP without a recognizable Kafka request"
+    TRUNCATED_PAYLOAD = "truncated payload without a recognizable Kafka request"
+    TRUNCATED_HEADER = "truncated headers"
+    INVALID_HEADER = "invalid or unsupported header"
+    TOO_MANY_HEADERS = "too many nested headers"
+    FRAGMENT = "IP fragments, which are not reassembled"
+    UDP = "UDP that is not a supported tunnel"
+    IP_PROTOCOL = "unsupported IP protocol"
+    ETHER_TYPE = "unsupported EtherType"
+    LINK_TYPE = "unsupported link type"
+    BLOCK_TYPE = "unsupported pcapng block type"
+    NOT_A_PACKET = "not recognized as a complete TCP packet"
+
+
+_LOSSLESS = {Outcome.READ, Outcome.NO_PAYLOAD, Outcome.NETWORK_CONTROL}
+"""These cannot hide a request, so they are not worth a note."""
+
+
+class PacketCounts:
+    """The number of packets per outcome, with a few examples of each, so that its size is bounded."""
+
+    def __init__(self) -> None:
+        self.totals: Counter[Outcome] = Counter()
+        self._examples: dict[Outcome, list[str]] = {outcome: [] for outcome in Outcome}
+
+    def add(self, outcome: Outcome, example: str = "", count: int = 1) -> None:
+        """Count packets. ``example`` says which they are, such as a port or a protocol number."""
+        if not count:
+            return
+        self.totals[outcome] += count
+        examples = self._examples[outcome]
+        # One more than is shown proves that there are others.
+        if example and len(examples) <= _MAX_EXAMPLES and example not in examples:
+            examples.append(example)
+
+    def format_notes(self) -> Iterator[str]:
+        """A note for each outcome that may have hidden a request, the most frequent first."""
+        for outcome, count in self.totals.most_common():
+            if outcome not in _LOSSLESS:
+                noun = "packet" if count == 1 else "packets"
+                yield f"skipped {count} {noun}: {outcome.value}{self._format_examples(outcome)}"
+
+    def _format_examples(self, outcome: Outcome) -> str:
+        examples = self._examples[outcome]
+        if not examples:
+            return ""
+        others = " and others" if len(examples) > _MAX_EXAMPLES else ""
+        return f" ({', '.join(examples[:_MAX_EXAMPLES])}{others})"

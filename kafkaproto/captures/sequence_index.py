@@ -1,0 +1,74 @@
+"""Recognizes a TCP connection by its sequence numbers, which NAT and tunnels leave unchanged.
+
+Each side starts at a random 32-bit number. A segment belongs to a known connection if one of its two numbers is exactly
+a recent position of that connection, and the other is close to the position of the opposite direction.
+"""
+
+from __future__ import annotations
+
+from typing import Generic, NamedTuple, TypeVar
+
+from kafkaproto.captures.packets import Segment
+
+SEQUENCE_RANGE = 2**32
+
+_IN_FLIGHT_BYTES = 2**20
+"""How far apart two numbers may be to count as close."""
+
+_COUNTED_BELOW = 2**24
+"""Programs that write captures, such as ``tap``, start all connections at the same small numbers."""
+
+_GENERATION_SIZE = 2**15
+"""At least this many positions are remembered, and at most twice as many."""
+
+T = TypeVar("T")
+
+
+class Match(NamedTuple, Generic[T]):
+    """The owner of an earlier segment of the same connection, and whether that went in the opposite direction."""
+
+    owner: T
+    is_opposite: bool
+
+
+def measure_distance(start: int, end: int) -> int:
+    """The signed distance between two sequence numbers, which wrap around."""
+    return (end - start + SEQUENCE_RANGE // 2) % SEQUENCE_RANGE - SEQUENCE_RANGE // 2
+
+
+class SequenceIndex(Generic[T]):
+    """The positions of recent segments, each with an owner."""
+
+    def __init__(self) -> None:
+        self._recent: dict[int, tuple[T, int, int]] = {}
+        self._older: dict[int, tuple[T, int, int]] = {}
+
+    def add(self, segment: Segment, owner: T) -> None:
+        start, acknowledgement = segment.sequence, segment.acknowledgement
+        if start < _COUNTED_BELOW and acknowledgement < _COUNTED_BELOW:
+            return
+        end = (start + segment.size) % SEQUENCE_RANGE
+        recent = self._recent
+        recent[start] = recent[end] = recent[acknowledgement] = owner, start, acknowledgement
+        if len(recent) >= _GENERATION_SIZE:
+            self._older, self._recent = recent, {}
+
+    def find(self, segment: Segment) -> Match[T] | None:
+        start, acknowledgement = segment.sequence, segment.acknowledgement
+        if max(start, acknowledgement) < _COUNTED_BELOW or _is_close(start, acknowledgement):
+            # Such numbers are not random, or do not show the direction.
+            return None
+        for position in (start, acknowledgement):
+            entry = self._recent.get(position) or self._older.get(position)
+            if entry is None:
+                continue
+            owner, known_start, known_acknowledgement = entry
+            if _is_close(start, known_start) and _is_close(acknowledgement, known_acknowledgement):
+                return Match(owner, is_opposite=False)
+            if _is_close(start, known_acknowledgement) and _is_close(acknowledgement, known_start):
+                return Match(owner, is_opposite=True)
+        return None
+
+
+def _is_close(first: int, second: int) -> bool:
+    return abs(measure_distance(first, second)) <= _IN_FLIGHT_BYTES

@@ -1,0 +1,70 @@
+"""tshark finds in the tests' captures the headers that they claim to have, and the same requests as ``explain``."""
+
+from itertools import count, product
+
+import pytest
+
+from kafkaproto.captures.capture import read_input
+from kafkaproto.captures.headers import PKTAP, RAW
+from tests.interop.tshark import Tshark
+from tests.unit.captures import builders
+from tests.unit.captures.builders import CLIENT, CLIENT_6, NODES, NODES_6, PROXY_HEADERS, SERVER, SERVER_6, TUNNELS
+from tests.unit.captures.test_capture import BUNDLED
+from tests.unit.captures.test_routes import FRAMES
+
+IP_NAMES = {NODES: "ip", NODES_6: "ipv6", CLIENT: "ip", CLIENT_6: "ipv6"}
+
+
+def read_fields(tshark, condition, *fields):
+    # Wireshark gives Linux's VXLAN port to another protocol.
+    options = ["-d", "udp.port==8472,vxlan", "-Y", condition, "-T", "fields", *(f"-e{field}" for field in fields)]
+    return [tuple(line.split("\t")) for line in tshark.run(*options).splitlines()]
+
+
+def compare_requests(directory, packets, link=RAW):
+    """Returns tshark's protocols for each client port."""
+    capture = builders.pcap(packets, link)
+    tshark = Tshark(directory, capture)
+    fields = "tcp.srcport", "kafkaproto.api_key", "kafkaproto.correlation_id", "frame.protocols"
+    theirs = read_fields(tshark, "kafkaproto.client_id && !_ws.malformed", *fields)
+    exchanges = read_input(BUNDLED, [capture]).exchanges
+    ours = [(connection.client.port, exchange.api_key, exchange.correlation_id) for connection, exchange in exchanges]
+    assert [tuple(map(int, row[:3])) for row in theirs] == ours
+    return {int(port): protocols for port, _, _, protocols in theirs}
+
+
+def test_tunnels(tmp_path):
+    packets, expected = [], {}
+    cases = product(TUNNELS.values(), [NODES, NODES_6], [(CLIENT, SERVER), (CLIENT_6, SERVER_6)])
+    for port, ((wrap, _, protocols), outer, (client, server)) in zip(count(40000), cases):
+        inner = builders.connection(FRAMES, client._replace(port=port), server, numbers=(0, 0))
+        packets += [wrap(packet, outer) for packet in inner]
+        layers = "raw", IP_NAMES[outer], protocols, IP_NAMES[client], "tcp:kafkaproto"
+        expected[port] = ":".join(filter(None, layers))
+    assert compare_requests(tmp_path, packets) == expected
+
+
+def test_nested_tunnels_behind_pktap(tmp_path):
+    tunnelled = [builders.vxlan(builders.gre(builders.geneve(packet))) for packet in builders.connection(FRAMES)]
+    packets = [builders.pktap(builders.ethernet(packet)) for packet in tunnelled]
+    tunnels = "ip:udp:vxlan:eth:ethertype:ip:gre:ip:udp:geneve:eth:ethertype"
+    protocols = f"pktap:pcap_pktdata:eth:ethertype:{tunnels}:ip:tcp:kafkaproto"
+    assert compare_requests(tmp_path, packets, PKTAP) == {CLIENT.port: protocols}
+
+
+def test_data_in_a_syn(tmp_path):
+    packets = builders.connection([b"", *FRAMES[1:]], syn_data=FRAMES[0])
+    assert compare_requests(tmp_path, packets) == {CLIENT.port: "raw:ip:tcp:kafkaproto"}
+
+
+@pytest.mark.parametrize("name", PROXY_HEADERS)
+def test_proxy_headers(tmp_path, name):
+    header, client = PROXY_HEADERS[name]
+    # tshark looks for the header only on a port that no other dissector has.
+    packets = builders.connection([header + FRAMES[0]], server=SERVER._replace(port=40001))
+    fields = "proxy.src.ipv4", "proxy.src.ipv6", "proxy.srcport", "_ws.malformed"
+    ((ipv4, ipv6, port, malformed),) = read_fields(Tshark(tmp_path, builders.pcap(packets)), "proxy", *fields)
+    # The specification lets the line end after UNKNOWN, but Wireshark 4.0 expects a space there.
+    assert not malformed or name == "v1 UNKNOWN"
+    if client is not None:
+        assert (ipv4 or ipv6, int(port)) == client

@@ -1,0 +1,167 @@
+"""Random captures: tunnels and copies do not change the requests, and every packet and byte is used or counted."""
+
+import random
+import re
+from contextlib import suppress
+
+import pytest
+
+from kafkaproto.captures import capture as capture_module
+from kafkaproto.captures import sequence_index
+from kafkaproto.captures.capture import read_capture
+from kafkaproto.captures.headers import ETHERNET, PKTAP, RAW, PacketError
+from kafkaproto.captures.packet_counts import Outcome
+from kafkaproto.captures.packets import guess_link, read_segment
+from kafkaproto.captures.pcap_reader import Packet
+from kafkaproto.captures.preamble import Preamble
+from kafkaproto.captures.proxy_protocol import SIGNATURES, ProxyHeaderError, parse_proxy_header
+from kafkaproto.captures.tcp_reassembly import Piece
+from tests.seeding import SEED
+from tests.unit.captures import builders
+from tests.unit.captures.builders import CLIENT, NODES, NODES_6, PROXY_HEADERS, SERVER, TUNNELS, captured, connection
+from tests.unit.captures.test_capture import pairs, talk
+from tests.unit.captures.test_packet_counts import ORDINARY, SKIPPED
+
+from .random_messages import BUNDLED, ROUNDS, random_damage
+
+FRAMES = talk(6)
+PAIRS = list(zip(FRAMES[::2], FRAMES[1::2], strict=True))
+HEADERS = [header for header, _ in PROXY_HEADERS.values()]
+LINKS = {RAW: bytes, ETHERNET: builders.ethernet, PKTAP: lambda packet: builders.pktap(builders.ethernet(packet))}
+
+
+def sources(count):
+    for number in range(count * ROUNDS):
+        yield random.Random(f"{SEED} {number}"), f"KAFKAPROTO_SEED={SEED}, round {number}"
+
+
+def random_route(source):
+    """A function that wraps an IP packet in up to four tunnels and a link, and returns the link type too."""
+    tunnels = source.choices(list(TUNNELS.values()), k=source.randrange(5))
+    layers = [(wrap, source.choice([NODES, NODES_6])) for wrap, _, _ in tunnels]
+    link = source.choice(list(LINKS))
+
+    def send(packet):
+        for wrap, hosts in layers:
+            packet = wrap(packet, hosts)
+        return link, LINKS[link](packet)
+
+    return send
+
+
+def random_connection(source, port):
+    """The packets of a connection on up to three routes, each with its own translated address."""
+    frames = [source.choice([b"", *HEADERS]) + FRAMES[0], *FRAMES[1:]]
+    # The numbers are far apart, as nearly all real ones are. The server's may wrap around.
+    numbers = source.randrange(2**25, 2**31), source.choice([2**32 - 20, source.randrange(2**31 + 2**25, 2**32)])
+    most = source.choice([7, 30, 1400])
+    routes = []
+    for number in range(source.randint(1, 3)):
+        packets = connection(frames, CLIENT._replace(port=port + number), SERVER, numbers, most)
+        routes.append(list(map(random_route(source), packets)))
+    return builders.interleave(*routes)
+
+
+def shuffle_together(source, sequences):
+    """The packets of all sequences, each in its own order."""
+    turns = [iterator for sequence in sequences for iterator in [iter(sequence)] * len(sequence)]
+    source.shuffle(turns)
+    entries = enumerate(map(next, turns), 1)
+    return [Packet(number, number / 1000, link, data, len(data)) for number, (link, data) in entries]
+
+
+def count_noted(notes, pattern):
+    return sum(int(match[1]) for note in notes if (match := re.search(pattern, note)))
+
+
+@pytest.fixture(params=[capture_module.WINDOW_BYTES, 20_000], ids=["one window", "many windows"])
+def windows(request, monkeypatch):
+    monkeypatch.setattr(capture_module, "WINDOW_BYTES", request.param)
+
+
+@pytest.mark.usefixtures("windows")
+def test_requests_are_listed_once_and_foreign_packets_are_counted(monkeypatch):
+    monkeypatch.setattr(sequence_index, "_GENERATION_SIZE", 200)
+    for source, seed in sources(30):
+        connections = [random_connection(source, port) for port in (1000, 2000, 3000)]
+        foreign = [(link, data) for link, data, _ in source.choices(SKIPPED, k=source.randrange(20))]
+        packets = shuffle_together(source, [*connections, foreign, ORDINARY])
+        found = read_capture(BUNDLED, packets)
+        assert sorted(pairs(found)) == sorted(PAIRS * 3), seed
+        assert count_noted(found.notes, r"^skipped (\d+) packet") == len(foreign), seed
+        assert found.packets.total() == len(packets), seed
+
+
+@pytest.mark.usefixtures("windows")
+def test_every_packet_of_a_damaged_capture_has_one_outcome():
+    for source, seed in sources(40):
+        packets = shuffle_together(source, [random_connection(source, 1000), ORDINARY])
+        rate = source.choice([0.02, 0.3])
+        packets = [
+            packet._replace(data=random_damage(source, packet.data)) if source.random() < rate else packet
+            for packet in packets
+            if source.random() > rate
+        ]
+        found = read_capture(BUNDLED, packets)
+        harmless = sum(found.packets[kind] for kind in (Outcome.READ, Outcome.NO_PAYLOAD, Outcome.NETWORK_CONTROL))
+        assert harmless + count_noted(found.notes, r"^skipped (\d+) packet") == len(packets), seed
+        assert bool(found.packets[Outcome.READ]) == bool(found.exchanges), seed
+
+
+@pytest.mark.usefixtures("windows")
+def test_every_byte_of_a_listed_connection_is_in_a_frame_or_counted():
+    for source, seed in sources(200):
+        frames = [random_damage(source, frame) if source.random() < 0.2 else frame for frame in FRAMES]
+        packets = captured(connection(frames, most=source.choice([3, 16, 1400]))[source.choice([0, 3, 6]) :])
+        sent = sum(read_segment(packet).size for packet in packets)
+        found = read_capture(BUNDLED, packets)
+        listed = sum(len(frame) for pair in pairs(found) for frame in pair if frame is not None)
+        if found.exchanges:
+            assert listed + count_noted(found.notes, r"(\d+) bytes belong to no") == sent, seed
+        else:
+            assert count_noted(found.notes, r"^skipped (\d+) packet") > 0, seed
+
+
+def test_headers_give_the_payload_or_raise_their_own_error():
+    for source, seed in sources(1000):
+        payload = source.randbytes(source.randrange(30))
+        link, data = random_route(source)(builders.tcp(CLIENT, SERVER, 1, 2, 0x10, payload))
+        segment = read_segment(Packet(1, 0.0, link, data, len(data)))
+        assert (segment.source, segment.target, segment.data) == (CLIENT, SERVER, payload), seed
+        cut = source.randrange(len(data) - len(payload))
+        with pytest.raises(PacketError, match="truncated headers"):
+            read_segment(Packet(1, 0.0, link, data[:cut], len(data)))
+        damaged = random_damage(source, data)
+        guess_link(damaged)
+        with suppress(PacketError):
+            segment = read_segment(Packet(1, 0.0, link, damaged, len(damaged)))
+            assert len(segment.data) <= segment.size, seed
+
+
+def test_a_damaged_proxy_header_parses_or_raises_its_own_error():
+    for source, seed in sources(2000):
+        header = source.choice(HEADERS)
+        (signature,) = filter(header.startswith, SIGNATURES)
+        data = signature + random_damage(source, header.removeprefix(signature))
+        with suppress(ProxyHeaderError):
+            parsed = parse_proxy_header(data)
+            assert parsed is None or parse_proxy_header(data[: parsed.size]) == parsed, seed
+
+
+def read_preamble(chunks):
+    preamble, rest = Preamble(from_begin=True), b""
+    for chunk in chunks:
+        piece = Piece(1, 0.0, chunk)
+        stripped = piece if preamble.is_complete else preamble.strip(piece)
+        rest += b"" if stripped is None else stripped.data
+    return preamble.client, preamble.error, preamble.is_tls, preamble.held + rest
+
+
+def test_a_preamble_does_not_depend_on_how_it_is_split():
+    for source, seed in sources(500):
+        data = b"".join(source.choices(HEADERS, k=source.randrange(3))) + source.choice([FRAMES[0], b"\x16\3\1"])
+        if source.random() < 0.5:
+            data = random_damage(source, data)
+        size = source.randint(1, 20)
+        chunks = [data[start : start + size] for start in range(0, len(data), size)]
+        assert read_preamble(chunks) == read_preamble([data]), seed

@@ -1,0 +1,133 @@
+"""Whatever may have hidden a request is counted in a note."""
+
+import struct
+
+import pytest
+
+from kafkaproto.captures import capture as capture_module
+from kafkaproto.captures.capture import read_capture, read_input
+from kafkaproto.captures.headers import ETHERNET, PKTAP, RAW
+from kafkaproto.captures.packets import ACK, RST, SYN, segment_of
+from kafkaproto.captures.pcap_reader import Packet, read_packets
+from kafkaproto.protocol.frames import with_length
+from kafkaproto.tools.inspect.kafkaproto_command import main
+from tests.unit.captures import builders
+from tests.unit.captures.builders import CLIENT, NODES_6, SERVER, captured, connection, ethernet, ip, tcp, udp
+from tests.unit.captures.test_capture import BUNDLED, block, pairs, talk
+from tests.unit.captures.test_routes import FRAMES, PAIRS, read
+
+PLAIN = tcp(CLIENT._replace(port=1), SERVER, 1, 1, ACK, b"hello")
+INVALID = "invalid or unsupported header"
+
+
+def nest(packet, depth):
+    return nest(builders.ip_in_ip(packet), depth - 1) if depth else packet
+
+
+SKIPPED = [
+    (RAW, ip(50, bytes(40)), "encrypted tunnel (ESP)"),
+    (RAW, udp(51820, bytes(40)), "encrypted tunnel (WireGuard)"),
+    (RAW, udp(4790, bytes(40)), "UDP that is not a supported tunnel (port 4790)"),
+    (RAW, builders.vxlan(udp(53, bytes(12))), "UDP that is not a supported tunnel (port 53)"),
+    (RAW, ip(132, bytes(40)), "unsupported IP protocol (132)"),
+    (RAW, ip(17, bytes(40), fragment=0x2000), "IP fragments, which are not reassembled"),
+    (RAW, ip(6, bytes(40), fragment=185), "IP fragments, which are not reassembled"),
+    (RAW, ip(44, b"\6\0\0\1" + bytes(40), NODES_6), "IP fragments, which are not reassembled"),
+    (RAW, ip(47, b"\0\0\x88\xbe" + bytes(40)), "unsupported EtherType (0x88be)"),
+    (RAW, builders.gre(PLAIN, flags=1), f"{INVALID} (GRE)"),
+    (RAW, udp(4789, bytes(40)), f"{INVALID} (VXLAN)"),
+    (RAW, udp(6081, b"\x40" + bytes(40)), f"{INVALID} (Geneve)"),
+    (RAW, b"\x55" + PLAIN[1:], f"{INVALID} (IP version 5)"),
+    (RAW, b"\x44" + PLAIN[1:], f"{INVALID} (IP)"),
+    (RAW, builders.ip_in_ip(PLAIN[:-1]), f"{INVALID} (IP)"),
+    (RAW, ip(6, bytes(40)), f"{INVALID} (TCP)"),
+    (RAW, nest(PLAIN, 16), "too many nested headers"),
+    (RAW, PLAIN[:39], "truncated headers"),
+    (RAW, b"", "truncated headers"),
+    (RAW, PLAIN, f"TCP without a recognizable Kafka request (10.244.0.5:1 to {SERVER})"),
+    (RAW, PLAIN[:-1], f"truncated payload without a recognizable Kafka request (10.244.0.5:1 to {SERVER})"),
+    (ETHERNET, ethernet(PLAIN, 0x8847), "unsupported EtherType (0x8847)"),
+    (PKTAP, builders.pktap(PLAIN, link=105), "unsupported link type (105)"),
+    (PKTAP, bytes(200), f"{INVALID} (PKTAP)"),
+    (127, PLAIN, "unsupported link type (127)"),
+]
+"""Link type, packet, and the reason in its note."""
+
+ORDINARY = [
+    (RAW, tcp(CLIENT._replace(port=2), SERVER, 1, 1, ACK)),
+    (RAW, tcp(CLIENT._replace(port=3), SERVER, 1, 0, SYN)),
+    (RAW, tcp(SERVER, CLIENT._replace(port=3), 0, 2, RST | ACK)),
+    (RAW, ip(1, bytes(8))),
+    (RAW, ip(58, bytes(8), NODES_6)),
+    (ETHERNET, ethernet(bytes(28), 0x0806)),
+]
+
+
+def read_beside_kafka(*others):
+    packets = captured(connection(FRAMES))
+    packets += [Packet(number, 1.0, link, data, len(data)) for number, (link, data) in enumerate(others, 100)]
+    found = read_capture(BUNDLED, packets)
+    assert pairs(found) == PAIRS
+    assert found.packets.total() == len(packets)
+    return found.notes
+
+
+@pytest.mark.parametrize(("link", "data", "reason"), SKIPPED, ids=[reason for *_, reason in SKIPPED])
+def test_skipped_packets_are_counted(link, data, reason):
+    assert read_beside_kafka((link, data), (link, data)) == [f"skipped 2 packets: {reason}"]
+
+
+def test_ordinary_packets_get_no_note():
+    assert read_beside_kafka(*ORDINARY) == []
+
+
+def test_a_note_has_a_bounded_number_of_examples():
+    assert read_beside_kafka(*((RAW, udp(port, b"")) for port in range(1, 1001))) == [
+        "skipped 1000 packets: UDP that is not a supported tunnel (port 1, port 2, port 3, port 4, port 5 and others)"
+    ]
+
+
+@pytest.mark.parametrize("output_format", ["text", "json"])
+def test_explain_prints_the_counts_and_succeeds(output_format, tmp_path, capsys):
+    path = tmp_path / "mixed.pcap"
+    path.write_bytes(builders.pcap([ip(50, bytes(40)), *connection(FRAMES)]))
+    assert main(["explain", "--format", output_format, "--file", str(path)]) == 0
+    assert capsys.readouterr().err == "kafkaproto: skipped 1 packet: encrypted tunnel (ESP)\n"
+
+
+def test_segment_of_returns_none_for_another_protocol():
+    assert [segment_of(packet) for packet in captured([udp(53, b""), ip(1, bytes(8))])] == [None, None]
+
+
+def start_pcapng(snapshot_length):
+    section = block(0x0A0D0D0A, struct.pack("<IHHq", 0x1A2B3C4D, 1, 0, -1), "<")
+    return section + block(1, struct.pack("<HHI", RAW, 0, snapshot_length), "<")
+
+
+def test_unknown_pcapng_blocks_are_counted():
+    blocks = [block(kind, bytes(12), "<") for kind in (4, 5, 0xBAD)]
+    found = read_input(BUNDLED, [start_pcapng(0) + b"".join(blocks)])
+    assert found.notes == ["skipped 1 packet: unsupported pcapng block type (0x00000bad)"]
+
+
+def test_the_padding_of_a_truncated_simple_packet_is_not_data():
+    (packet,) = read_packets(start_pcapng(2) + block(3, struct.pack("<I", 9) + b"ab\0\0", "<"))
+    assert (packet.data, packet.size) == (b"ab", 9)
+
+
+def test_pasted_blocks_that_are_not_packets_are_counted():
+    found = read_input(BUNDLED, [*connection(FRAMES), PLAIN[:-1]])
+    assert found.notes == ["skipped 1 packet: not recognized as a complete TCP packet"]
+
+
+@pytest.mark.parametrize("junk", [with_length(b"\xff" * 20), with_length(b"\xff" * 20)[:-1], b"\0\0"])
+def test_bytes_that_are_no_request_are_counted(junk):
+    note = f"{len(junk)} bytes belong to no recognizable request or response"
+    assert read(connection([*FRAMES, junk])).notes == [f"connection 1: {note}"]
+    assert read_input(BUNDLED, [FRAMES[0] + junk]).notes == [note]
+
+
+def test_bytes_of_windows_before_the_first_request_are_counted(monkeypatch):
+    monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
+    found = read(connection([b"\xff" * 1000, b"", *talk(20)], most=30)[3:])
+    assert "connection 1: 1000 bytes belong to no recognizable request or response" in found.notes

@@ -1,0 +1,97 @@
+"""A PROXY protocol header is removed from its connection, and names the client."""
+
+import json
+
+import pytest
+
+from kafkaproto.captures.capture import read_capture, read_input
+from tests.unit.captures.builders import (
+    CLIENT,
+    PROXY_HEADERS,
+    REAL,
+    REAL_6,
+    SERVER,
+    captured,
+    connection,
+    pcap,
+    proxy_v1,
+    proxy_v2,
+    proxy_v2_tcp,
+)
+from tests.unit.captures.test_capture import BUNDLED, pairs
+from tests.unit.captures.test_routes import FRAMES, PAIRS, read
+from tests.unit.tools.inspect.test_explain import run
+
+HEADER = proxy_v1(REAL, SERVER)
+
+
+def behind(header, **options):
+    return connection([header + FRAMES[0], *FRAMES[1:]], **options)
+
+
+@pytest.mark.parametrize("most", [1, 5, 1400])
+@pytest.mark.parametrize("name", PROXY_HEADERS)
+def test_the_header_names_the_client(name, most):
+    header, client = PROXY_HEADERS[name]
+    found = read(behind(header, most=most))
+    (listed,) = found.dialogues
+    assert (pairs(found), found.notes) == (PAIRS, [])
+    assert (listed.client, listed.proxy) == ((CLIENT, None) if client is None else (client, CLIENT))
+
+
+def test_the_header_is_found_without_the_handshake():
+    found = read(behind(HEADER)[3:])
+    assert (pairs(found), found.dialogues[0].client) == (PAIRS, REAL)
+
+
+def test_the_last_header_of_a_chain_names_the_client():
+    found = read(behind(HEADER + proxy_v2_tcp(REAL_6, REAL_6)))
+    assert (pairs(found), found.dialogues[0].client) == (PAIRS, REAL_6)
+
+
+def test_a_pasted_stream_may_start_with_a_header():
+    assert pairs(read_input(BUNDLED, [HEADER + FRAMES[0], FRAMES[1]])) == PAIRS[:1]
+
+
+def test_text_and_json_show_client_and_proxy(tmp_path, capsys):
+    path = tmp_path / "proxy.pcap"
+    path.write_bytes(pcap(behind(HEADER)))
+    assert run(capsys, "explain", "--file", path).startswith(f"connection 1: {REAL} via {CLIENT} to {SERVER}\n")
+    first = json.loads(run(capsys, "explain", "--format", "json", "--file", path).splitlines()[0])
+    assert (first["client"], first["proxy"], first["server"]) == (str(REAL), str(CLIENT), str(SERVER))
+
+
+@pytest.mark.parametrize("most", [1, 1400])
+def test_tls_behind_a_header_is_reported(most):
+    found = read(connection([HEADER + bytes.fromhex("16030100050100000100")], most=most))
+    assert found.exchanges == []
+    assert [note.split(": ")[1] for note in found.notes] == [f"TLS, which cannot be read ({CLIENT} to {SERVER})"]
+
+
+@pytest.mark.parametrize(
+    ("header", "reason"),
+    [
+        (b"PROXY " + b"x" * 101, "no line end within 107 bytes"),
+        (b"PROXY TCP4 ::1 ::1 1 2\r\n", "expected TCP4 or TCP6, two addresses and two ports"),
+        (b"PROXY TCP4 10.0.0.1 10.0.0.2 65536 2\r\n", "invalid source address or port"),
+        (b"PROXY TCP6 ::1%\x1b ::1 1 2\r\n", "invalid source address or port"),
+        (proxy_v2(bytes(12), command=0x31), "unknown version and command 0x31"),
+        (proxy_v2(bytes(12), family=0x41), "unknown address family 4"),
+        (proxy_v2(bytes(11)), "11 bytes are too few for the addresses"),
+    ],
+)
+def test_an_invalid_header_is_reported_and_later_requests_are_read(header, reason):
+    found = read(connection([header, b"", *FRAMES]))
+    assert pairs(found) == PAIRS
+    assert found.notes == [
+        f"connection 1: invalid PROXY protocol header: {reason}",
+        f"connection 1: {len(header)} bytes belong to no recognizable request or response",
+    ]
+
+
+def test_a_truncated_header_is_reported_and_later_requests_are_read():
+    packets = captured(connection([HEADER, b"", *FRAMES]))
+    packets[3] = packets[3]._replace(data=packets[3].data[:-5])
+    found = read_capture(BUNDLED, packets)
+    assert pairs(found) == PAIRS
+    assert "connection 1: the PROXY protocol header was not captured completely" in found.notes

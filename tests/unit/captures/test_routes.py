@@ -1,0 +1,169 @@
+"""Connections are read in tunnels, and listed once on however many routes they were captured."""
+
+import json
+
+import pytest
+
+from kafkaproto.captures.capture import read_capture, read_input
+from kafkaproto.captures.headers import ETHERNET, PKTAP
+from kafkaproto.protocol.addresses import Address
+from tests.golden.captures import capture
+from tests.unit.captures import builders
+from tests.unit.captures.builders import (
+    CLIENT,
+    CLIENT_6,
+    NODES,
+    NODES_6,
+    SERVER,
+    SERVER_6,
+    TUNNELS,
+    captured,
+    connection,
+    interleave,
+    vxlan,
+)
+from tests.unit.captures.test_capture import BUNDLED, pairs, talk
+from tests.unit.tools.inspect.test_explain import run
+
+FRAMES = talk(3)
+PAIRS = list(zip(FRAMES[::2], FRAMES[1::2], strict=True))
+SERVICE, MASQUERADED = Address("10.96.0.1", 9094), Address("192.0.2.1", 1025)
+VXLAN = "VXLAN 42 between 192.0.2.1 and 192.0.2.2"
+
+
+def read(packets):
+    return read_capture(BUNDLED, captured(packets))
+
+
+@pytest.mark.parametrize("inner", [(CLIENT, SERVER), (CLIENT_6, SERVER_6)])
+@pytest.mark.parametrize("outer", [NODES, NODES_6])
+@pytest.mark.parametrize("tunnel", TUNNELS)
+def test_a_tunnel_is_read_and_named(tunnel, outer, inner):
+    wrap, name, _ = TUNNELS[tunnel]
+    found = read(wrap(packet, outer) for packet in connection(FRAMES, *inner))
+    (listed,) = found.dialogues
+    assert (pairs(found), found.notes) == (PAIRS, [])
+    assert (listed.client, listed.server, listed.tunnel) == (*inner, f"{name} between {outer[0]} and {outer[1]}")
+
+
+def test_text_and_json_name_the_tunnel(tmp_path, capsys):
+    path = tmp_path / "tunnel.pcap"
+    path.write_bytes(builders.pcap(map(vxlan, connection(FRAMES))))
+    assert run(capsys, "explain", "--file", path).startswith(f"connection 1: {CLIENT} to {SERVER} in {VXLAN}\n")
+    lines = run(capsys, "explain", "--format", "json", "--file", path).splitlines()
+    assert [json.loads(line)["tunnel"] for line in lines] == [VXLAN] * 3
+
+
+def test_a_pasted_packet_is_read_in_its_tunnel():
+    packets = [builders.ethernet(vxlan(packet)) for packet in connection(FRAMES)]
+    assert pairs(read_input(BUNDLED, packets)) == PAIRS
+
+
+@pytest.mark.parametrize(("link", "wrap"), [(ETHERNET, builders.ethernet), (12, bytes)])
+def test_pktap_names_the_link_type(link, wrap):
+    packets = [builders.pktap(wrap(packet), link) for packet in connection(FRAMES)]
+    assert pairs(read_capture(BUNDLED, captured(packets, PKTAP))) == PAIRS
+
+
+@pytest.mark.parametrize(
+    ("protocol", "header"),
+    [(0, b"\6\1" + bytes(14)), (44, b"\6" + bytes(7)), (51, b"\6\4" + bytes(22))],
+    ids=["hop-by-hop options", "the only fragment", "authentication header"],
+)
+def test_ip_extension_headers_are_passed(protocol, header):
+    def extend(packet):
+        plain = builders.ip(protocol, header + packet[40:], NODES_6)
+        return plain[:8] + packet[8:40] + plain[40:]
+
+    assert pairs(read(map(extend, connection(FRAMES, CLIENT_6, SERVER_6)))) == PAIRS
+
+
+@pytest.mark.parametrize("skipped", [0, 3], ids=["with handshake", "without"])
+@pytest.mark.parametrize("numbers", [(0x50000000, 0x70000000), (0, 0)])
+def test_equal_addresses_in_different_tunnels_stay_apart(numbers, skipped):
+    first = [vxlan(packet, vni=1) for packet in connection(FRAMES)]
+    second = [vxlan(packet, vni=2) for packet in connection(FRAMES, numbers=numbers)]
+    found = read(interleave(first[skipped:], second[skipped:]))
+    assert [listed.tunnel[:7] for listed in found.dialogues] == ["VXLAN 1", "VXLAN 2"]
+    assert sorted(pairs(found)) == sorted(PAIRS * 2)
+
+
+@pytest.mark.parametrize("skipped", range(6))
+def test_each_direction_may_have_its_own_tunnel(skipped):
+    def wrap(packet):
+        is_from_client = int.from_bytes(packet[20:22]) == CLIENT.port
+        return vxlan(packet, vni=1) if is_from_client else vxlan(packet, NODES[::-1], vni=2)
+
+    found = read(map(wrap, connection(FRAMES)[skipped:]))
+    assert len(found.dialogues) == 1
+    assert pairs(found)[-2:] == PAIRS[-2:]
+
+
+def test_a_packet_inside_and_outside_its_tunnel_counts_once():
+    plain = connection(FRAMES)
+    found = read(interleave(plain, map(vxlan, plain)))
+    assert pairs(found) == PAIRS
+    assert found.notes == [f"connection 1: also captured as {CLIENT} to {SERVER} in {VXLAN}"]
+
+
+@pytest.mark.parametrize("translated", [(CLIENT, SERVER), (MASQUERADED, SERVICE), (MASQUERADED, SERVER)])
+def test_a_packet_before_and_after_nat_counts_once(translated):
+    found = read(interleave(connection(FRAMES, CLIENT, SERVICE), connection(FRAMES, *translated)))
+    assert pairs(found) == PAIRS
+    assert [(listed.client, listed.server) for listed in found.dialogues] == [(CLIENT, SERVICE)]
+    assert found.notes == [f"connection 1: also captured as {translated[0]} to {translated[1]}"]
+
+
+def test_real_traffic_of_haproxy_across_nat_and_vxlan_is_listed_once():
+    found = read_input(BUNDLED, [capture("nat-vxlan-proxy.pcap")])
+    assert [(str(listed.client), str(listed.proxy), str(listed.server)) for listed in found.dialogues] == [
+        ("127.0.0.1:36412", "10.244.0.5:58184", "10.96.0.1:9093"),
+        ("127.0.0.1:57908", "10.244.0.5:58188", "10.96.0.1:9093"),
+    ]
+    assert [exchange.api_key for _, exchange in found.exchanges if exchange.answer] == [18, 94, 18, 94]
+    assert len(found.exchanges) == 4
+    assert [note.endswith(VXLAN) for note in found.notes] == [True, True]
+
+
+def test_a_capture_across_nat_may_begin_anywhere():
+    packets = interleave(connection(FRAMES, CLIENT, SERVICE), connection(FRAMES))
+    for skipped in range(23):
+        found = read(packets[skipped:])
+        assert len(found.dialogues) == 1, skipped
+        assert pairs(found).count(PAIRS[-1]) == 1, skipped
+
+
+def test_copies_may_be_segmented_differently_and_fill_gaps():
+    before, after = connection(FRAMES, CLIENT, SERVICE), connection(FRAMES, most=9)
+    del before[7]
+    assert sorted(pairs(read(before[:-2] + after))) == PAIRS
+
+
+def test_equal_traffic_with_counted_sequence_numbers_is_not_a_copy():
+    """``tap --save`` starts each connection at 0, and clients of one kind send the same first request."""
+    routes = [connection(FRAMES, client, numbers=(0, 0)) for client in (CLIENT, MASQUERADED)]
+    for skipped in (0, 14):
+        assert len(read(interleave(*routes)[skipped:]).dialogues) == 2
+
+
+def test_an_equal_initial_sequence_number_is_not_a_copy():
+    routes = connection(FRAMES), connection(FRAMES, MASQUERADED, numbers=(0x31415926, 0x60000000))
+    assert len(read(interleave(*routes)).dialogues) == 2
+
+
+def test_a_copy_with_other_bytes_is_reported():
+    changed = [FRAMES[0][:-2] + b"\7\0", *FRAMES[1:]]
+    found = read(interleave(connection(FRAMES), connection(changed, MASQUERADED)))
+    assert pairs(found) == PAIRS
+    assert "connection 1: 1 repeated packets differ from their first copies, which were used" in found.notes
+
+
+@pytest.mark.parametrize("size", [1, 10, len(FRAMES[0])])
+def test_data_in_a_syn_is_read(size):
+    found = read(connection([FRAMES[0][size:], *FRAMES[1:]], syn_data=FRAMES[0][:size]))
+    assert (pairs(found), found.notes) == (PAIRS, [])
+
+
+def test_data_in_a_syn_counts_once_if_the_client_sends_it_again():
+    syn = connection([], syn_data=FRAMES[0])[0]
+    assert pairs(read([syn, *connection(FRAMES)[1:]])) == PAIRS
