@@ -66,6 +66,11 @@ MODULES = {
 NAMES = {
     "kafkaproto.captures.capture": {"Dialogue": "CapturedConnection"},
     "kafkaproto.captures.formatter": {"Teller": "ExchangeFormatter"},
+    "kafkaproto.captures.packets": {
+        "IPV4": "kafkaproto.captures.headers:IPV4",
+        "IPV6": "kafkaproto.captures.headers:IPV6",
+        "LOOP": "kafkaproto.captures.headers:LOOP",
+    },
     "kafkaproto.captures.response_detection": {"Fit": "ResponseCandidate", "answers_that_fit": "detect_responses"},
     "kafkaproto.captures.summary": {"Digester": "Summarizer"},
     "kafkaproto.captures.tcp_reassembly": {"connections": "reassemble"},
