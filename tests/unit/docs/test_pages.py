@@ -70,9 +70,10 @@ def test_it_is_as_the_page_says(name: str, tmp_path: Path) -> None:
 
 def test_traffic_is_as_the_page_says(tmp_path: Path) -> None:
     """docs/traffic.md, but for the part about Wireshark, which has a test where that is installed."""
-    (tmp_path / "broker-start.pcap").write_bytes(capture("broker-start.pcap"))
+    for name in ("broker-start.pcap", "nat-vxlan-proxy.pcap"):
+        (tmp_path / name).write_bytes(capture(name))
     page, _, _ = (ROOT / "docs" / "traffic.md").read_text("utf-8").partition("## In Wireshark")
-    assert page.count("$ kafkaproto explain ") == 4
+    assert page.count("$ kafkaproto explain ") == 5
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)
 
