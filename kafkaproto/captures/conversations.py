@@ -20,6 +20,9 @@ from kafkaproto.sets import SchemaSet
 _HEAD = struct.Struct(">ihhih")
 """Length, API key, version, correlation id, and the length of the client id."""
 
+_RESPONSE_HEAD = struct.Struct(">4xi")
+"""The correlation id, after the length."""
+
 _IMPLAUSIBLE = 1000
 """A version or unknown API key this high indicates another protocol."""
 
@@ -142,8 +145,10 @@ class Conversation:
         elif head is None:
             return None
         else:
-            exchange = Exchange(frame, None, *head)
-            self._expects_tokens |= head[1] == 0 and head[0] == ApiKey.SASL_HANDSHAKE
+            key, version, correlation_id = head
+            exchange = Exchange(frame, None, key, version, correlation_id)
+            if version == 0 and key == ApiKey.SASL_HANDSHAKE:
+                self._expects_tokens = True
         self._pending.setdefault(exchange.correlation_id, []).append(exchange)
         return exchange
 
@@ -180,7 +185,7 @@ def _head(schemas: SchemaSet, data: bytes) -> tuple[int, int, int] | None:
 
 
 def _correlation_id(data: bytes) -> int | None:
-    return struct.unpack_from(">i", data, LENGTH_BYTES)[0] if len(data) >= 2 * LENGTH_BYTES else None
+    return _RESPONSE_HEAD.unpack_from(data)[0] if len(data) >= _RESPONSE_HEAD.size else None
 
 
 def is_request(schemas: SchemaSet, data: bytes, *, from_client: bool = False) -> bool:

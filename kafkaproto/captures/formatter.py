@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import TypeGuard
 
 from kafkaproto.captures.conversations import Exchange
 from kafkaproto.captures.frames import Frame
@@ -53,7 +52,7 @@ class ExchangeFormatter:
     def asked(self, exchange: Exchange) -> str:
         """A summary of the request, or why there is none."""
         request = self._request(exchange)
-        if _wraps_request(request):
+        if isinstance(request, EnvelopeRequest) and _wraps_request(request):
             within = _enveloped(request, None)
             return f"{self.api(within)} {within.version}: {self.asked(within)}"
         return request if isinstance(request, str) else self._digester.digest(request)
@@ -63,7 +62,7 @@ class ExchangeFormatter:
         answer = self._answer(exchange)
         if isinstance(answer, EnvelopeResponse) and answer.response_data:
             request = self._request(exchange)
-            if _wraps_request(request):
+            if isinstance(request, EnvelopeRequest) and _wraps_request(request):
                 return self.came(_enveloped(request, answer))
         return answer if isinstance(answer, str) else self._digester.outcome(answer)
 
@@ -107,10 +106,11 @@ class ExchangeFormatter:
         frame = exchange.request
         if frame is None:
             return "not captured"
-        if exchange.api_key is None or frame.missing:
+        data = frame.data
+        if exchange.api_key is None or len(data) < frame.size:
             return _size(frame)
         try:
-            return schemas_for(self._schemas, exchange.api_key, exchange.version).decode_request(frame.data).body
+            return schemas_for(self._schemas, exchange.api_key, exchange.version).decode_request(data).body
         except KafkaProtoError as error:
             return f"broken: {error}"
 
@@ -118,17 +118,16 @@ class ExchangeFormatter:
         frame, key, version = exchange.answer, exchange.api_key, exchange.answered_version
         if frame is None:
             return "no answer"
-        if key is None or version is None or frame.missing:
+        data = frame.data
+        if key is None or version is None or len(data) < frame.size:
             return _size(frame)
         try:
-            return schemas_for(self._schemas, key, version).decode_response(frame.data, key, version).body
+            return schemas_for(self._schemas, key, version).decode_response(data, key, version).body
         except KafkaProtoError as error:
             return f"broken: {error}"
 
 
-def _wraps_request(message: Message | str) -> TypeGuard[EnvelopeRequest]:
-    if not isinstance(message, EnvelopeRequest):
-        return False
+def _wraps_request(message: EnvelopeRequest) -> bool:
     return len(message.request_data) >= _MIN_HEADER and int.from_bytes(message.request_data[:2]) != ApiKey.ENVELOPE
 
 

@@ -10,8 +10,6 @@ from typing import Generic, NamedTuple, TypeVar
 
 from kafkaproto.captures.packets import Segment
 
-SEQUENCE_RANGE = 2**32
-
 _IN_FLIGHT_BYTES = 2**20
 """How far apart two numbers may be to count as close."""
 
@@ -33,7 +31,7 @@ class Match(NamedTuple, Generic[T]):
 
 def measure_distance(start: int, end: int) -> int:
     """The signed distance between two sequence numbers, which wrap around."""
-    return (end - start + SEQUENCE_RANGE // 2) % SEQUENCE_RANGE - SEQUENCE_RANGE // 2
+    return (end - start + 2**31) % 2**32 - 2**31
 
 
 class SequenceIndex(Generic[T]):
@@ -47,7 +45,7 @@ class SequenceIndex(Generic[T]):
         start, acknowledgement = segment.sequence, segment.acknowledgement
         if start < _COUNTED_BELOW and acknowledgement < _COUNTED_BELOW:
             return
-        end = (start + segment.size) % SEQUENCE_RANGE
+        end = (start + segment.size) % 2**32
         recent = self._recent
         recent[start] = recent[end] = recent[acknowledgement] = owner, start, acknowledgement
         if len(recent) >= _GENERATION_SIZE:

@@ -10,8 +10,9 @@ import re
 import uuid
 from collections import Counter
 from collections.abc import Callable
+from dataclasses import dataclass
 from functools import lru_cache
-from typing import Any, NamedTuple
+from typing import Any
 
 from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.errors import DecodeError
@@ -44,15 +45,14 @@ _uuid_text = lru_cache(maxsize=4096)(uuid_to_text)
 _Format = Callable[[Any], str]
 
 
-class _Field(NamedTuple):
-    """A field, the values that are not worth showing, and the function that formats the others."""
+_Field = tuple[str, tuple[object, ...], _Format]
+"""A field's attribute, the values that are not worth showing, and the function that formats the others.
 
-    attribute: str
-    omitted: tuple[object, ...]
-    format: _Format
+It is a plain tuple, which unpacks several times as fast as a named one."""
 
 
-class _ErrorSearch(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class _ErrorSearch:
     """Where a struct has an error code or a topic's name and id, and the fields with structs that may have more."""
 
     has_code: bool
@@ -87,17 +87,18 @@ class Summarizer:
         if search is None:
             search = self._searches[type(answer)] = self._plan_search(answer.schema(), answer.NAME)
         errors = self._find_errors(search, answer)
+        if not errors:
+            return self.digest(answer) or "done"
         more = ", …" if len(errors) > _MAX_ELEMENTS else ""
-        return ", ".join(errors[:_MAX_ELEMENTS]) + more if errors else self.digest(answer) or "done"
+        return ", ".join(errors[:_MAX_ELEMENTS]) + more
 
     def _find_errors(self, search: _ErrorSearch, value: Any) -> list[str]:
-        has_code, names_topic, _, children = search
-        if names_topic and value.name:
+        if search.names_topic and value.name:
             self._learn_topic(value.topic_id, value.name)
-        errors = (
-            [_ERROR_NAMES.get(value.error_code, f"error {value.error_code}")] if has_code and value.error_code else []
-        )
-        for attribute, inner in children:
+        errors = []
+        if search.has_code and value.error_code:
+            errors.append(_ERROR_NAMES.get(value.error_code, f"error {value.error_code}"))
+        for attribute, inner in search.children:
             held = getattr(value, attribute) or ()
             is_leaf = not (inner.children or inner.names_topic)
             elements: Any = (held,) if isinstance(held, Struct) else held
@@ -147,10 +148,10 @@ class Summarizer:
             return f"{text} and {len(values) - _MAX_ELEMENTS} more" if len(values) > _MAX_ELEMENTS else text
 
         if field.type is not Primitive.RECORDS and hides_alone(owner, attribute, lambda _: None):
-            return _Field(attribute, (*omitted, None, ""), lambda _: HIDDEN)
+            return attribute, (*omitted, None, ""), lambda _: HIDDEN
         if is_array:
-            return _Field(attribute, (None, [], ()), format_array)
-        return _Field(attribute, (ZERO_UUID,) if field.type is Primitive.UUID else (*omitted, None, ""), show)
+            return attribute, (None, [], ()), format_array
+        return attribute, (ZERO_UUID,) if field.type is Primitive.UUID else (*omitted, None, ""), show
 
     def _plan_value(self, schema: MessageSchema, kind: Primitive | StructType) -> _Format:
         if isinstance(kind, StructType):

@@ -76,7 +76,8 @@ class Stream:
         self.parts = parts[count:]
         pieces: list[Piece] = []
         end, time = self.begin if self._taken is None else self._taken, self._time
-        for start, (packet, sent, _, _, _, _, data, size, _, _) in parts[:count]:
+        for start, segment in parts[:count]:
+            packet, sent, data, size = segment.packet, segment.time, segment.data, segment.size
             overlap = 0 if end is None else end - start
             if overlap > 0 and size > 1 and pieces:
                 self.conflicting += _contradicts(pieces[-1], data, overlap)
@@ -130,7 +131,8 @@ class Connection:
         return next((tunnel for _, _, tunnel in self.routes), "")
 
 
-class _Direction(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class _Direction:
     """One direction of a connection, by the addresses of its streams."""
 
     connection: Connection
@@ -151,31 +153,31 @@ class ConnectionTable:
 
     def add(self, segment: Segment) -> Connection | None:
         """Add a segment. Returns its connection if that is new."""
-        packet, time, source, target, sequence, flags, _, size, _, tunnel = segment
-        route = source, target, tunnel
+        route, flags = (segment.source, segment.target, segment.tunnel), segment.flags
         direction, new = self._by_route.get(route), None
-        if direction is not None and flags & (SYN | ACK) == SYN and direction.stream.begin != sequence + 1:
+        if flags & SYN and not flags & ACK and direction is not None and direction.stream.begin != segment.sequence + 1:
             # The addresses are reused for another connection.
             earlier = direction.connection
             earlier.is_closed |= any(stream.is_used for stream in earlier.streams.values())
             direction = None if earlier.is_closed else direction
         if direction is None:
-            new = Connection({source: Stream(), target: Stream()}, None, packet, time, packet)
+            source, target, _ = route
+            new = Connection({source: Stream(), target: Stream()}, None, segment.packet, segment.time, segment.packet)
             direction = _Direction(new, new.streams[source], source, target)
             self._assign(route, direction)
-        if size:
+        if segment.size:
             # Only the first payload is compared: a SYN has just one random number, which may be equal by chance.
             if not direction.connection.payload_packets:
                 direction = self._merge(route, direction, segment)
             direction.connection.payload_packets += 1
             self._by_sequence.add(segment, direction)
-        connection, stream, sender, receiver = direction
-        connection.last_packet = packet
+        connection, stream = direction.connection, direction.stream
+        connection.last_packet = segment.packet
         if flags & SYN:
-            connection.client = receiver if flags & ACK else sender
+            connection.client = direction.receiver if flags & ACK else direction.sender
         elif flags & (FIN | RST):
             stream.is_finished = True
-            connection.is_closed |= bool(flags & RST) or connection.streams[receiver].is_finished
+            connection.is_closed |= bool(flags & RST) or connection.streams[direction.receiver].is_finished
         stream.add(segment)
         return new if new is connection else None
 
