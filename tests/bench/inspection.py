@@ -1,6 +1,7 @@
 """JSON conversion, dump-log, explain and tap, each beside the tool that people would otherwise use."""
 
 import json
+import os
 import resource
 import shutil
 import socket
@@ -32,7 +33,7 @@ TARGETS = tuple(
         ("from_json of 10,000 partitions", "json.loads", 3, 1),
         ("dump-log of 10 MB", "DumpLogSegments", 0.6, 0.3),
         ("dump-log of 100 MB", "DumpLogSegments", 1.5, 0.8),
-        ("explain of a 50 MB capture", "tshark", 3, 1),
+        ("explain of a 50 MB capture", "tshark", 2, 1),
         ("tap, 1 MB Fetch responses", "a direct connection", 1.5, 1.2),
     )
 )
@@ -52,9 +53,9 @@ def _row(case, unit, own, yardstick):
     return Row(case, unit, own, yardstick, target.against, case, PART)
 
 
-def _cpu_seconds(*command):
+def _cpu_seconds(*command, environment=None):
     before = sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
-    subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
+    subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True, env=environment)
     return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - before
 
 
@@ -108,8 +109,10 @@ def explain_rows(directory):
     with path.open("wb") as file:
         traffic.write_capture(file, 50 * 10**6, traffic.mixed())
     commands = [_KAFKAPROTO, "explain", "--file", path], ["tshark", "-n", "-d", "tcp.port==9092,kafka", "-r", path]
-    times = [min(_cpu_seconds(*command) for _ in range(2)) for command in commands]
-    yield _row("explain of a 50 MB capture", "s of CPU", *times)
+    # An installed package has its bytecode, so the first pair writes it, whatever this environment says.
+    environment = {**os.environ, "PYTHONPYCACHEPREFIX": str(directory / "bytecode"), "PYTHONDONTWRITEBYTECODE": ""}
+    pairs = [[_cpu_seconds(*command, environment=environment) for command in commands] for _ in range(5)]
+    yield _row("explain of a 50 MB capture", "s of CPU", *map(min, zip(*pairs, strict=True)))
 
 
 def tap_rows(directory):
