@@ -1,6 +1,6 @@
 """Recognizes a TCP connection by its sequence numbers, which NAT and tunnels leave unchanged.
 
-Each side starts at a random 32-bit number. A segment belongs to a known connection if one of its two numbers is exactly
+Each side starts at a random 32-bit number. A segment matches a known connection if one of its two numbers is exactly
 a recent position of that connection, and the other is close to the position of the opposite direction.
 """
 
@@ -27,6 +27,8 @@ class Match(NamedTuple, Generic[T]):
 
     owner: T
     is_opposite: bool
+    is_exact: bool
+    """Whether both numbers are positions of that segment."""
 
 
 def measure_distance(start: int, end: int) -> int:
@@ -38,8 +40,8 @@ class SequenceIndex(Generic[T]):
     """The positions of recent segments, each with an owner."""
 
     def __init__(self) -> None:
-        self._recent: dict[int, tuple[T, int, int]] = {}
-        self._older: dict[int, tuple[T, int, int]] = {}
+        self._recent: dict[int, tuple[T, int, int, int]] = {}
+        self._older: dict[int, tuple[T, int, int, int]] = {}
 
     def add(self, segment: Segment, owner: T) -> None:
         start, acknowledgement = segment.sequence, segment.acknowledgement
@@ -47,7 +49,7 @@ class SequenceIndex(Generic[T]):
             return
         end = (start + segment.size) % 2**32
         recent = self._recent
-        recent[start] = recent[end] = recent[acknowledgement] = owner, start, acknowledgement
+        recent[start] = recent[end] = recent[acknowledgement] = owner, start, end, acknowledgement
         if len(recent) >= _GENERATION_SIZE:
             self._older, self._recent = recent, {}
 
@@ -56,15 +58,20 @@ class SequenceIndex(Generic[T]):
         if max(start, acknowledgement) < _COUNTED_BELOW or _is_close(start, acknowledgement):
             # Such numbers are not random, or do not show the direction.
             return None
-        for position in (start, acknowledgement):
-            entry = self._recent.get(position) or self._older.get(position)
-            if entry is None:
-                continue
-            owner, known_start, known_acknowledgement = entry
-            if _is_close(start, known_start) and _is_close(acknowledgement, known_acknowledgement):
-                return Match(owner, is_opposite=False)
-            if _is_close(start, known_acknowledgement) and _is_close(acknowledgement, known_start):
-                return Match(owner, is_opposite=True)
+        matches = (self._match(position, start, acknowledgement) for position in (start, acknowledgement))
+        return max(filter(None, matches), key=lambda match: match.is_exact, default=None)
+
+    def _match(self, position: int, start: int, acknowledgement: int) -> Match[T] | None:
+        """The segment at a position, if its numbers are close to these."""
+        entry = self._recent.get(position) or self._older.get(position)
+        if entry is None:
+            return None
+        owner, known_start, known_end, known_acknowledgement = entry
+        is_exact = {start, acknowledgement} <= {known_start, known_end, known_acknowledgement}
+        if _is_close(start, known_start) and _is_close(acknowledgement, known_acknowledgement):
+            return Match(owner, is_opposite=False, is_exact=is_exact)
+        if _is_close(start, known_acknowledgement) and _is_close(acknowledgement, known_start):
+            return Match(owner, is_opposite=True, is_exact=is_exact)
         return None
 
 

@@ -199,6 +199,10 @@ class ConnectionTable:
         if match is None:
             return own
         known = match.owner.reverse() if match.is_opposite else match.owner
+        has_same_addresses = (segment.source, segment.target) == (known.sender, known.receiver)
+        if not (match.is_exact or has_same_addresses):
+            # Some hosts start every connection at the same number, so one equal number is too little evidence.
+            return own
         connection = known.connection
         was_removed = not connection.routes
         if was_removed or route in connection.routes or len(connection.routes) >= _MAX_ROUTES:

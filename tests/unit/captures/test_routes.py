@@ -6,6 +6,7 @@ import pytest
 
 from kafkaproto.captures.capture import read_capture, read_input
 from kafkaproto.captures.headers import ETHERNET, PKTAP
+from kafkaproto.captures.packets import ACK
 from kafkaproto.protocol.addresses import Address
 from tests.golden.captures import capture
 from tests.unit.captures import builders
@@ -99,6 +100,12 @@ def test_each_direction_may_have_its_own_tunnel(skipped):
     assert pairs(found)[-2:] == PAIRS[-2:]
 
 
+def test_directions_in_different_tunnels_are_joined_while_data_is_in_flight():
+    request = builders.tcp(CLIENT, SERVER, 0x30000000, 0x70000000, ACK, FRAMES[0])
+    response = builders.tcp(SERVER, CLIENT, 0x70000000 + 500, 0x30000000 + len(FRAMES[0]), ACK, FRAMES[1])
+    assert pairs(read([vxlan(request, vni=1), vxlan(response, vni=2)])) == PAIRS[:1]
+
+
 def test_a_packet_inside_and_outside_its_tunnel_counts_once():
     plain = connection(FRAMES)
     found = read(interleave(plain, map(vxlan, plain)))
@@ -146,8 +153,9 @@ def test_equal_traffic_with_counted_sequence_numbers_is_not_a_copy():
         assert len(read(interleave(*routes)[skipped:]).dialogues) == 2
 
 
-def test_an_equal_initial_sequence_number_is_not_a_copy():
-    routes = connection(FRAMES), connection(FRAMES, MASQUERADED, numbers=(0x31415926, 0x60000000))
+@pytest.mark.parametrize("numbers", [(0x31415926, 0x60000000), (0x31415926 + 5000, 0x9E3779B9)])
+def test_one_equal_initial_sequence_number_is_not_a_copy(numbers):
+    routes = connection(FRAMES), connection(FRAMES, MASQUERADED, numbers=numbers)
     assert len(read(interleave(*routes)).dialogues) == 2
 
 
