@@ -148,17 +148,17 @@ class RecordBatch:
         return chain.from_iterable(self._chunks())
 
     def _chunks(self) -> Iterator[list[Record]]:
-        data, pos, end = self.record_bytes()
+        data, pos, origin = self._isolate_records()
         for done in range(0, self.count, _CHUNK):
-            records, pos = self._read(data, pos, done, min(_CHUNK, self.count - done))
+            records, pos = self._read(data, pos, origin, done, min(_CHUNK, self.count - done))
             yield records
-        self.check_end(pos, end)
+        self.check_end(origin + pos, origin + len(data))
 
     def records(self) -> list[Record]:
         """All records at once. Raises the same errors as iterating."""
-        data, pos, end = self.record_bytes()
-        records, pos = self._read(data, pos, 0, self.count)
-        self.check_end(pos, end)
+        data, pos, origin = self._isolate_records()
+        records, pos = self._read(data, pos, origin, 0, self.count)
+        self.check_end(origin + pos, origin + len(data))
         return records
 
     def metadata(self, programs: Programs, pair: type[P]) -> tuple[P, ...] | None:
@@ -166,23 +166,33 @@ class RecordBatch:
 
         ``None`` if a record has none of these ``programs``, or is rejected. The records are then to be read one by one.
         """
-        data, pos, end = self.record_bytes()
+        data, pos, _ = self._isolate_records()
         found = read_metadata(data, pos, self.count, programs, pair)
-        return found[0] if found is not None and found[1] == end else None
+        return found[0] if found is not None and found[1] == len(data) else None
 
     def record_bytes(self) -> tuple[bytes, int, int]:
+        """Like ``record_span``, but the bytes end with the records."""
+        data, start, end = self.record_span()
+        return data[:end], start, end
+
+    def record_span(self) -> tuple[bytes, int, int]:
         """The bytes that hold the records, where these begin, and where they end."""
-        start, end = self.position + HEADER.size, self.position + self.size
-        if not self.attributes & COMPRESSION_MASK:
-            # The reader stops only at the end of the bytes.
-            data = self.data if end == len(self.data) else self.data[:end]
-        else:
-            data = self._decompressed(self.data[start:end], start)
+        data, start, end = self.data, self.position + HEADER.size, self.position + self.size
+        if self.attributes & COMPRESSION_MASK:
+            data = self._decompressed(data[start:end], start)
             start, end = 0, len(data)
         if not 0 <= self.count * MIN_RECORD <= end - start:
             reason = f"{self.count} records, but there are {end - start} bytes of them"
             raise BatchError(reason, ("count", self.position + _COUNT_AT))
         return data, start, end
+
+    def _isolate_records(self) -> tuple[bytes, int, int]:
+        """Bytes that end with the records, where these begin, and the offset of those bytes in ``record_span``.
+
+        The readers stop only at the end of their bytes. Copying the earlier batches would take quadratic time.
+        """
+        data, start, end = self.record_span()
+        return (data, start, 0) if end == len(data) else (data[start:end], 0, start)
 
     def _decompressed(self, data: bytes, at: int) -> bytes:
         compression = self.compression
@@ -194,8 +204,11 @@ class RecordBatch:
         except ValueError as error:
             raise BatchError(f"invalid {compression.name.lower()}: {error}", ("records", at)) from None
 
-    def _read(self, data: bytes, pos: int, index: int, count: int) -> tuple[list[Record], int]:
-        records, pos = read_records(data, pos, index, count, self.base_offset, self.base_timestamp)
+    def _read(self, data: bytes, pos: int, origin: int, index: int, count: int) -> tuple[list[Record], int]:
+        try:
+            records, pos = read_records(data, pos, index, count, self.base_offset, self.base_timestamp)
+        except BatchError as error:
+            raise BatchError(error.reason, (error.path, origin + error.offset)) from None
         if self.has_log_append_time:
             for record in records:
                 record.timestamp = self.max_timestamp

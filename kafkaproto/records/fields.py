@@ -14,11 +14,11 @@ VARINT, LONG_VARINT = 32, 64
 
 
 class FieldReader:
-    """Reads from ``pos`` on. In its errors, the path of a field begins with ``name``."""
+    """Reads from ``pos`` up to ``end``. In its errors, the path of a field begins with ``name``."""
 
-    def __init__(self, data: bytes, pos: int, name: str) -> None:
+    def __init__(self, data: bytes, pos: int, name: str, end: int | None = None) -> None:
         self.data, self.pos, self.name = data, pos, name
-        self.end = len(data)
+        self.end = len(data) if end is None else end
 
     def error(self, reason: str, field: str, pos: int | None = None) -> BatchError:
         return BatchError(reason, (f"{self.name}.{field}", self.pos if pos is None else pos))

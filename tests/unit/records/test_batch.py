@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 import struct
 import sys
+import tracemalloc
 from types import FrameType
 from typing import TYPE_CHECKING
 
@@ -329,3 +330,15 @@ def test_records_are_values() -> None:
     assert repr(record) == (
         "Record(offset=3, timestamp=4, key=b'k', value=b'v', headers=[Header(key='h', value=None)])"
     )
+
+
+def test_reading_a_batch_does_not_copy_the_batches_before_it() -> None:
+    """Otherwise reading a fetch response of many batches takes quadratic time."""
+    filler = encode_batch([Record(bytes(10**6))])
+    batch = decode_batch(filler + encode_batch([Record(b"value")]) * 2, len(filler))
+    tracemalloc.start()
+    try:
+        assert [record.value for record in (*batch, *batch.records())] == [b"value"] * 2
+        assert tracemalloc.get_traced_memory()[1] < len(filler) // 2
+    finally:
+        tracemalloc.stop()
