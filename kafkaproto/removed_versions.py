@@ -72,4 +72,5 @@ def add_label(explanation: Explanation, api_key: int | None, version: int) -> Ex
     """Mark the title if the version was removed."""
     if not is_removed(api_key, version):
         return explanation
-    return replace(explanation, subject=f"{explanation.subject} (API version {LABEL})")
+    subject = f"{explanation.subject} (API version {LABEL})"
+    return replace(explanation, subject=subject, rows=explanation.stream)

@@ -6,11 +6,14 @@ import struct
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from functools import lru_cache
 
+from kafkaproto.contents.messages import RecordRows
 from kafkaproto.errors import DecodeError
-from kafkaproto.explanation.rows import Kind, Row, Rows, shift_rows
+from kafkaproto.explanation.rows import Kind, Row, collect_rows, shift_rows
+from kafkaproto.explanation.streams import gather_until_error
 from kafkaproto.layout.text import text_in
-from kafkaproto.records.batch import HEADER, RecordBatch, decode_batch
+from kafkaproto.records.batch import HEADER, RecordBatch, iter_batches
 from kafkaproto.records.compression import Compression
 from kafkaproto.records.fields import LONG_VARINT, FieldReader
 from kafkaproto.records.legacy import LegacyBatch
@@ -43,37 +46,38 @@ _HEADERS = (_LEGACY_HEADER, (*_LEGACY_HEADER, ("timestamp", "int64", "q")), _HEA
 
 
 class BatchReader:
-    """Collects the rows of batches in ``rows``, and in ``fault`` why they end before the bytes do.
+    """Produces the rows of batches.
 
     ``open_record`` gets a record's key and value, and whether it is a control record. It returns the rows of the
     messages in them, or raises ``DecodeError``. If the records are ``secret``, undecoded content is hidden.
     """
 
-    def __init__(
-        self, open_record: Callable[[bytes | None, bytes | None, bool], tuple[Rows, Rows]], *, secret: bool
-    ) -> None:
+    def __init__(self, open_record: Callable[[bytes | None, bytes | None, bool], RecordRows], *, secret: bool) -> None:
         self._open_record = open_record
         self._secret = secret
         self.rows: list[Row] = []
         self.fault = ""
 
     def read(self, data: bytes) -> None:
-        """Read all batches. The rows before an error are kept."""
-        position = number = 0
-        try:
-            while position < len(data):
-                batch = decode_batch(data, position, verify=False, legacy=True)
-                path = f"[{number}]"
-                if isinstance(batch, LegacyBatch):
-                    self.rows.extend(self._legacy_message(batch, path))
-                else:
-                    self.rows.append(Row(position, b"", 0, path, path, 0, Kind.STRUCT, "RecordBatch", None))
-                    self.rows += _header(batch, path)
-                    self._read_records(batch, path)
-                position += batch.size
-                number += 1
-        except DecodeError as error:
+        """Collect all rows in ``rows``, and in ``fault`` why they end before the bytes do."""
+        rows, error = gather_until_error(lambda: self.iter_rows(data))
+        self.rows += collect_rows(rows)
+        if error is not None:
             self.fault = str(error)
+
+    def iter_rows(self, data: bytes) -> Iterator[Row]:
+        """The rows of all batches. Raises ``DecodeError`` where they cannot continue; other errors become notes."""
+        for number, batch in enumerate(iter_batches(data, verify=False, legacy=True)):
+            path = f"[{number}]"
+            if isinstance(batch, LegacyBatch):
+                yield from self._legacy_message(batch, path)
+                continue
+            yield Row(batch.position, b"", 0, path, path, 0, Kind.STRUCT, "RecordBatch", None)
+            yield from _header(batch, path)
+            if batch.compression is Compression.NONE:
+                yield from self._records(batch, path)
+            else:
+                yield self._compressed_records(batch, path)
 
     def _legacy_message(self, message: LegacyBatch, path: str) -> Iterator[Row]:
         yield Row(message.position, b"", 0, path, path, 0, Kind.STRUCT, "Message", None)
@@ -88,33 +92,33 @@ class BatchReader:
             yield from self._opened(key, value, is_control=False)
             return
         yield key
-        wrapped = enumerate(message.messages())
-        inside = tuple(row for number, inner in wrapped for row in self._legacy_message(inner, f"[{number}]"))
+
+        def produce() -> Iterator[Row]:
+            for number, inner in enumerate(message.messages()):
+                yield from self._legacy_message(inner, f"[{number}]")
+
+        inside, error = gather_until_error(produce)
+        if error is not None:
+            raise error
         yield replace(value, kind=Kind.COMPRESSED, note="the next offsets count decompressed bytes").holding(inside)
 
-    def _read_records(self, batch: RecordBatch, path: str) -> None:
-        data, position, end = batch.record_bytes()
-        if batch.compression is Compression.NONE:
-            self.rows.extend(self._records(batch, path, data, position, end))
-            return
-        within: list[Row] = []
-        fault = ""
-        try:
-            within.extend(self._records(batch, path, data, position, end))
-        except DecodeError as error:
-            fault = str(error)
+    def _compressed_records(self, batch: RecordBatch, path: str) -> Row:
+        _, _, size = batch.record_span()
+        inside, error = gather_until_error(lambda: self._records(batch, path))
         start = batch.position + HEADER.size
         raw, name = batch.data[start : batch.position + batch.size], batch.compression.name.lower()
-        note = f"{end} bytes when decompressed, in which the next offsets count"
+        note = f"{size} bytes when decompressed, in which the next offsets count"
         packed = Row(start, raw, 0, f"{path}.records", name, 1, Kind.COMPRESSED, "bytes", raw, note, self._secret)
-        self.rows.append(packed.holding(tuple(within), fault))
+        return packed.holding(inside, "" if error is None else str(error))
 
-    def _records(self, batch: RecordBatch, path: str, data: bytes, position: int, end: int) -> Iterator[Row]:
+    def _records(self, batch: RecordBatch, path: str) -> Iterator[Row]:
+        data, position, end = batch.record_span()
         for number in range(batch.count):
+            name = f"records[{number}]"
             # An invalid record gets no rows, since a bad length could expose secrets in the following bytes.
-            FieldReader(data, position, f"records[{number}]").check_record()
-            fields = FieldReader(data, position, f"records[{number}]")
-            yield from self._record(batch, fields, f"{path}.records[{number}]", f"[{number}]")
+            FieldReader(data, position, name, end).check_record()
+            fields = FieldReader(data, position, name, end)
+            yield from self._record(batch, fields, f"{path}.{name}", f"[{number}]")
             position = fields.pos
         batch.check_end(position, end)
 
@@ -153,7 +157,7 @@ class BatchReader:
             yield value.holding((), str(error))
         else:
             for row, rows in zip((key, value), within, strict=True):
-                yield row.holding(shift_rows(rows, row.offset + row.head))
+                yield row.holding(shift_rows(rows, row.offset + row.head)) if rows else row
 
     def _headers(self, fields: FieldReader, path: str) -> Iterator[Row]:
         start = fields.pos
@@ -195,6 +199,7 @@ def _attributes(batch: RecordBatch) -> str:
     return ", ".join(name for name, is_so in said.items() if is_so)
 
 
+@lru_cache(maxsize=1024)
 def _date(timestamp: int) -> str:
     """The time in UTC; empty if it is negative or out of range."""
     try:

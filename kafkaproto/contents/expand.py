@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import islice
 from typing import NamedTuple
 from uuid import UUID
 
@@ -11,7 +12,8 @@ from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.contents import messages
 from kafkaproto.contents.batches import BatchReader
 from kafkaproto.errors import DecodeError, KafkaProtoError
-from kafkaproto.explanation.rows import Explanation, Kind, Row, Rows, Value, shift_rows
+from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, shift_rows
+from kafkaproto.explanation.streams import gather_rows, gather_until_error
 from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, peek, with_length
 from kafkaproto.removed_versions import explain_request, explain_response
 from kafkaproto.sets import SchemaSet
@@ -31,6 +33,9 @@ _OF_CONSUMERS: Mapping[tuple[str, str], str] = {
 }
 """The consumer protocol's embedded messages, by struct and field."""
 
+_CONTEXT_FIELDS = frozenset({"name", "protocol_type", "topic", "topic_id"})
+"""The fields that say what later ones hold."""
+
 
 def expand_nested(
     schemas: SchemaSet,
@@ -44,7 +49,23 @@ def expand_nested(
     ``topics`` maps known topic ids to names. A response within an Envelope is expanded only if ``request`` is given.
     """
     context = _Context(schemas, {METADATA_TOPIC_ID: METADATA_TOPIC, **(topics or {})}, request)
-    return replace(explanation, rows=_open_rows(context, explanation.message, explanation.rows))
+    return replace(explanation, rows=_open_rows(context, explanation.message, explanation.stream))
+
+
+def build_batch_reader(schemas: SchemaSet, topic: str | None, *, secret: bool) -> BatchReader:
+    """A reader that expands the messages in the records of this topic. ``None`` is a topic whose name is unknown."""
+    context = _Context(schemas, {}, None)
+
+    def open_record(key: bytes | None, value: bytes | None, is_control: bool) -> messages.RecordRows:
+        if is_control:
+            return messages.control_record(schemas, key, value)
+        in_key, in_value = messages.record(schemas, topic, key, value)
+        if not in_value:
+            return in_key, ()
+        head = next(iter(in_value))
+        return in_key, _open_rows(context, head.name, in_value)
+
+    return BatchReader(open_record, secret=secret)
 
 
 class _Context(NamedTuple):
@@ -53,42 +74,41 @@ class _Context(NamedTuple):
     request: Explanation | None
 
 
-def _open_rows(context: _Context, message: str, rows: Rows) -> Rows:
+def _open_rows(context: _Context, message: str, rows: Sequence[Row]) -> Sequence[Row]:
     """The rows of this message with what their values hold, and what is in that."""
-    return tuple(map(_Opener(context, message, rows).opened, rows))
+    return gather_rows(lambda: map(_Opener(context, message).open, rows))
 
 
 class _Opener:
-    def __init__(self, context: _Context, message: str, rows: Rows) -> None:
-        self._context = context
-        self._values: dict[str, Value] = {row.path: row.value for row in rows if row.kind is Kind.FIELD}
-        self._structs = {"": message, **{row.path: row.type for row in rows if row.kind is Kind.STRUCT}}
+    """Expands the rows of one message, which must come in order."""
 
-    def opened(self, row: Row) -> Row:
+    def __init__(self, context: _Context, message: str) -> None:
+        self._context = context
+        self._message_name = message
+        # A row replaces the last one of its depth, so that these stay small. Those around the current row remain.
+        self._fields: dict[tuple[int, str], Row] = {}
+        self._structs: dict[int, Row] = {}
+
+    def open(self, row: Row) -> Row:
         """The row with what its value holds, if that is known."""
-        if row.kind is not Kind.FIELD or not isinstance(row.value, bytes):
+        if row.kind is Kind.STRUCT:
+            self._structs[row.depth] = row
+        if row.kind is not Kind.FIELD:
+            return row
+        if row.name in _CONTEXT_FIELDS:
+            self._fields[row.depth, row.name] = row
+        data = row.value
+        if not isinstance(data, bytes):
             return row
         is_records = row.type.endswith("records")
-        if not row.value:
+        if not data:
             return replace(row, hidden=False) if is_records else row
-        if is_records:
-            rows, fault = self._records(row, row.value)
-        else:
-            rows, fault = self._message(row, row.value), ""
-        return row.holding(shift_rows(rows, row.offset + row.head), fault) if rows or fault else row
-
-    def _records(self, row: Row, data: bytes) -> tuple[Rows, str]:
-        topic = self._topic(row.path)
-
-        def open_record(key: bytes | None, value: bytes | None, is_control: bool) -> tuple[Rows, Rows]:
-            if is_control:
-                return messages.control_record(self._context.schemas, key, value)
-            in_key, in_value = messages.record(self._context.schemas, topic, key, value)
-            return in_key, _open_rows(self._context, in_value[0].name, in_value) if in_value else ()
-
-        reader = BatchReader(open_record, secret=row.hidden)
-        reader.read(data)
-        return tuple(reader.rows), reader.fault
+        start = row.offset + row.head
+        if not is_records:
+            return row.holding(shift_rows(self._message(row, data), start))
+        reader = build_batch_reader(self._context.schemas, self._topic(row.path), secret=row.hidden)
+        rows, fault = gather_until_error(lambda: (inner.shift(start) for inner in reader.iter_rows(data)))
+        return row.holding(rows, "" if fault is None else str(fault))
 
     def _topic(self, path: str) -> str | None:
         """The name of the topic whose records are at this path, if it is known."""
@@ -96,9 +116,9 @@ class _Opener:
         name = self._nearest(path, "topic") or self._nearest(path, "name")
         return str(name) if name else self._context.topics.get(topic_id) if isinstance(topic_id, UUID) else None
 
-    def _message(self, row: Row, data: bytes) -> Rows:
+    def _message(self, row: Row, data: bytes) -> Sequence[Row]:
         around, _, field = row.path.rpartition(".")
-        struct = self._structs.get(around, "")
+        struct = self._find_struct(around)
         try:
             if (struct, field) in _OF_CONSUMERS and self._nearest(row.path, "protocol_type") in (None, "", "consumer"):
                 return messages.versioned(self._context.schemas.schema(_OF_CONSUMERS[struct, field]), data)
@@ -113,27 +133,34 @@ class _Opener:
             pass
         return ()
 
-    def _enveloped_answer(self, frame: bytes) -> Rows:
+    def _enveloped_answer(self, frame: bytes) -> Sequence[Row]:
         assert self._context.request is not None
-        asked = next(row.value for row in self._context.request.rows if row.name == "request_data")
+        asked = next(row.value for row in self._context.request.stream if row.name == "request_data")
         assert isinstance(asked, bytes)
         key, version = peek(with_length(asked))
         return _without_length(
             explain_response(self._context.schemas, frame, key, detect_response_version(frame, key, version))
         )
 
+    def _find_struct(self, path: str) -> str:
+        """The name of the struct at this path, which is around the current row."""
+        if not path:
+            return self._message_name
+        return next((row.type for row in self._structs.values() if row.path == path), "")
+
     def _nearest(self, path: str, name: str) -> Value:
-        """The value of this field in the nearest struct around the path that has one."""
+        """The value of this earlier field in the nearest struct around the path that has one."""
+        values = {row.path: row.value for row in self._fields.values()}
         while path:
             path = path.rpartition(".")[0]
-            found = self._values.get(f"{path}.{name}" if path else name)
+            found = values.get(f"{path}.{name}" if path else name)
             if found is not None:
                 return found
         return None
 
 
-def _without_length(frame: Explanation) -> Rows:
+def _without_length(frame: Explanation) -> Sequence[Row]:
     """The rows of a frame without a length prefix."""
     if frame.fault is not None:
         raise DecodeError("no frame")
-    return shift_rows(frame.rows[1:], -LENGTH_BYTES)
+    return gather_rows(lambda: (row.shift(-LENGTH_BYTES) for row in islice(frame.stream, 1, None)))

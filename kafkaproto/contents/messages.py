@@ -6,20 +6,23 @@ Each function reads all of the bytes, or raises ``DecodeError``. Offsets of rows
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from dataclasses import replace
+from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 
 from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.errors import DecodeError
-from kafkaproto.explanation.rows import Kind, Row, Rows
-from kafkaproto.explanation.tracing import trace
-from kafkaproto.layout.resolve import resolve
+from kafkaproto.explanation.outlines import outline_of
+from kafkaproto.explanation.rows import Kind, Row
+from kafkaproto.explanation.streams import gather_rows
+from kafkaproto.explanation.tracing import find_end, iter_rows
 from kafkaproto.messages import EndTxnMarker
 from kafkaproto.protocol.prefixes import coordinator_key_type, decode_control_record_key, decode_metadata_record
 from kafkaproto.records.entries import CONTROL_MESSAGES
 from kafkaproto.schema.model import MessageKind, MessageSchema
 from kafkaproto.sets import SchemaSet
+
+RecordRows = tuple[Sequence[Row], Sequence[Row]]
+"""The rows of the messages in a record's key and in its value."""
 
 _INT16 = 2
 _METADATA_PREFIX = re.compile(rb"(?:[\x80-\xff]*[\x00-\x7f]){3}")
@@ -32,26 +35,30 @@ _COORDINATORS: Mapping[str, re.Pattern[str]] = {
 """The messages that are records in the topics of coordinators. Each topic has its own numbers for them."""
 
 
-def message(schema: MessageSchema, version: int, data: bytes, start: int = 0) -> Rows:
+def message(schema: MessageSchema, version: int, data: bytes, start: int = 0) -> Sequence[Row]:
     """The message that begins after a prefix, which ends at ``start``."""
     if version not in schema.valid_versions:
         raise DecodeError(f"{schema.name} has the versions {schema.valid_versions}, not {version}")
-    rows, fault = trace(resolve(schema, version), data, start)
+    outline = outline_of(schema, version)
+    end, fault = find_end(outline, data, start)
     if fault is not None:
         raise fault
-    end = rows[-1].end if rows else start
     if end != len(data):
         raise DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
-    head = Row(0, data[:start], start, "", schema.name, 0, Kind.MESSAGE, schema.kind.value, version)
-    return (head, *(replace(row, depth=row.depth + 1) for row in rows))
+
+    def produce() -> Iterator[Row]:
+        yield Row(0, data[:start], start, "", schema.name, 0, Kind.MESSAGE, schema.kind.value, version)
+        yield from iter_rows(outline, data, start, depth=1)
+
+    return gather_rows(produce)
 
 
-def versioned(schema: MessageSchema, data: bytes) -> Rows:
+def versioned(schema: MessageSchema, data: bytes) -> Sequence[Row]:
     """A message after its version."""
     return message(schema, int.from_bytes(data[:_INT16], "big"), data, _INT16)
 
 
-def record(schemas: SchemaSet, topic: str | None, key: bytes | None, value: bytes | None) -> tuple[Rows, Rows]:
+def record(schemas: SchemaSet, topic: str | None, key: bytes | None, value: bytes | None) -> RecordRows:
     """The messages in key and value of a record. ``topic`` is ``None`` if only its id is known.
 
     No rows mean that they are just bytes.
@@ -70,7 +77,7 @@ def record(schemas: SchemaSet, topic: str | None, key: bytes | None, value: byte
     return (), ()
 
 
-def _metadata(schemas: SchemaSet, value: bytes) -> Rows:
+def _metadata(schemas: SchemaSet, value: bytes) -> Sequence[Row]:
     found = decode_metadata_record(schemas, value)
     prefix = _METADATA_PREFIX.match(value)
     assert prefix is not None
@@ -85,7 +92,7 @@ def coordinator_keys(schemas: SchemaSet, topic: str | None, key_type: int) -> li
     return [schema for schema in keys if schema.kind is MessageKind.COORDINATOR_KEY and schema.api_key == key_type]
 
 
-def control_record(schemas: SchemaSet, key: bytes | None, value: bytes | None) -> tuple[Rows, Rows]:
+def control_record(schemas: SchemaSet, key: bytes | None, value: bytes | None) -> RecordRows:
     """The rows of a control record's key and value."""
     kind = decode_control_record_key(key or b"").kind
     which = CONTROL_MESSAGES.get(kind)

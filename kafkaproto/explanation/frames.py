@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 
 from kafkaproto.errors import DecodeError
+from kafkaproto.explanation.outlines import Outline, outline_of
 from kafkaproto.explanation.rows import Explanation, Kind, Row
-from kafkaproto.explanation.tracing import trace
-from kafkaproto.layout.resolve import resolve
+from kafkaproto.explanation.streams import gather_rows
+from kafkaproto.explanation.tracing import find_end, iter_rows
 from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol import frames
 from kafkaproto.schema.model import MessageSchema
@@ -22,12 +23,13 @@ def explain_message(schema: MessageSchema, version: int, data: bytes) -> Explana
 
     As in ``decode``, trailing bytes are an error.
     """
-    rows, fault = trace(resolve(schema, version), data)
-    end = rows[-1].end if rows else 0
+    outline = outline_of(schema, version)
+    end, fault = find_end(outline, data)
     if fault is None and end != len(data):
         fault = DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
     subject = f"{schema.name}, version {version}"
-    return Explanation(subject, data, tuple(rows), fault, _hidden_from(schema), schema.name)
+    rows = gather_rows(lambda: iter_rows(outline, data))
+    return Explanation(subject, data, rows, fault, _hidden_from(schema), schema.name)
 
 
 def explain_request(
@@ -48,7 +50,7 @@ def explain_request(
         if wrong_length is not None:
             return Explanation("request frame", frame, (), wrong_length, _BODY_AT)
         # The fields before the invalid one are the same in every header version.
-        header, _ = trace(resolve(RequestHeader.schema(), 1), frame, frames.LENGTH_BYTES, "header")
+        header = iter_rows(outline_of(RequestHeader.schema(), 1), frame, frames.LENGTH_BYTES, "header")
         before = [row for row in header if row.end <= error.offset]
         return Explanation("request frame", frame, (*length, *before), error, _BODY_AT)
     subject = f"request frame of {schema.name}, version {version}"
@@ -67,18 +69,31 @@ def _framed(
     subject: str, frame: bytes, header: tuple[MessageSchema, int], body: tuple[MessageSchema, int]
 ) -> Explanation:
     subject = f"{subject}, with header version {header[1]}"
-    layouts = {"header": resolve(*header), "body": resolve(*body)}
+    outlines = {"header": outline_of(*header), "body": outline_of(*body)}
     length, wrong_length = _length(frame)
-    rows = list(length)
     hidden_from = _hidden_from(body[0])
-    for part, layout in layouts.items():
-        if not rows:
-            break
-        more, fault = trace(layout, frame, rows[-1].end, part, secrets=hidden_from is not None)
-        rows += more
+    if not length:
+        return Explanation(subject, frame, (), wrong_length, hidden_from, body[0].name)
+    starts, fault = _locate_parts(frame, outlines)
+
+    def produce() -> Iterator[Row]:
+        yield from length
+        for part, start in starts.items():
+            yield from iter_rows(outlines[part], frame, start, part, secrets=hidden_from is not None)
+
+    return Explanation(subject, frame, gather_rows(produce), fault or wrong_length, hidden_from, body[0].name)
+
+
+def _locate_parts(frame: bytes, outlines: Mapping[str, Outline]) -> tuple[dict[str, int], DecodeError | None]:
+    """The offset of each part up to the first invalid one, and its error."""
+    starts: dict[str, int] = {}
+    offset = frames.LENGTH_BYTES
+    for part, outline in outlines.items():
+        starts[part] = offset
+        offset, fault = find_end(outline, frame, offset, part)
         if fault is not None:
-            return Explanation(subject, frame, tuple(rows), fault, hidden_from, body[0].name)
-    return Explanation(subject, frame, tuple(rows), wrong_length, hidden_from, body[0].name)
+            return starts, fault
+    return starts, None
 
 
 def _hidden_from(schema: MessageSchema) -> int | None:

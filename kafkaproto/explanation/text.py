@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Iterator, Sequence
+from itertools import islice
 from typing import NamedTuple
 
-from kafkaproto.explanation.rows import Explanation, Kind, Row, Rows, Value, float_text
+from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, float_text
 from kafkaproto.secrets import HIDDEN
 from kafkaproto.uuids import uuid_to_text
 
@@ -51,8 +52,8 @@ def lines(
     """
     size = len(explanation.data)
     yield [Segment("title", f"{explanation.subject}: {_count(size, 'byte')}")]
-    if explanation.rows:
-        yield from _table(explanation.rows, full, show_secrets, width)
+    if explanation.stream:
+        yield from _table(explanation.stream, full, show_secrets, width)
     fault = explanation.fault
     if fault is not None:
         yield []
@@ -71,11 +72,12 @@ def lines(
             yield [Segment("note", f"        {HIDDEN}: {_count(len(rest) - len(may_be_shown), 'byte')}")]
 
 
-def _all_rows(rows: Rows, depth: int = 0) -> Iterator[tuple[Row, int]]:
+def _all_rows(rows: Sequence[Row], depth: int = 0) -> Iterator[tuple[Row, int]]:
     """The rows and those inside of them, each with its depth."""
     for row in rows:
         yield row, row.depth + depth
-        yield from _all_rows(row.inside, row.depth + depth + 1)
+        if row.inside:
+            yield from _all_rows(row.inside, row.depth + depth + 1)
 
 
 _HEADS = ("offset", "length", "bytes", "field", "type", "value")
@@ -88,56 +90,88 @@ _ENOUGH_ROOM = 48
 """No column is dropped to give values more than this width. Longer ones wrap."""
 _LEAST_ROOM = 16
 """Values are never folded to fewer characters."""
+_PADDING_CHARACTERS = 2**26
+"""A column is padded only so far that all its cells have this many characters. Otherwise one long value among many
+rows would make the output quadratic."""
+_ALWAYS_PADDED = 128
+"""The width up to which a column is padded in a table of any length."""
+_MEASURED_AT_ONCE = 1024
+
+_Cells = tuple[str, str, str, str, str, str, str]
+"""The text of a row under each head, and its note."""
 
 
-def _table(rows: Rows, full: bool, show_secrets: bool, width: int | None) -> Iterator[Line]:
-    cells = [
-        (
-            str(row.offset),
-            str(row.length) if row.length else "",
-            _raw(row, full, row.hidden and not show_secrets),
-            _INDENT * depth + row.name,
-            row.type,
-            HIDDEN if row.hidden and not show_secrets else _shown(row, full),
-            f"({row.note})" if row.note else "",
-        )
-        for row, depth in _all_rows(rows)
-    ]
-    widths = [max(len(row[column]) for row in (_HEADS, *cells)) for column in range(len(_HEADS))]
+def _table(rows: Sequence[Row], full: bool, show_secrets: bool, width: int | None) -> Iterator[Line]:
+    """One pass over the rows measures the columns, and a second one yields the lines."""
+    widths, widest_value = _measure(_iter_cells(rows, full, show_secrets))
     columns = list(range(len(_HEADS) - 1))
-    widest = min(max(len("  ".join(filter(None, row[-2:]))) for row in cells), _ENOUGH_ROOM)
+    value_room = min(widest_value, _ENOUGH_ROOM)
     for column in _LESS_IMPORTANT:
-        if width is not None and sum(widths[column] + 2 for column in columns) + widest > width:
+        if width is not None and sum(widths[column] + 2 for column in columns) + value_room > width:
             columns.remove(column)
     start = sum(widths[column] + 2 for column in columns)
     room = None if width is None else max(width - start, _LEAST_ROOM)
+    formats = [(column, _STYLES[column], str.rjust if column in _NUMBERS else str.ljust) for column in columns]
 
-    def padded(row: Sequence[str]) -> Iterator[str]:
-        for column in columns:
-            yield (row[column].rjust if column in _NUMBERS else row[column].ljust)(widths[column]) + "  "
+    def pad(cells: Sequence[str]) -> Line:
+        return [Segment(style, align(cells[column], widths[column]) + "  ") for column, style, align in formats]
 
-    yield [Segment("head", "".join(padded(_HEADS)) + _HEADS[-1])]
-    for row in cells:
-        line = [Segment(_STYLES[column], text) for column, text in zip(columns, padded(row), strict=True)]
-        for more in _folded([Segment("value", row[-2]), Segment("note", row[-1])], room):
+    yield [Segment("head", "".join(text for _, text in pad(_HEADS)) + _HEADS[-1])]
+    for cells in _iter_cells(rows, full, show_secrets):
+        line = pad(cells)
+        for more in _folded((("value", cells[-2]), ("note", cells[-1])), room):
             yield line + more
             line = [Segment("", " " * start)]
 
 
-def _folded(segments: Sequence[Segment], room: int | None) -> Iterator[Line]:
+def _iter_cells(rows: Sequence[Row], full: bool, show_secrets: bool) -> Iterator[_Cells]:
+    for row, depth in _all_rows(rows):
+        hidden = row.hidden and not show_secrets
+        yield (
+            str(row.offset),
+            str(len(row.raw)) if row.raw else "",
+            _raw(row, full, hidden),
+            _INDENT * depth + row.name,
+            row.type,
+            HIDDEN if hidden else _shown(row, full),
+            f"({row.note})" if row.note else "",
+        )
+
+
+def _measure(table: Iterator[_Cells]) -> tuple[list[int], int]:
+    """The width of each padded column, and that of the widest value with its note."""
+    widths = [len(head) for head in _HEADS[:-1]]
+    widest_value = row_count = 0
+    # Lengths are compared in chunks, which is several times as fast as cell by cell.
+    lengths = (tuple(map(len, cells)) for cells in table)
+    while chunk := list(islice(lengths, _MEASURED_AT_ONCE)):
+        row_count += len(chunk)
+        *columns, values, notes = zip(*chunk, strict=True)
+        widths = [max(width, *column) for width, column in zip(widths, columns, strict=True)]
+        with_notes = (value + note + (2 if value and note else 0) for value, note in zip(values, notes, strict=True))
+        widest_value = max(widest_value, *with_notes)
+    limit = max(_PADDING_CHARACTERS // row_count, _ALWAYS_PADDED)
+    return [min(width, limit) for width in widths], widest_value
+
+
+def _folded(segments: Sequence[tuple[str, str]], room: int | None) -> Iterator[Line]:
     """The segments, separated by gaps and wrapped to the available width."""
     line: Line = []
     used = 0
-    for style, text in segments:
-        rest = f"  {text}" if text and line else text
-        while room is not None and used + len(rest) > room:
-            cut = rest.rfind(" ", 1, room - used + 1)
-            cut = cut if cut > 0 else room - used
-            yield [*line, Segment(style, rest[:cut])]
-            line, used, rest = [], 0, rest[cut:].lstrip()
-        if rest:
-            line.append(Segment(style, rest))
-            used += len(rest)
+    for style, content in segments:
+        text = f"  {content}" if content and line else content
+        start = 0
+        while room is not None and used + len(text) - start > room:
+            limit = start + room - used
+            space = text.rfind(" ", start + 1, limit + 1)
+            cut = space if space > 0 else limit
+            yield [*line, Segment(style, text[start:cut])]
+            line, used, start = [], 0, cut
+            while text[start : start + 1].isspace():
+                start += 1
+        if start < len(text):
+            line.append(Segment(style, text[start:]))
+            used += len(text) - start
     yield line
 
 
@@ -145,14 +179,16 @@ def _raw(row: Row, full: bool, hidden: bool) -> str:
     """The row's bytes, with a bar between the length and the value."""
     if hidden:
         return f"{row.raw[: row.head].hex(' ')}|{HIDDEN}"
-    most = row.length if full else RAW_SHOWN
-    head, content = row.raw[: row.head][:most], row.raw[row.head :][: max(0, most - row.head)]
-    shown = "|".join(piece.hex(" ") for piece in (head, content) if piece)
-    return shown if row.length <= most else f"{shown} …"
+    shown = row.raw if full else row.raw[:RAW_SHOWN]
+    head, content = shown[: row.head].hex(" "), shown[row.head :].hex(" ")
+    text = f"{head}|{content}" if head and content else head or content
+    return text if len(shown) == len(row.raw) else f"{text} …"
 
 
 def _shown(row: Row, full: bool) -> str:
     match row.kind, row.value:
+        case Kind.FIELD, value:
+            return value_text(value, full=full)
         case Kind.STRUCT, _:
             return ""
         case Kind.COUNT, int(count):
@@ -196,6 +232,8 @@ def value_text(value: Value, *, full: bool = False) -> str:
 
 def visible(text: str) -> str:
     """Escape the text, so that a terminal shows it as it is, and it can be put in quotes."""
+    if text.isprintable() and '"' not in text and "\\" not in text:
+        return text
     return "".join(
         f"\\{char}" if char in '"\\' else char if char.isprintable() else char.encode("unicode_escape").decode()
         for char in text

@@ -38,12 +38,13 @@ class Fault(cs.ConstructError):
 
 
 class Input(io.BytesIO):
-    """The bytes to parse."""
+    """The bytes to parse. Without ``keeps_elements``, arrays are checked but come out empty, which bounds memory."""
 
-    def __init__(self, data: bytes, offset: int = 0) -> None:
+    def __init__(self, data: bytes, offset: int = 0, *, keeps_elements: bool = True) -> None:
         super().__init__(data)
         self.seek(offset)
         self.size = len(data)
+        self.keeps_elements = keeps_elements
 
     @property
     def left(self) -> int:
@@ -153,9 +154,14 @@ class Length(ConstructBase):
         return None if length < 0 else length
 
     def _build(self, obj: int | None, stream: Stream, context: Any, path: str) -> Any:
+        stream.write(self.encode(obj))
+        return obj
+
+    def encode(self, length: int | None) -> bytes:
+        """The bytes that Kafka writes for this length."""
         if self.compact:
-            return UVARINT._build(0 if obj is None else obj + 1, stream, context, path)
-        return self.plain._build(-1 if obj is None else obj, stream, context, path)
+            return write_varint(0 if length is None else length + 1)
+        return (-1 if length is None else length).to_bytes(self.plain.scalar.size, signed=True)
 
 
 class Sized(ConstructBase):
@@ -230,8 +236,20 @@ class BoundedArray(_Subconstruct):
         self.length, self.nullable = Length(compact, INT32), nullable
 
     def _parse(self, stream: Stream, context: Any, path: str) -> list[Any] | None:
+        count = self.read_count(stream, path)
+        if count is None:
+            return None
+        elements = []
+        for index in range(count):
+            element = self.subcon._parsereport(stream, context, f"{path}[{index}]")
+            if stream.keeps_elements:
+                elements.append(element)
+        return elements
+
+    def read_count(self, stream: Stream, path: str) -> int | None:
+        """Read and check the count before the elements. ``None`` is null."""
         start = stream.tell()
-        count = self.length._parse(stream, context, path)
+        count: int | None = self.length._parse(stream, None, path)
         if count is None:
             if not self.nullable:
                 raise Fault("null, where this version has no null", path, start)
@@ -242,7 +260,7 @@ class BoundedArray(_Subconstruct):
         if count > MAX_ELEMENTS:
             raise Fault(f"an array of {count} elements, more than {MAX_ELEMENTS}", path, start)
         stream.seen(self, path, start, count)
-        return [self.subcon._parsereport(stream, context, f"{path}[{index}]") for index in range(count)]
+        return count
 
     def _build(self, obj: Any, stream: Stream, context: Any, path: str) -> Any:
         if obj is None:
@@ -265,13 +283,17 @@ class NullableStruct(_Subconstruct):
         self.tagged = tagged
 
     def _parse(self, stream: Stream, context: Any, path: str) -> Any:
+        return self.subcon._parsereport(stream, context, path) if self.read_marker(stream, path) else None
+
+    def read_marker(self, stream: Stream, path: str) -> bool:
+        """Read the marker, and return whether the struct follows."""
         start = stream.tell()
         if self.tagged:
-            null = signed32(UVARINT._parse(stream, context, path)) <= 0
+            is_present: bool = signed32(UVARINT._parse(stream, None, path)) > 0
         else:
-            null = INT8._parse(stream, context, path) < 0
-        stream.seen(self, path, start, not null)
-        return None if null else self.subcon._parsereport(stream, context, path)
+            is_present = INT8._parse(stream, None, path) >= 0
+        stream.seen(self, path, start, is_present)
+        return is_present
 
     def _build(self, obj: Any, stream: Stream, context: Any, path: str) -> Any:
         absent = b"\x00" if self.tagged else b"\xff"
@@ -303,6 +325,15 @@ class Uuid(_Adapter):
         if not isinstance(obj, uuid.UUID):
             raise cs.FormatFieldError(f"{type(obj).__name__}, expected a UUID", path=path)
         return obj.bytes
+
+
+def parse_at(construct: ConstructBase, stream: Stream, path: str) -> Any:
+    """Parse one value, whose errors have this path."""
+    return construct._parse(stream, _CONTEXT, path)
+
+
+_CONTEXT: Any = cs.Container(_parsing=True, _building=False, _sizing=False, _params=cs.Container())
+"""What ``parse_stream`` passes to a tree. It can be shared, since no construct here depends on another's value."""
 
 
 def attribute_path(path: str) -> str:

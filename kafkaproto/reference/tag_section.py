@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import io
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from kafkaproto.layout.nodes import MAX_TAG, MAX_TAGS
-from kafkaproto.reference.primitives import UVARINT, ConstructBase, Fault, Stream, signed32
+from kafkaproto.reference.primitives import UVARINT, ConstructBase, Fault, Stream, parse_at, signed32
 
 TAGGED = "_tagged"
 """The key for the tag section in the container of a struct. No field can have this name."""
@@ -17,6 +18,14 @@ class Tag(NamedTuple):
 
     number: int
     size: int
+
+
+@dataclass(slots=True)
+class TagHistory:
+    """The tags that were read so far in one section."""
+
+    known: set[int] = field(default_factory=set)
+    highest: int = -1
 
 
 class TagSection(ConstructBase):
@@ -36,42 +45,64 @@ class TagSection(ConstructBase):
         self.fields, self.elsewhere = fields, elsewhere
 
     def _parse(self, stream: Stream, context: Any, path: str) -> dict[str, Any]:
+        known: dict[str, Any] = {}
+        unknown: list[tuple[int, bytes]] = []
+        history = TagHistory()
+        for _ in range(self.read_count(stream, path)):
+            start = stream.tell()
+            tag = self.read_tag(stream, history, path)
+            value = self.read_value(stream, history, tag, start, path)
+            if tag.number in self.fields:
+                attribute, _ = self.fields[tag.number]
+                known[attribute] = value
+            else:
+                unknown.append((tag.number, value))
+        return {"known": known, "unknown": unknown}
+
+    def read_count(self, stream: Stream, path: str) -> int:
+        """Read and check the number of tagged fields."""
         start = stream.tell()
-        count = UVARINT._parse(stream, context, path)
+        count = UVARINT._parse(stream, None, path)
         if count > stream.left:
             raise Fault(f"{count} tagged fields, but only {stream.left} bytes are left", path, start)
         if count > MAX_TAGS:
             raise Fault(f"{count} tagged fields, more than {MAX_TAGS}", path, start)
         stream.seen(self, path, start, count)
-        known: dict[str, Any] = {}
-        unknown: list[tuple[int, bytes]] = []
-        highest = -1
-        for _ in range(count):
-            start = stream.tell()
-            tag = signed32(UVARINT._parse(stream, context, path))
-            size = signed32(UVARINT._parse(stream, context, path))
-            if tag in self.fields:
-                attribute, node = self.fields[tag]
-                here = f"{path} -> {attribute}"
-                stream.seen(self, here, start, Tag(tag, size))
-                if attribute in known:
-                    stream.remark(start, "this tag again; the last one counts")
-                value_at = stream.tell()
-                known[attribute] = node._parsereport(stream, context, here)
-                if stream.tell() - value_at != size:
-                    stream.remark(start, f"but its value takes {stream.tell() - value_at}")
-            elif tag in self.elsewhere:
-                raise Fault(f"tag {tag}, which only other versions have", path, start)
-            else:
-                if size < 0:
-                    raise Fault(f"tag {tag} claims {size & 0xFFFF_FFFF} bytes, more than there can be", path, start)
-                head = stream.tell() - start
-                unknown.append((tag, stream.take(size, f"tag {tag}", path, start)))
-                stream.seen(self, path, start, unknown[-1], head)
-            if tag <= highest:
-                stream.remark(start, "tags are not ascending")
-            highest = max(highest, tag)
-        return {"known": known, "unknown": unknown}
+        return count
+
+    def read_tag(self, stream: Stream, history: TagHistory, path: str) -> Tag:
+        """Read and check the tag and size of the next field."""
+        start = stream.tell()
+        number = signed32(UVARINT._parse(stream, None, path))
+        size = signed32(UVARINT._parse(stream, None, path))
+        tag = Tag(number, size)
+        if number in self.fields:
+            attribute, _ = self.fields[number]
+            stream.seen(self, f"{path} -> {attribute}", start, tag)
+            if number in history.known:
+                stream.remark(start, "this tag again; the last one counts")
+            history.known.add(number)
+        elif number in self.elsewhere:
+            raise Fault(f"tag {number}, which only other versions have", path, start)
+        elif size < 0:
+            raise Fault(f"tag {number} claims {size & 0xFFFF_FFFF} bytes, more than there can be", path, start)
+        return tag
+
+    def read_value(self, stream: Stream, history: TagHistory, tag: Tag, start: int, path: str) -> Any:
+        """Read the value after the tag that begins at ``start``. That of an unknown tag is its bytes."""
+        value_start = stream.tell()
+        if tag.number in self.fields:
+            attribute, node = self.fields[tag.number]
+            value = parse_at(node, stream, f"{path} -> {attribute}")
+            if stream.tell() - value_start != tag.size:
+                stream.remark(start, f"but its value takes {stream.tell() - value_start}")
+        else:
+            value = stream.take(tag.size, f"tag {tag.number}", path, start)
+            stream.seen(self, path, start, (tag.number, value), value_start - start)
+        if tag.number <= history.highest:
+            stream.remark(start, "tags are not ascending")
+        history.highest = max(history.highest, tag.number)
+        return value
 
     def _build(self, obj: dict[str, Any], stream: Stream, context: Any, path: str) -> Any:
         pieces: list[tuple[int, bytes]] = []

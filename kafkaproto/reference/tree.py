@@ -60,6 +60,11 @@ def _(node: nodes.NullableStruct) -> Any:
 def _(node: nodes.Struct) -> Any:
     parts: list[Any] = [cs.Renamed(construct_of(field.node), newname=field.attribute) for field in node.fields]
     if node.tags is not None:
-        known = {field.tag: (field.field.attribute, construct_of(field.field.node)) for field in node.tags.fields}
-        parts.append(cs.Renamed(TagSection(known, node.tags.elsewhere), newname=TAGGED))
+        parts.append(cs.Renamed(construct_of(node.tags), newname=TAGGED))
     return cs.Struct(*parts)
+
+
+@construct_of.register
+def _(node: nodes.TagSection) -> Any:
+    known = {field.tag: (field.field.attribute, construct_of(field.field.node)) for field in node.fields}
+    return TagSection(known, node.elsewhere)

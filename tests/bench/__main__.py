@@ -18,6 +18,7 @@ from tests.bench import (
     clusters,
     codec,
     inspection,
+    large_messages,
     peers,
     planner,
     proxy,
@@ -29,7 +30,17 @@ from tests.bench import (
 )
 from tests.bench.rows import Row
 
-_PARTS = ("codec", "start", "server", "clusters", "scale", inspection.PART, planner.PART, real_brokers.PART)
+_PARTS = (
+    "codec",
+    "start",
+    "server",
+    "clusters",
+    "scale",
+    inspection.PART,
+    large_messages.PART,
+    planner.PART,
+    real_brokers.PART,
+)
 
 
 def main() -> int:
@@ -45,7 +56,13 @@ def main() -> int:
         rows.append(row)
         figures = f"{row.own:>12,.2f} {row.yardstick:>12,.2f} {row.ratio:>7.3f}×"
         print(f"{row.what:<72} {figures}  {row.unit}{' against ' + row.against if row.against else ''}", flush=True)
-    more_targets = (*inspection.TARGETS, *planner.TARGETS, *real_brokers.TARGETS, *proxy.TARGETS)
+    more_targets = (
+        *inspection.TARGETS,
+        *large_messages.TARGETS,
+        *planner.TARGETS,
+        *real_brokers.TARGETS,
+        *proxy.TARGETS,
+    )
     verdicts = targets.report(rows, options.only or _PARTS, more_targets)
     print("", *verdicts, sep="\n")
     if options.json:
@@ -72,6 +89,8 @@ def _measured(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[Row]:
         yield from scale.rows()
     if inspection.PART in parts:
         yield from inspection.rows()
+    if large_messages.PART in parts:
+        yield from large_messages.rows()
     if planner.PART in parts:
         yield from planner.rows()
     if real_brokers.PART in parts:

@@ -35,6 +35,7 @@ from kafkaproto.tools.inspect.command_subject import (
     read_subject,
     select_schemas,
 )
+from kafkaproto.tools.inspect.json_stream import Members, print_json
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.runner import json_text, print_error
 
@@ -93,17 +94,21 @@ def _of_frames(arguments: argparse.Namespace, schemas: SchemaSet) -> Callable[[b
 def _show_message(arguments: argparse.Namespace, schemas: SchemaSet, explanation: Explanation) -> int:
     explanation = expand_nested(schemas, explanation)
     if arguments.format == "json":
-        print(json_text(explanation.to_json(show_secrets=arguments.show_secrets), indent=1))
+        print_json(_stream_json(arguments, explanation))
     else:
         _print(arguments, [explanation])
     return _end(arguments, [explanation])
+
+
+def _stream_json(arguments: argparse.Namespace, explanation: Explanation) -> Members:
+    return Members(explanation.iter_json(arguments.show_secrets, iter))
 
 
 def _print(arguments: argparse.Namespace, shown: Sequence[Explanation]) -> None:
     """The explanations as text, with an empty line between them."""
     options = {"full": arguments.full, "show_secrets": arguments.show_secrets, "width": terminal_width()}
     views = (lines(explanation, **options) for explanation in shown)
-    print_lines(islice(chain.from_iterable(([], *view) for view in views), 1, None))
+    print_lines(islice(chain.from_iterable(chain([[]], view) for view in views), 1, None))
 
 
 def _end(arguments: argparse.Namespace, shown: Sequence[Explanation]) -> int:
@@ -176,11 +181,7 @@ def _show_exchange(
     shown = [explanation for explanation in (request, answer) if explanation is not None]
     if arguments.format == "json":
         names = {"request": request, "answer": answer}
-        forms = {
-            name: None if part is None else part.to_json(show_secrets=arguments.show_secrets)
-            for name, part in names.items()
-        }
-        print(json_text(forms, indent=1))
+        print_json({name: None if part is None else _stream_json(arguments, part) for name, part in names.items()})
     else:
         _print(arguments, shown)
     return _end(arguments, shown)

@@ -1,0 +1,106 @@
+"""Peak memory and processor time of ``explain`` for messages with a million elements, beside a tenth of that."""
+
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import kafkaproto
+from kafkaproto import UnknownTag
+from kafkaproto.messages import MetadataRequest, RequestHeader
+from kafkaproto.messages.metadata_request import MetadataRequestTopic
+from kafkaproto.protocol.frames import with_length
+from kafkaproto.records import Compression, Record, encode_batch
+from tests.bench.rows import Row
+from tests.bench.targets import Target
+from tests.bench.traffic import produce
+
+PART = "large-messages"
+FULL_COUNT = 10**6
+MEMORY_LIMIT_MB = 300
+_LIMIT, _TENTH = "the limit", "a tenth of the size"
+_TAGS_PER_TOPIC = 100
+
+
+def _topics(count):
+    return count.to_bytes(4) + b"\0\1a" * count
+
+
+def _request_frame(count):
+    header = RequestHeader(request_api_key=3, request_api_version=1, client_id="bench")
+    return with_length(kafkaproto.encode(header, 1) + _topics(count))
+
+
+def _unknown_tags(count):
+    tags = [UnknownTag(number, b"a") for number in range(_TAGS_PER_TOPIC)]
+    topic = MetadataRequestTopic(name="a", unknown_tagged_fields=tags)
+    return kafkaproto.encode(MetadataRequest(topics=[topic] * (count // _TAGS_PER_TOPIC)), 9)
+
+
+def _tagged_array(count):
+    """A PartitionChangeRecord whose only tagged field is the ISR."""
+    message = kafkaproto.SchemaSet.bundled().message("PartitionChangeRecord")(isr=list(range(count)))
+    return kafkaproto.encode(message, 0)
+
+
+def build_produce_frame(count, compression=Compression.NONE):
+    batch = encode_batch([Record(b"a", offset=offset) for offset in range(count)], compression=compression)
+    request, _, version = produce(batch)
+    return kafkaproto.encode_request(request, version)
+
+
+SHAPES = {
+    "topics": (_topics, ["MetadataRequest", "1"], 0),
+    "topics in a request frame": (_request_frame, [], 0),
+    "topics, damaged at the end": (lambda count: _topics(count)[:-1], ["MetadataRequest", "1"], 1),
+    "unknown tags": (_unknown_tags, ["MetadataRequest", "9"], 0),
+    "int32s in a tagged field": (_tagged_array, ["PartitionChangeRecord", "0"], 0),
+    "records": (build_produce_frame, ["--request-frame"], 0),
+    "compressed records": (lambda count: build_produce_frame(count, Compression.ZSTD), ["--request-frame"], 0),
+}
+"""The function that builds the input from a number of elements, the arguments that explain it, and the exit code."""
+
+_MEASURED = (("topics", "text"), ("topics", "json"), ("records", "text"))
+TARGETS = (
+    Target("explain of a million elements, memory against 300 MB", PART, _LIMIT, (PART,), max, 1, None, True, PART),
+    Target("explain of a million elements, time against a tenth", PART, _TENTH, (PART,), max, 13, 10, True, PART),
+)
+
+_EXPLAIN = """
+import resource, sys
+from kafkaproto.tools.inspect.kafkaproto_command import main
+resource.setrlimit(resource.RLIMIT_AS, (2**30, 2**30))
+code = main(["explain", "--raw", *sys.argv[1:]])
+# getrusage would also count the memory of the parent process.
+print(next(line for line in open("/proc/self/status") if line.startswith("VmHWM")), file=sys.stderr)
+sys.exit(code)
+"""
+
+
+def rows():
+    if sys.platform != "linux":
+        print("without the rows of large messages: their memory is read from Linux's /proc")
+        return
+    for shape, output_format in _MEASURED:
+        _, tenth_seconds = measure(shape, output_format, FULL_COUNT // 10)
+        peak_mb, seconds = measure(shape, output_format, FULL_COUNT)
+        what = f"explain of a million {shape} as {output_format}"
+        yield Row(f"{what}, peak memory", "MB", peak_mb, MEMORY_LIMIT_MB, _LIMIT, PART, PART)
+        yield Row(f"{what}, processor time", "s", seconds, tenth_seconds, _TENTH, PART, PART)
+
+
+def measure(shape, output_format, count):
+    """The peak resident memory in MB and the processor seconds of the command, within 1 GiB of address space."""
+    build, arguments, exit_code = SHAPES[shape]
+    with tempfile.TemporaryDirectory() as directory:
+        path = Path(directory, "message")
+        path.write_bytes(build(count))
+        command = [sys.executable, "-c", _EXPLAIN, *arguments, "--format", output_format, "--file", path]
+        before = os.times()
+        result = subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=False)
+        after = os.times()
+    assert result.returncode == exit_code, result.stderr
+    peak_kib = int(result.stderr.split()[-2])
+    seconds = after.children_user + after.children_system - before.children_user - before.children_system
+    return peak_kib * 1024 / 10**6, seconds

@@ -1,0 +1,131 @@
+"""Large messages are explained in bounded memory, with the same output as if their rows were kept."""
+
+import copy
+import json
+import os
+import pickle
+import random
+import tracemalloc
+from contextlib import redirect_stdout
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+import kafkaproto
+from kafkaproto.contents import expand, expand_nested
+from kafkaproto.explanation import Kind, streams, text
+from kafkaproto.explanation.streams import RowStream
+from kafkaproto.explanation.types import fields_of
+from kafkaproto.layout import nodes
+from kafkaproto.tools.inspect import json_stream
+from kafkaproto.tools.inspect.kafkaproto_command import main
+from kafkaproto.tools.runner import json_text
+from tests.bench.large_messages import SHAPES, build_produce_frame
+from tests.property.random_messages import BUNDLED, PAIRS, layout_of, random_damage, random_message
+from tests.seeding import SEED
+
+
+def save_input(tmp_path, shape, count):
+    build, arguments, exit_code = SHAPES[shape]
+    path = tmp_path / "message"
+    path.write_bytes(build(count))
+    return ["explain", "--raw", *arguments, "--file", str(path)], exit_code
+
+
+@pytest.mark.parametrize("output_format", ["text", "json"])
+@pytest.mark.parametrize("shape", SHAPES)
+def test_memory_does_not_grow_with_the_rows(shape, output_format, tmp_path, monkeypatch):
+    monkeypatch.setattr(streams, "KEPT_BYTES", 20_000)
+    monkeypatch.setattr(json_stream, "_BLOCK_CHARACTERS", 1000)
+    monkeypatch.setattr(text, "_MEASURED_AT_ONCE", 10)
+
+    def measure_peak(count):
+        arguments, exit_code = save_input(tmp_path, shape, count)
+        with Path(os.devnull).open("w", encoding="utf-8") as sink, redirect_stdout(sink):
+            tracemalloc.start()
+            try:
+                assert main([*arguments, "--format", output_format]) == exit_code
+                return tracemalloc.get_traced_memory()[1]
+            finally:
+                tracemalloc.stop()
+
+    measure_peak(100)  # imports and caches
+    growth_per_element = (measure_peak(1200) - measure_peak(200)) / 1000
+    # A row takes about 400 bytes. The bytes of a record are copied a few times, and printed as hex and base64.
+    assert growth_per_element < 200
+
+
+@pytest.mark.parametrize("options", [[], ["--full"], ["--json"]], ids=str)
+@pytest.mark.parametrize("shape", SHAPES)
+def test_streamed_and_kept_rows_print_the_same(shape, options, tmp_path, monkeypatch, capsys):
+    arguments, exit_code = save_input(tmp_path, shape, 100)
+    assert main([*arguments, *options]) == exit_code
+    kept = capsys.readouterr()
+    monkeypatch.setattr(streams, "KEPT_BYTES", 0)
+    assert main([*arguments, *options]) == exit_code
+    assert capsys.readouterr() == kept
+
+
+def test_any_streamed_message_has_the_same_views(monkeypatch, capsys):
+    source = random.Random(SEED)
+    for name, version in source.sample(PAIRS, 100):
+        valid = BUNDLED.encode(random_message(source, name, version), version)
+        for data in (valid, random_damage(source, valid)):
+            kept = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
+            with monkeypatch.context() as patch:
+                patch.setattr(streams, "KEPT_BYTES", 0)
+                streamed = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))
+                json_stream.print_json(json_stream.Members(streamed.iter_json(False, iter)))
+                assert capsys.readouterr().out == json_text(kept.to_json(), indent=1) + "\n", SEED
+                assert (str(streamed), streamed.hidden, streamed.rows) == (str(kept), kept.hidden, kept.rows), SEED
+
+
+def test_rows_are_nested_tuples_at_any_size(monkeypatch):
+    monkeypatch.setattr(streams, "KEPT_BYTES", 0)
+    frame = build_produce_frame(1)
+    explanation = expand_nested(BUNDLED, kafkaproto.explain_request(frame))
+    stream = explanation.stream
+    assert isinstance(stream, RowStream)
+    copies = [pickle.loads(pickle.dumps(explanation)), copy.copy(explanation), replace(explanation)]
+    assert copies == [explanation] * 3
+    assert {type(explanation.rows), *(type(row.inside) for row in explanation.rows)} == {tuple}
+    assert (len(stream), stream[0]) == (len(explanation.rows), explanation.rows[0])
+
+
+def test_one_long_value_does_not_widen_every_line_of_a_long_table(monkeypatch):
+    monkeypatch.setattr(text, "_PADDING_CHARACTERS", 1000)
+    frame = build_produce_frame(100)
+    shown = text.plain_text(expand_nested(BUNDLED, kafkaproto.explain_request(frame)), full=True)
+    assert sum(len(line) > 300 for line in shown.splitlines()) == 1
+
+
+def test_a_repeated_tag_shows_its_structs_again():
+    feature = "02" + "0261" + "0001" + "0002" + "00"
+    data = bytes.fromhex("0000" + "01" + "00000000" + "02" + f"0008{feature}" * 2)
+    explanation = kafkaproto.explain("ApiVersionsResponse", 3, data)
+    assert [row.path for row in explanation.rows if row.kind is Kind.STRUCT] == ["supported_features[0]"] * 2
+
+
+def test_the_fields_that_describe_nested_content_come_before_it():
+    """Rows are expanded in one pass, which could not use a topic's name after its records."""
+    checked = 0
+    for name, version in PAIRS:
+        containers = []
+        for path, field, _ in fields_of(layout_of(name, version)):
+            parent = path.rpartition(".")[0]
+            if field.attribute in expand._CONTEXT_FIELDS:
+                assert not any(container.startswith(parent) for container in containers), (name, version, path)
+            is_embedded = any(field.attribute == attribute for _, attribute in expand._OF_CONSUMERS)
+            if isinstance(field.node, nodes.Blob) and (field.node.records or is_embedded):
+                containers.append(path)
+        checked += len(containers)
+    assert checked > 50
+
+
+@pytest.mark.parametrize(
+    "value", [{}, [], {"a": [], "b": {}}, [[1, "é"], {"c": None}], {"é😀": "\x7f\x9b"}], ids=json.dumps
+)
+def test_streamed_json_is_that_of_the_library(value, capsys):
+    json_stream.print_json(value)
+    assert capsys.readouterr().out == json_text(value, indent=1) + "\n"
