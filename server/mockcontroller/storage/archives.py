@@ -36,7 +36,7 @@ class _Member(NamedTuple):
     path: PurePosixPath
     size: int
     open: Callable[[], IO[bytes] | None] | None
-    """``None`` for anything but a regular file."""
+    """``None`` for anything but a regular file, or a hard link to one in the archive."""
 
 
 class Unpacked:
@@ -128,8 +128,15 @@ def _is_log(path: PurePosixPath) -> bool:
 
 
 def _tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
+    earlier: dict[PurePosixPath, _Member] = {}
     for info in tar:
-        yield _Member(PurePosixPath(info.name), info.size, partial(tar.extractfile, info) if info.isfile() else None)
+        path = PurePosixPath(info.name)
+        member = _Member(path, info.size, partial(tar.extractfile, info) if info.isfile() else None)
+        # tar stores a file's second name, and a file that is listed twice, as a hard link to an earlier member.
+        if info.islnk() and PurePosixPath(info.linkname) in earlier:
+            member = earlier[PurePosixPath(info.linkname)]._replace(path=path)
+        earlier[path] = member
+        yield member
     # tarfile stops silently at a truncated header, which would lose the newest segments.
     assert tar.fileobj is not None
     tar.fileobj.seek(tar.offset)

@@ -64,3 +64,29 @@ def test_several_logs(data, tmp_path):
     shutil.copytree(data, data.with_name("other"))
     with pytest.raises(DirectoryError, match=r"more than one log.*other"):
         load(shutil.make_archive(tmp_path / "copy", "zip", data.parent))
+
+
+def test_hard_links_in_a_tar_are_read(data, tmp_path):
+    """One file is listed twice, and another has an earlier name outside the log directory."""
+    segment = next((data / METADATA_PARTITION).glob("*.log"))
+    (tmp_path / "backup").hardlink_to(segment)
+    with tarfile.open(tmp_path / "copy.tar", "w") as tar:
+        tar.add(tmp_path / "backup", "./backup")
+        tar.add(data, "data")
+        tar.addfile(build_hard_link("data/meta.properties", "./data/meta.properties"))
+        assert sum(member.islnk() for member in tar.getmembers()) == 2
+    assert load(tmp_path / "copy.tar") == CLUSTER_ID
+
+
+def test_a_hard_link_to_a_file_outside_the_tar_is_not_followed(data, tmp_path):
+    with tarfile.open(tmp_path / "copy.tar", "w") as tar:
+        tar.add(data, "data")
+        tar.addfile(build_hard_link("data/meta.properties", str(data / "meta.properties")))
+    with pytest.raises(DirectoryError, match="is a link"):
+        load(tmp_path / "copy.tar")
+
+
+def build_hard_link(name, target):
+    link = tarfile.TarInfo(name)
+    link.type, link.linkname = tarfile.LNKTYPE, target
+    return link
