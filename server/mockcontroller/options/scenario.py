@@ -8,17 +8,19 @@ from __future__ import annotations
 
 import logging
 import os
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
 from kafkaproto.text_files import parse_toml, read_text_file
-from mockcontroller.options.table import OPTIONS, PATH, OptionError
+from mockcontroller.options.table import OPTIONS, PATH, OptionError, Scope, flag
 
 FOLDER = Path(__file__).with_name("scenarios")
 
 SCHEMA = FOLDER / "schema.json"
 """Written by ``make generate``."""
+
+_LOG = logging.getLogger("mockcontroller.options")
 
 
 def with_scenario(said: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -28,6 +30,13 @@ def with_scenario(said: Mapping[str, Any]) -> Mapping[str, Any]:
         return said
     own = {option: value for option, value in said.items() if option != "scenario" and value is not None}
     return {**read_scenario(name), **own}
+
+
+def warn_of_process_options(name: str, options: Iterable[str]) -> None:
+    """Warn of each option of the scenario ``name`` that the process has applied before it reads a scenario."""
+    for option in options:
+        if OPTIONS[option].scope is Scope.PROCESS:
+            _LOG.warning("--scenario %s: %s is ignored; give %s on the command line", name, option, flag(option))
 
 
 def list_scenarios() -> Mapping[str, str]:
@@ -55,13 +64,23 @@ def read_scenario(name: str) -> dict[str, Any]:
     if unknown or not isinstance(options, dict) or "scenario" in options:
         raise OptionError(f"--scenario {name}: expected only 'about' and an [options] table without another scenario")
     if not options:
-        logging.getLogger("mockcontroller.options").warning("--scenario %s sets no options", name)
+        _LOG.warning("--scenario %s sets no options", name)
     for option, value in options.items():
-        # A relative path that the working directory lacks is looked up beside the scenario.
-        is_path = option in OPTIONS and OPTIONS[option].type is PATH and isinstance(value, str)
-        if is_path and not os.path.lexists(value) and os.path.lexists(path.parent / value):
-            options[option] = str(path.parent / value)
+        if option in OPTIONS and OPTIONS[option].type is PATH and isinstance(value, str):
+            options[option] = _resolve_path(value, path.parent, f"--scenario {name}: {option}")
     return options
+
+
+def _resolve_path(value: str, scenario_directory: Path, source: str) -> str:
+    """Expand ``~``. A relative path that the working directory lacks is looked up beside the scenario."""
+    if value.startswith("~"):
+        try:
+            return str(Path(value).expanduser())
+        except RuntimeError:
+            raise OptionError(f"{source}: unknown home directory {Path(value).parts[0]}") from None
+    if not os.path.lexists(value) and os.path.lexists(scenario_directory / value):
+        return str(scenario_directory / value)
+    return value
 
 
 def _read(path: Path) -> dict[str, Any]:
