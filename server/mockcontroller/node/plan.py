@@ -16,7 +16,7 @@ from mockcontroller.node.node import OPEN_TO_ALL, Security
 from mockcontroller.options.configs import check_replicas
 from mockcontroller.options.listeners import OF_SECURITY, listeners_of
 from mockcontroller.options.node import NodeConfig, ids_of
-from mockcontroller.options.scenario import with_scenario
+from mockcontroller.options.scenario import warn_of_process_options, with_scenario
 from mockcontroller.options.table import OF_ONE_NODE, OptionError, check, default_of
 from mockcontroller.state.raft import Raft
 
@@ -104,6 +104,8 @@ class Plan(NamedTuple):
         """
         given = {name: value for name, value in with_scenario(options).items() if value is not None}
         check(given)
+        if options.get("scenario") is not None:
+            warn_of_process_options(options["scenario"], given)
         listeners = listeners_of(given)
         seed = given.get("seed")
         limits = Limits(
