@@ -83,6 +83,12 @@ class MessageCodec:
     def _hint(self, name: str) -> str:
         import difflib
 
+        from kafkaproto.schema.bundled_index import MESSAGES, OVERLAYS
+
+        # A similar name is another message, so the exact one in an overlay comes first.
+        for overlay, messages in OVERLAYS.items():
+            if name in messages and name not in MESSAGES:
+                return f"it is in an overlay: use --overlay {overlay}, or SchemaSet.bundled({overlay!r})"
         close = difflib.get_close_matches(name, self.definitions, 1)
         return f"{close[0]} is meant?" if close else ""
 

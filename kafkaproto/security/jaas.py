@@ -72,12 +72,12 @@ def parse_jaas_file(text: str) -> dict[str, list[LoginModule]]:
     tokens = _tokens(text, _FILE_TOKEN)
     for name in tokens:
         if not name.text or next(tokens, _END).sign != "{":
-            raise _error("must consist of sections such as KafkaClient { … }; comments start with //, not #")
+            raise _error("must consist of sections such as KafkaClient { … }; comments start with //, not #", name)
         modules = sections[name.text] = []
         while (token := next(tokens, _END)).sign != "}":
             modules.append(_read_module(token, tokens))
         if next(tokens, _END).sign != ";":
-            raise _error("must have a semicolon after each section")
+            raise _error("must have a semicolon after each section", token)
     return sections
 
 
@@ -112,20 +112,25 @@ def jaas_from_environment(sections: Collection[str], mechanism: str) -> str:
 def _read_module(module: _Token, tokens: Iterator[_Token]) -> LoginModule:
     flag = next(tokens, _END)
     if not module.text:
-        raise _error("must begin with the name of a login module")
+        raise _error("must begin with the name of a login module", module)
     if flag.text is None or flag.text.lower() not in _FLAGS:
-        raise _error(f"must have {', '.join(_FLAGS[:-1])} or {_FLAGS[-1]} after the login module")
+        raise _error(f"must have {', '.join(_FLAGS[:-1])} or {_FLAGS[-1]} after the login module", module)
     options: dict[str, str] = {}
+    previous = flag
     for name in tokens:
         if name.sign == ";":
             return LoginModule(module.text, options)
         equals, value = next(tokens, _END), next(tokens, _END)
+        starts_module = name.text is not None and (equals.text or "").lower() in _FLAGS
+        if name.sign == "}" or starts_module:
+            raise _error("must have a semicolon at the end of each login module", previous)
         if name.text is None or equals.sign != "=" or value.text is None:
             raise _error(
-                f"must have NAME=VALUE as its option {len(options) + 1}, with quotes around special characters"
+                f"must have NAME=VALUE as its option {len(options) + 1}, with quotes around special characters", name
             )
         options[name.text] = value.text
-    raise _error("must end with a semicolon")
+        previous = value
+    raise _error("must end with a semicolon", previous)
 
 
 def build_sasl_properties(username: str, password: str, mechanisms: Collection[str]) -> dict[str, str]:
@@ -152,25 +157,32 @@ def _quoted(text: str) -> str:
 
 
 class _Token(NamedTuple):
-    """A word or quoted string, or else a punctuation character."""
+    """A word or quoted string, or else a punctuation character. Only the tokens of a file have a ``line``."""
 
     text: str | None = None
     sign: str = ""
+    line: int = 0
 
 
 _END = _Token()
+_LINE_BREAK = re.compile(r"\r\n?|\n")
 
 
 def _tokens(text: str, pattern: re.Pattern[str] = _TOKEN) -> Iterator[_Token]:
+    # A property's value is one line, wherever its file breaks it.
+    is_file = pattern is _FILE_TOKEN
+    line = int(is_file)
     for found in pattern.finditer(text):
         if found["quote"]:
-            yield _Token(_ESCAPE.sub(_unescaped, found["text"]))
+            yield _Token(_ESCAPE.sub(_unescaped, found["text"]), line=line)
         elif found["word"]:
-            yield _Token(found["word"])
+            yield _Token(found["word"], line=line)
         elif found["sign"] in ('"', "'"):
-            raise _error("has a quote that isn't closed on its line")
+            raise _error("has a quote that isn't closed on its line", _Token(line=line))
         elif found["sign"]:
-            yield _Token(sign=found["sign"])
+            yield _Token(sign=found["sign"], line=line)
+        if is_file:
+            line += len(_LINE_BREAK.findall(found[0]))
 
 
 def _unescaped(found: re.Match[str]) -> str:
@@ -178,5 +190,5 @@ def _unescaped(found: re.Match[str]) -> str:
     return chr(int(escaped, 8)) if escaped[0] in "01234567" else _LETTERS.get(escaped, escaped)
 
 
-def _error(rule: str) -> ConfigError:
-    return ConfigError(SETTING, rule)
+def _error(rule: str, token: _Token = _END) -> ConfigError:
+    return ConfigError(SETTING, f"{rule} (line {token.line})" if token.line else rule)

@@ -136,13 +136,32 @@ class DiscreetParser(argparse.ArgumentParser):
 
     def _too_early(self) -> list[str]:
         """Options of a command that were given before it."""
-        names = {name for action in self._actions if isinstance(action.choices, dict) for name in action.choices}
         options = self.options() - self._option_string_actions.keys()
-        return [word for word in takewhile(lambda word: word not in names, self._parsed) if word in options]
+        return [word for word in takewhile(lambda word: not self._is_command(word), self._parsed) if word in options]
+
+    def _is_command(self, word: str) -> bool:
+        return any(word in action.choices for action in self._actions if isinstance(action.choices, dict))
+
+    def _check_value(self, action: argparse.Action, value: Any) -> None:
+        # argparse has no public hook for this.
+        if isinstance(action, argparse._SubParsersAction) and value not in action.choices:  # noqa: SLF001
+            self._suggest_command(value, list(action.choices))
+        super()._check_value(action, value)
+
+    def _suggest_command(self, word: str, commands: Sequence[str]) -> None:
+        """Exit if the argument is a misspelled command. Its options would otherwise be reported as misplaced."""
+        from difflib import get_close_matches
+
+        # Only an argument that is this close to a command is quoted, so it is no secret.
+        near = get_close_matches(word, commands, n=1, cutoff=0.75) if re.fullmatch(r"[\w-]+", word) else []
+        if near and not any(map(self._is_command, self._parsed)):
+            self.refuse(f"unknown command {word!r} (did you mean {near[0]}?)")
 
     def error(self, message: str) -> NoReturn:
         early = self._too_early()
-        if early:
+        # An argument that was taken for the command is no command, so the options after it are not the mistake.
+        is_unknown_command = "invalid choice" in message and not any(map(self._is_command, self._parsed))
+        if early and not (is_unknown_command and self._parsed[0] not in early):
             self.refuse(f"{' '.join(early)} must come after the command")
         unknown = [word for word in takewhile(lambda word: word != "--", self._parsed) if self._is_unknown(word)]
         if unknown:
