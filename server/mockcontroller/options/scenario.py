@@ -73,6 +73,8 @@ def read_scenario(name: str) -> dict[str, Any]:
 
 def _resolve_path(value: str, scenario_directory: Path, source: str) -> str:
     """Expand ``~``. A relative path that the working directory lacks is looked up beside the scenario."""
+    if not value:
+        raise OptionError(f"{source}: expected a path, got an empty string")
     if value.startswith("~"):
         try:
             return str(Path(value).expanduser())
