@@ -4,7 +4,8 @@
 * snappy has the framing of xerial's Java library. It is read without a frame too.
 * lz4 has frames with independent blocks, since Kafka rejects linked ones.
 
-Decompression has an exact size limit, which also bounds its time and memory.
+Decompression accepts more than Kafka does: see ``compression_support``. It has an exact size limit, which also
+bounds its time and memory.
 """
 
 from __future__ import annotations
@@ -17,11 +18,11 @@ from enum import IntEnum
 DECOMPRESSED_LIMIT = 64 * 1024 * 1024
 """How many bytes the records of one batch may take when they are decompressed, unless another limit is given."""
 
-_XERIAL_MAGIC = b"\x82SNAPPY\x00"
-_XERIAL_HEADER = _XERIAL_MAGIC + struct.pack(">ii", 1, 1)
+XERIAL_MAGIC = b"\x82SNAPPY\x00"
+XERIAL_HEADER = XERIAL_MAGIC + struct.pack(">ii", 1, 1)
 _XERIAL_BLOCK = 32 * 1024
 _INT32 = struct.Struct(">i")
-_LZ4_MAGIC = b"\x04\x22\x4d\x18"
+LZ4_MAGIC = b"\x04\x22\x4d\x18"
 _FIRST_GUESS = 64 * 1024
 
 
@@ -71,7 +72,7 @@ def decompress(compression: Compression, data: bytes, limit: int = DECOMPRESSED_
         case Compression.SNAPPY:
             return _decompress_snappy(data, limit)
         case Compression.LZ4:
-            if data[:4] != _LZ4_MAGIC:
+            if data[:4] != LZ4_MAGIC:
                 raise ValueError("not an lz4 frame")
             import cramjam
 
@@ -128,7 +129,7 @@ def _is_full(error: Exception) -> bool:
 def _compress_snappy(data: bytes) -> bytes:
     import cramjam
 
-    parts = [_XERIAL_HEADER]
+    parts = [XERIAL_HEADER]
     for start in range(0, len(data), _XERIAL_BLOCK):
         block = bytes(cramjam.snappy.compress_raw(data[start : start + _XERIAL_BLOCK]))
         parts += (_INT32.pack(len(block)), block)
@@ -136,14 +137,14 @@ def _compress_snappy(data: bytes) -> bytes:
 
 
 def _decompress_snappy(data: bytes, limit: int) -> bytes:
-    if not data.startswith(_XERIAL_MAGIC):
+    if not data.startswith(XERIAL_MAGIC):
         return _snappy_block(data, limit)
     parts: list[bytes] = []
     at, size = 0, 0
     while at < len(data):
         # Streams may follow one another, each with its header.
-        if data.startswith(_XERIAL_MAGIC, at):
-            at += len(_XERIAL_HEADER)
+        if data.startswith(XERIAL_MAGIC, at):
+            at += len(XERIAL_HEADER)
             continue
         length = int.from_bytes(data[at : at + 4], "big", signed=True)
         at += 4

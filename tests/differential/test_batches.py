@@ -7,10 +7,12 @@ import random
 import pytest
 
 from kafkaproto.records import Compression, decode_batch, encode_batch
+from kafkaproto.records.compression_support import describe_unsupported_compression
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.interop.java_programs import run_java
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
+from tests.unit.records import compression_samples
 
 from .asking import REFUSED_BY_BOTH, SAME, compare
 from .batches import BATCHES, CODECS, random_questions, random_records, spelled
@@ -64,3 +66,13 @@ def test_each_compression_that_kafka_writes_is_read(kafka_tools: GetKafkaTools) 
                 records, base_offset=100, leader_epoch=9, producer_id=7, producer_epoch=3, base_sequence=11,
                 transactional=transactional, delete_horizon_ms=horizon,
             )  # fmt: skip
+
+
+def test_compression_is_called_unsupported_exactly_if_kafka_cannot_read_it(kafka_tools: GetKafkaTools) -> None:
+    source = random.Random(f"{SEED} framing")
+    batches = [data for data, _ in compression_samples.BATCHES.values()]
+    batches += [compression_samples.random_framing(source) for _ in range(500 * ROUNDS)]
+    results = run_java(kafka_tools("4.4.0"), PROGRAM, (f"read {data.hex()}" for data in batches))
+    for data, result in zip(batches, results, strict=True):
+        reason = describe_unsupported_compression(decode_batch(data, legacy=True))
+        assert bool(reason) == result.startswith("error"), (SEED, data.hex(), reason, result)
