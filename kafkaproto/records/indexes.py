@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from kafkaproto.records.errors import FileError
+from kafkaproto.records.errors import FileError, LogError
 
 _OFFSET_ENTRY = struct.Struct(">ii")
 _TIME_ENTRY = struct.Struct(">qi")
@@ -29,7 +29,7 @@ class TimeIndexEntry(NamedTuple):
 
 
 def read_index(path: Path) -> Iterator[IndexEntry]:
-    """The entries of an ``.index`` file. Raises ``FileError`` if the file does not consist of whole entries."""
+    """The entries of an ``.index`` file. Raises ``FileError`` if the file is not whole entries, then zeros."""
     base = _base_offset(path)
     for delta, position in _entries(path, _OFFSET_ENTRY):
         yield IndexEntry(base + delta, position)
@@ -49,16 +49,21 @@ def _base_offset(path: Path) -> int:
 
 
 def _entries(path: Path, entry: struct.Struct) -> Iterator[tuple[int, ...]]:
-    first = True
+    position = 0
+    has_ended = False
     with path.open("rb") as file:
         while data := file.read(_ENTRIES * entry.size):
             if len(data) % entry.size:
                 raise FileError(f"the size is not a multiple of {entry.size} bytes", path)
-            # A running node preallocates its indexes with zeros.
-            if not first and not any(data):
-                return
+            if has_ended and data.count(0) == len(data):
+                position += len(data)
+                continue
             for found in entry.iter_unpack(data):
-                if not first and not any(found):
-                    return
-                first = False
-                yield found
+                # A running node preallocates its indexes with zeros. Only the first entry can really be zero.
+                if position and not any(found):
+                    has_ended = True
+                elif has_ended:
+                    raise LogError("an entry after the zeros that end the index", path, position)
+                else:
+                    yield found
+                position += entry.size

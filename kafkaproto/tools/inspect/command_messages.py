@@ -5,12 +5,12 @@ from __future__ import annotations
 import argparse
 import base64
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 from kafkaproto.config.secrets import HIDDEN, count_hidden, hide_in_form
 from kafkaproto.jsonform import JsonValue
-from kafkaproto.messages.base import Message, Struct
+from kafkaproto.messages.base import Message
 from kafkaproto.protocol.frames import Request, Response, check_length, peek
 from kafkaproto.removed_versions import LABEL, is_removed, schemas_for
 from kafkaproto.schema.model import MessageKind
@@ -18,6 +18,7 @@ from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import TOOL, UsageError, add_input, read_bytes, read_json
 from kafkaproto.tools.inspect.command_subject import add_subject, data_word, read_response, read_subject, select_schemas
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
+from kafkaproto.tools.inspect.unknown_tags import count_unknown_tags, describe_unknown_tags
 from kafkaproto.tools.runner import json_text, print_error
 
 _DECODE_EXAMPLES = """\
@@ -103,7 +104,7 @@ def _decode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         held, shown = (message,), form(message, version)
     if removed:
         print_error(TOOL, f"{held[-1].NAME} version {version} was {LABEL}")
-    _tell_of_unknown_tags(held)
+    _report_unknown_tags(held)
     print(json_text(shown, indent=None if arguments.compact else 2))
     report_hidden(TOOL, hidden)
     return 0
@@ -139,17 +140,7 @@ def _encode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     return 0
 
 
-def _tell_of_unknown_tags(messages: Sequence[Message]) -> None:
-    number = sum(len(struct.unknown_tagged_fields) for message in messages for struct in _structs(message))
-    if number:
-        print_error(TOOL, f"left out: {number} tagged fields that the definitions do not know; explain shows them")
-
-
-def _structs(value: object) -> Iterator[Struct]:
-    if isinstance(value, list):
-        for element in value:
-            yield from _structs(element)
-    elif isinstance(value, Struct):
-        yield value
-        for name in value.FIELDS:
-            yield from _structs(getattr(value, name))
+def _report_unknown_tags(messages: Sequence[Message]) -> None:
+    count = sum(map(count_unknown_tags, messages))
+    if count:
+        print_error(TOOL, f"left out: {describe_unknown_tags(count)}")

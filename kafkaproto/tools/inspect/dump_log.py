@@ -1,14 +1,14 @@
-"""``kafkaproto dump-log``: what is in log segments and snapshots, as text or JSON.
+"""``kafkaproto dump-log``: what is in log segments, snapshots, indexes and producer snapshots, as text or JSON.
 
 The lines of text are those of Kafka 4.4's ``kafka-dump-log``, so that the two can be compared. The only addition is a
 marker at the end of the line, if a registration was marked by a decommission. JSON has one object on each line: a
-file, a batch, a record, an entry of an index, or the end of a file.
+file, a batch, a record, an entry of an index or of a producer snapshot, or the end of a file of batches.
 
 Secrets are hidden unless ``--show-secrets`` is given, and counted on stderr. For a damaged segment, stderr reports
-whether a crash could be the cause.
+whether a crash could be the cause. It also counts the files, bytes and fields that are skipped.
 
-The exit code is 1 for an unreadable or damaged file, with its name, position and error on stderr, and 2 for invalid
-arguments.
+The exit code is 1 for a missing, unreadable or damaged file, with its name, position and error on stderr, and 2 for
+invalid arguments.
 """
 
 from __future__ import annotations
@@ -20,15 +20,12 @@ from pathlib import Path
 
 from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.errors import KafkaProtoError
-from kafkaproto.records.batch import RecordBatch
+from kafkaproto.records.batch import COMPRESSION_MASK, RecordBatch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT
+from kafkaproto.records.compression_support import describe_unsupported_compression
 from kafkaproto.records.errors import BatchCutShortError, BatchError, FileError, LogError
-from kafkaproto.records.indexes import read_index, read_time_index
 from kafkaproto.records.legacy import LegacyBatch
 from kafkaproto.records.segment import (
-    INDEX_SUFFIX,
-    SEGMENT_SUFFIX,
-    TIME_INDEX_SUFFIX,
     BatchFile,
     recover_segment,
     segment_base_offset,
@@ -36,12 +33,13 @@ from kafkaproto.records.segment import (
 from kafkaproto.records.snapshot import SNAPSHOT_SUFFIX
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import DiscreetParser, add_format
+from kafkaproto.tools.inspect.dump_entries import ENTRY_READERS
+from kafkaproto.tools.inspect.dump_files import BATCH_SUFFIXES, TOOL, Omissions, list_files, report
 from kafkaproto.tools.inspect.dump_output import JsonOutput, Output, TextOutput
 from kafkaproto.tools.inspect.dump_records import Renderer, with_static_configs
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
-from kafkaproto.tools.runner import print_error, run_printing
+from kafkaproto.tools.runner import run_printing
 
-_NAME = "dump-log"
 _TOPIC_DECODERS = {
     "--offsets-decoder": "__consumer_offsets",
     "--transaction-log-decoder": "__transaction_state",
@@ -52,7 +50,8 @@ _TOPIC_DECODERS = {
 def build_parser() -> argparse.ArgumentParser:
     """The command's argument parser."""
     parser = DiscreetParser(
-        prog="kafkaproto dump-log", description="Show what is in log segments, snapshots and their indexes."
+        prog="kafkaproto dump-log",
+        description="Show what is in log segments, snapshots, indexes and producer snapshots.",
     )
     parser.add_argument("paths", nargs="*", type=Path, metavar="FILE", help="a file, or a partition's directory")
     parser.add_argument(
@@ -98,50 +97,48 @@ def _dump_all(paths: Sequence[Path], options: argparse.Namespace) -> int:
     output: Output = (
         JsonOutput() if options.format == "json" else TextOutput(with_metadata=not options.skip_record_metadata)
     )
+    omissions = Omissions()
     try:
         codec = SchemaSet.from_path(options.schemas) if options.schemas else with_static_configs()
-        faults = [_dump(file, options, codec, output) for path in paths for file in _files(path)]
+        files = (file for path in paths for file in list_files(path, omissions))
+        faults = [_dump(file, options, codec, output, omissions) for file in files]
     except BrokenPipeError:
         raise
     except (OSError, KafkaProtoError) as error:
-        print_error(_NAME, str(error))
+        report(str(error))
         return 1
+    omissions.summarize()
     return int(any(faults))
 
 
-def _files(path: Path) -> Iterator[Path]:
-    """The file itself. For a directory, its snapshots and then its segments, in the order of their offsets."""
-    if not path.is_dir():
-        yield path
-        return
-    for suffix in (SNAPSHOT_SUFFIX, SEGMENT_SUFFIX):
-        yield from sorted(path.glob(f"*{suffix}"))
-
-
-def _dump(path: Path, options: argparse.Namespace, codec: SchemaSet, output: Output) -> bool:
+def _dump(path: Path, options: argparse.Namespace, codec: SchemaSet, output: Output, omissions: Omissions) -> bool:
     """Dump one file. Returns whether it had errors."""
+    omissions.count_file()
     try:
-        if path.suffix in {INDEX_SUFFIX, TIME_INDEX_SUFFIX}:
-            _dump_index(path, output)
-            return False
-        if path.suffix not in {SEGMENT_SUFFIX, SNAPSHOT_SUFFIX}:
-            print_error(_NAME, f"{path}: neither a segment nor a snapshot nor an index, left out")
-            return False
-        return _dump_batches(path, options, codec, output)
+        if path.suffix in BATCH_SUFFIXES:
+            return _dump_batches(path, options, codec, output, omissions)
+        if path.suffix in ENTRY_READERS:
+            _dump_entries(path, output, omissions)
+        else:
+            omissions.skip_file(path)
     except BrokenPipeError:
         raise
     except (OSError, FileError) as error:
-        print_error(_NAME, str(error))
+        report(str(error))
         return True
+    return False
 
 
-def _dump_index(path: Path, output: Output) -> None:
+def _dump_entries(path: Path, output: Output, omissions: Omissions) -> None:
+    path.stat()  # a missing file gets no heading
     output.file(path)
-    for entry in read_index(path) if path.suffix == INDEX_SUFFIX else read_time_index(path):
-        output.index_entry(entry._asdict())
+    for entry in ENTRY_READERS[path.suffix](path, omissions):
+        output.index_entry(entry)
 
 
-def _dump_batches(path: Path, options: argparse.Namespace, codec: SchemaSet, output: Output) -> bool:
+def _dump_batches(
+    path: Path, options: argparse.Namespace, codec: SchemaSet, output: Output, omissions: Omissions
+) -> bool:
     is_metadata = (
         options.cluster_metadata_decoder
         or path.suffix == SNAPSHOT_SUFFIX
@@ -152,45 +149,54 @@ def _dump_batches(path: Path, options: argparse.Namespace, codec: SchemaSet, out
     contents = decodes or options.print_data_log
     broken: list[str] = []
 
-    def report(position: int, reason: str) -> None:
+    def report_damage(position: int, reason: str) -> None:
         broken.append(reason)
-        # If both go to one terminal, this comes after what stdout has shown so far.
-        sys.stdout.flush()
-        print_error(_NAME, f"{path}: at byte {position}: {reason}")
+        report(f"{path}: at byte {position}: {reason}")
 
     with BatchFile(path, verify=False, limit=options.max_decompressed_bytes, legacy=True) as file:
         output.file(path)
-        if options.max_bytes is not None:
-            file.size = min(file.size, options.max_bytes)
+        file_size = file.size
+        is_partial = options.max_bytes is not None and options.max_bytes < file_size
+        if is_partial:
+            file.size = options.max_bytes
         while True:
             position = file.position
             try:
                 batch = file.read()
             except BatchCutShortError as error:
                 # If only a part of the file is read, its last batch may be cut short.
-                if options.max_bytes is None:
-                    report(position, str(error))
+                if not is_partial:
+                    report_damage(position, str(error))
                 break
             except BatchError as error:
-                report(position, str(error))
+                report_damage(position, str(error))
                 break
             if batch is None:
                 break
             output.batch(position, batch)
             if not batch.is_valid:
-                report(position, f"the checksum is {batch.checksum}, the header says {batch.crc}")
+                report_damage(position, _describe_checksum(batch))
+            if batch.attributes & COMPRESSION_MASK and (unsupported := describe_unsupported_compression(batch)):
+                report_damage(position, unsupported)
             if payloads := renderer.plain_payloads(batch):
                 output.plain_records(payloads)
             elif contents or options.deep_iteration:
                 for reason in _dump_records(batch, renderer, contents, output):
-                    report(position, reason)
-        invalid = 0 if options.max_bytes is not None else file.size - file.position
+                    report_damage(position, reason)
+        invalid = 0 if is_partial else file.size - file.position
         output.end(path, file.position, invalid, broken)
     sys.stdout.flush()
-    if broken and options.max_bytes is None and segment_base_offset(path) is not None:
+    if is_partial:
+        omissions.skip_bytes(path, file_size - file.position, f"from byte {file.position} on (--max-bytes)")
+    if broken and not is_partial and segment_base_offset(path) is not None:
         _report_recovery(path)
-    report_hidden(_NAME, renderer.hidden)
+    omissions.skip_tags(path, renderer.unknown_tags)
+    report_hidden(TOOL, renderer.hidden)
     return bool(broken)
+
+
+def _describe_checksum(batch: RecordBatch) -> str:
+    return f"the checksum is {batch.checksum}, the header says {batch.crc}"
 
 
 def _report_recovery(path: Path) -> None:
@@ -198,11 +204,11 @@ def _report_recovery(path: Path) -> None:
     try:
         found = recover_segment(path, truncate=False, legacy=True)
     except LogError as error:
-        print_error(_NAME, f"{error}; no crash leaves this")
+        report(f"{error}; no crash leaves this")
     else:
         if found.dropped_bytes:
             dropped = f"the {found.dropped_bytes} bytes from byte {found.valid_bytes} on"
-            print_error(_NAME, f"{path}: a crash can leave this; a node that starts drops {dropped}")
+            report(f"{path}: a crash can leave this; a node that starts drops {dropped}")
 
 
 def _dump_records(batch: RecordBatch, renderer: Renderer, contents: bool, output: Output) -> Iterator[str]:
@@ -213,6 +219,8 @@ def _dump_records(batch: RecordBatch, renderer: Renderer, contents: bool, output
                 shown = renderer.render(batch, number, record, contents=contents)
                 shown.message = message
                 output.record(batch, shown)
+                if message is not None and message is not batch and not message.is_valid:
+                    yield f"the record with offset {record.offset}: {_describe_checksum(message)}"
                 if shown.error:
                     yield f"the record with offset {record.offset}: {shown.error}"
     except BatchError as error:

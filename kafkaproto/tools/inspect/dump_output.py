@@ -16,6 +16,12 @@ from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
 from kafkaproto.tools.inspect.dump_records import RenderedRecord
 from kafkaproto.tools.runner import visible
 
+Entry = Mapping[str, int | None]
+"""The fields of an index entry or a producer."""
+
+OPEN_TRANSACTION = "currentTxnFirstOffset"
+"""The only field of an entry that may be ``None``."""
+
 
 class Output(Protocol):
     """What is shown, in the order of the file."""
@@ -24,7 +30,7 @@ class Output(Protocol):
     def batch(self, position: int, batch: RecordBatch) -> None: ...
     def record(self, batch: RecordBatch, shown: RenderedRecord) -> None: ...
     def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None: ...
-    def index_entry(self, entry: Mapping[str, int]) -> None: ...
+    def index_entry(self, entry: Entry) -> None: ...
     def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None: ...
 
 
@@ -46,6 +52,10 @@ def _size(data: bytes | None) -> int:
 
 def _bool(value: bool) -> str:
     return "true" if value else "false"
+
+
+def _optional(value: int | None) -> str:
+    return "OptionalLong.empty" if value is None else f"OptionalLong[{value}]"
 
 
 class TextOutput:
@@ -76,7 +86,7 @@ class TextOutput:
             f"producerId: {batch.producer_id} producerEpoch: {batch.producer_epoch} "
             f"partitionLeaderEpoch: {batch.leader_epoch} isTransactional: {_bool(batch.is_transactional)} "
             f"isControl: {_bool(batch.is_control)} "
-            f"deleteHorizonMs: {'OptionalLong.empty' if horizon is None else f'OptionalLong[{horizon}]'} "
+            f"deleteHorizonMs: {_optional(horizon)} "
         )  # fmt: skip
         sys.stdout.write(
             f"{start}position: {position} {_time_kind(batch)}: {batch.max_timestamp} size: {batch.size} "
@@ -115,8 +125,9 @@ class TextOutput:
         ]
         sys.stdout.write("".join(lines))
 
-    def index_entry(self, entry: Mapping[str, int]) -> None:
-        self._print(" ".join(f"{key}: {value}" for key, value in entry.items()))
+    def index_entry(self, entry: Entry) -> None:
+        texts = {key: _optional(value) if key == OPEN_TRANSACTION else value for key, value in entry.items()}
+        self._print(" ".join(f"{key}: {text}" for key, text in texts.items()))
 
     def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:
         if invalid_bytes:
@@ -186,7 +197,7 @@ class JsonOutput:
             for record, payload in payloads
         )
 
-    def index_entry(self, entry: Mapping[str, int]) -> None:
+    def index_entry(self, entry: Entry) -> None:
         self._print("entry", dict(entry))
 
     def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:

@@ -28,6 +28,7 @@ from kafkaproto.records.record import Record
 from kafkaproto.schema.names import snake_case
 from kafkaproto.secrets import may_hold_secrets
 from kafkaproto.sets import SchemaSet
+from kafkaproto.tools.inspect.unknown_tags import count_unknown_tags
 
 _CONTROL_NAMES = {
     # The colon is Kafka's.
@@ -92,6 +93,8 @@ class Renderer:
         self._show_secrets = show_secrets
         self.hidden = 0
         """How many values were hidden so far."""
+        self.unknown_tags = 0
+        """How many unknown tagged fields were skipped so far."""
 
     def render(self, batch: RecordBatch, number: int, record: Record, *, contents: bool) -> RenderedRecord:
         """Render one record, with key and value only if ``contents`` is set.
@@ -124,6 +127,7 @@ class Renderer:
             text = f"controlType: {found.kind.name}({found.type})"
             return RenderedRecord(record, sequence, control=text, data={"type": found.kind.name, "id": found.type})
         value = codec.to_json(found.message, found.version)
+        self.unknown_tags += count_unknown_tags(found.message)
         if isinstance(found.message, EndTxnMarker):
             text = f"endTxnMarker: {found.kind.name} coordinatorEpoch: {found.message.coordinator_epoch}"
         else:
@@ -139,7 +143,7 @@ class Renderer:
         except KafkaProtoError as error:
             text = f"Error at {record.offset}, skipping. {error}"
             return RenderedRecord(record, sequence, payload=text, error=str(error))
-        self._hide(message, form)
+        self._hide_and_count(message, form)
         name, prefix = snake_case(message.NAME).upper(), value[:_PREFIX_BYTES]
         if prefix.isascii() and not isinstance(message, RegisterControllerRecord):
             fast, start = codec_of(message.schema(), version), f'{{"type":"{name}","version":{version},"data":'
@@ -153,6 +157,7 @@ class Renderer:
         Empty if a record needs `render`: it is invalid, unusual, the first of its type, or may have a marker.
         """
         types, payloads, hidden = self._types, [], self.hidden
+        unknown_tags = 0
         if not types or batch.attributes or batch.base_sequence >= 0 or batch.magic != MAGIC:
             return []
         try:
@@ -163,11 +168,14 @@ class Renderer:
                 form = to_json(message)
                 if has_secrets:
                     self._hide(message, form)
+                if message.unknown_tagged_fields or message.STRUCTS:
+                    unknown_tags += count_unknown_tags(message)
                 text = plain_json(form)
                 if not text or end != len(value) or record.key is not None or record.headers:
                     break
                 payloads.append((record, f"{start}{text}}}"))
             else:
+                self.unknown_tags += unknown_tags
                 return payloads
         except Exception:  # the compiled codecs may raise any error
             pass
@@ -178,7 +186,7 @@ class Renderer:
         from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record
 
         try:
-            forms = decode_coordinator_record(schemas, topic, record, self._hide)
+            forms = decode_coordinator_record(schemas, topic, record, self._hide_and_count)
         except KafkaProtoError as error:
             text = f"Error at offset {record.offset}, skipping. {error}"
             return RenderedRecord(record, sequence, key=text, error=str(error))
@@ -188,6 +196,11 @@ class Renderer:
         key, value = forms
         payload = "<DELETE>" if value is None else _json(value)
         return RenderedRecord(record, sequence, key=_json(key), payload=payload, data={"key": key, "value": value})
+
+    def _hide_and_count(self, message: Message, form: dict[str, JsonValue]) -> None:
+        """Account for all of the message that its JSON form does not show."""
+        self._hide(message, form)
+        self.unknown_tags += count_unknown_tags(message)
 
     def _hide(self, message: Message, form: dict[str, JsonValue]) -> int:
         hidden = 0 if self._show_secrets else hide_in_form(message, form)

@@ -132,7 +132,8 @@ def test_a_folder_is_its_snapshots_and_then_its_segments(tmp_path: Path, dump: D
     with SnapshotWriter(folder, end_offset=1, epoch=1, timestamp=NOW) as snapshot:
         snapshot.append(FEATURE, 0)
     code, lines, err = dump(folder)
-    assert (code, err) == (0, "")
+    assert code == 0
+    assert err.startswith(f"dump-log: {folder}: skipped 1 entry: leader-epoch-checkpoint")
     assert [line for line in lines if not line.startswith(("|", "base"))] == [
         f"Dumping {snapshot.path}",
         "Snapshot end offset: 1, epoch: 1",
@@ -225,7 +226,8 @@ def test_a_cut_tail(tmp_path: Path, dump: Dump) -> None:
     assert (end["validBytes"], end["invalidBytes"], len(end["faults"])) == (size // 2, size // 2 - 1, 1)
     # Whoever asks for a part doesn't get the rest as a fault.
     code, lines, err = dump(path, "--max-bytes", size // 2 + 5)
-    assert (code, len(lines), err) == (0, 4, "")
+    assert (code, len(lines)) == (0, 4)
+    assert err == f"dump-log: {path}: skipped {size // 2 - 1} bytes from byte {size // 2} on (--max-bytes)\n"
 
 
 def test_a_wrong_checksum_is_told_and_the_rest_is_shown(tmp_path: Path, dump: Dump) -> None:
@@ -266,7 +268,7 @@ def test_files_that_are_none(tmp_path: Path, dump: Dump) -> None:
     (tmp_path / "leader-epoch-checkpoint").write_text("0\n0\n")
     code, lines, err = dump(tmp_path / "leader-epoch-checkpoint")
     assert (code, lines) == (0, [])
-    assert "left out" in err
+    assert "skipped" in err
     with pytest.raises(SystemExit) as caught:
         dump_log.main([])
     assert caught.value.code == 2

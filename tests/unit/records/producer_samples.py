@@ -1,0 +1,47 @@
+"""Producer snapshots and transaction indexes, built without the codec."""
+
+import struct
+
+from crc32c import crc32c
+
+SNAPSHOT_NAME, INDEX_NAME = f"{5:020}.snapshot", f"{0:020}.txnindex"
+
+BROKER_SNAPSHOT = bytes.fromhex(
+    "0001 1107cd13 00000001 0000000000000000 0000 00000002 0000000000000003 00000000 000001a2ac7adda5 00000000"
+    "ffffffffffffffff"
+)
+"""Written by a broker after an aborted transaction."""
+
+
+def build_snapshot(producers, version=1, trailing=b""):
+    """Each producer is id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, and the first
+    offset of its open transaction.
+    """
+    body = struct.pack(">i", len(producers)) + b"".join(struct.pack(">qhiqiqiq", *fields) for fields in producers)
+    return struct.pack(">hI", version, crc32c(body + trailing)) + body + trailing
+
+
+def build_aborted_transaction(producer_id=0, first_offset=3, last_offset=4, last_stable_offset=5, version=0):
+    return struct.pack(">hqqqq", version, producer_id, first_offset, last_offset, last_stable_offset)
+
+
+def random_producer(source):
+    """With or without a last batch and an open transaction. Its sequences may wrap around."""
+    offset = source.randrange(2**40)
+    last_batch = (source.choice([0, 1, 7, 2**31 - 1]), offset, source.choice([0, 3, 500]))
+    first_offset = source.choice([-1, 0, offset])
+    timestamp, coordinator_epoch = source.choice([-1, 2**40]), source.choice([-1, 9])
+    identity = source.randrange(2**62), source.randrange(2**15)
+    return (*identity, *source.choice([last_batch, (-1, -1, 0)]), timestamp, coordinator_epoch, first_offset)
+
+
+_OPEN = (7, 1, 10, 100, 3, 555, 2, 90)
+DAMAGED = {
+    "empty snapshot": (SNAPSHOT_NAME, b"", "at byte 0: version"),
+    "snapshot version": (SNAPSHOT_NAME, build_snapshot([_OPEN], version=2), "at byte 0: version"),
+    "snapshot checksum": (SNAPSHOT_NAME, BROKER_SNAPSHOT[:-1] + b"\0", "at byte 2: the checksum"),
+    "truncated snapshot": (SNAPSHOT_NAME, BROKER_SNAPSHOT[:-3], "at byte 48: producer_entries[0].current_txn"),
+    "index version": (INDEX_NAME, build_aborted_transaction(version=1), "at byte 0: version"),
+    "truncated index": (INDEX_NAME, (build_aborted_transaction() * 2)[:-1], "at byte 34: an entry of 34 bytes"),
+}
+"""The name and bytes of each file, and the start of its error."""
