@@ -1,7 +1,7 @@
 """Opens what fields hold as mere bytes: record batches, the records in them, and messages within messages.
 
 ``expand_nested`` puts that into an explanation. ``expand`` knows which fields hold what, ``batches`` reads record
-batches, and ``messages`` reads the messages.
+batches, and ``messages`` reads the messages. ``bare_batches`` explains batches without a message around them.
 """
 
 from __future__ import annotations

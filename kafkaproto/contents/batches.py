@@ -15,6 +15,8 @@ from kafkaproto.explanation.streams import gather_until_error
 from kafkaproto.layout.text import text_in
 from kafkaproto.records.batch import HEADER, RecordBatch, iter_batches
 from kafkaproto.records.compression import Compression
+from kafkaproto.records.compression_support import describe_unsupported_compression
+from kafkaproto.records.errors import BatchError
 from kafkaproto.records.fields import LONG_VARINT, FieldReader
 from kafkaproto.records.legacy import LegacyBatch
 
@@ -50,6 +52,8 @@ class BatchReader:
 
     ``open_record`` gets a record's key and value, and whether it is a control record. It returns the rows of the
     messages in them, or raises ``DecodeError``. If the records are ``secret``, undecoded content is hidden.
+
+    ``noted_error`` is the first error in a batch after which the rows continue, such as a wrong checksum.
     """
 
     def __init__(self, open_record: Callable[[bytes | None, bytes | None, bool], RecordRows], *, secret: bool) -> None:
@@ -57,6 +61,7 @@ class BatchReader:
         self._secret = secret
         self.rows: list[Row] = []
         self.fault = ""
+        self.noted_error: DecodeError | None = None
 
     def read(self, data: bytes) -> None:
         """Collect all rows in ``rows``, and in ``fault`` why they end before the bytes do."""
@@ -69,6 +74,7 @@ class BatchReader:
         """The rows of all batches. Raises ``DecodeError`` where they cannot continue; other errors become notes."""
         for number, batch in enumerate(iter_batches(data, verify=False, legacy=True)):
             path = f"[{number}]"
+            self._note_checksum(batch, batch.position + batch.CRC_AT)
             if isinstance(batch, LegacyBatch):
                 yield from self._legacy_message(batch, path)
                 continue
@@ -95,12 +101,14 @@ class BatchReader:
 
         def produce() -> Iterator[Row]:
             for number, inner in enumerate(message.messages()):
+                self._note_checksum(inner, value.offset)
                 yield from self._legacy_message(inner, f"[{number}]")
 
         inside, error = gather_until_error(produce)
         if error is not None:
             raise error
-        yield replace(value, kind=Kind.COMPRESSED, note="the next offsets count decompressed bytes").holding(inside)
+        packed = replace(value, kind=Kind.COMPRESSED, note="the next offsets count decompressed bytes")
+        yield self._note_compression(message, packed.holding(inside))
 
     def _compressed_records(self, batch: RecordBatch, path: str) -> Row:
         _, _, size = batch.record_span()
@@ -109,7 +117,27 @@ class BatchReader:
         raw, name = batch.data[start : batch.position + batch.size], batch.compression.name.lower()
         note = f"{size} bytes when decompressed, in which the next offsets count"
         packed = Row(start, raw, 0, f"{path}.records", name, 1, Kind.COMPRESSED, "bytes", raw, note, self._secret)
-        return packed.holding(inside, "" if error is None else str(error))
+        if error is not None:
+            self._note_error(str(error), "records", start)
+        return self._note_compression(batch, packed.holding(inside, "" if error is None else str(error)))
+
+    def _note_compression(self, batch: RecordBatch, packed: Row) -> Row:
+        """The row of compressed records, with a note if Kafka cannot decompress them."""
+        reason = describe_unsupported_compression(batch)
+        if not reason:
+            return packed
+        self._note_error(reason, "records", packed.offset)
+        return replace(packed, note=f"{packed.note}; {reason}")
+
+    def _note_checksum(self, batch: RecordBatch, offset: int) -> None:
+        try:
+            batch.check()
+        except DecodeError as error:
+            self._note_error(error.reason, error.path, offset)
+
+    def _note_error(self, reason: str, path: str, offset: int) -> None:
+        if self.noted_error is None:
+            self.noted_error = BatchError(reason, (path, offset))
 
     def _records(self, batch: RecordBatch, path: str) -> Iterator[Row]:
         data, position, end = batch.record_span()

@@ -1,4 +1,4 @@
-"""``kafkaproto explain``: show what the bytes of a message, frame or capture mean.
+"""``kafkaproto explain``: show what the bytes of a message, frame, record batch or capture mean.
 
 Unless the arguments specify it, the kind of input is detected. A single request is shown in full. A capture has a line
 per request, and ``--open`` shows one in full.
@@ -12,21 +12,31 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import chain, islice
 
 from kafkaproto.captures.capture import Capture
-from kafkaproto.captures.conversations import Exchange
+from kafkaproto.captures.conversations import Exchange, is_request
 from kafkaproto.captures.formatter import ExchangeFormatter, api_name
 from kafkaproto.captures.response_detection import ResponseCandidate, detect_responses
 from kafkaproto.captures.summary import Summarizer
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.contents import expand_nested
+from kafkaproto.contents.bare_batches import explain_batches, resembles_batch, starts_with_batch
 from kafkaproto.explanation.rows import Explanation
 from kafkaproto.explanation.text import lines
 from kafkaproto.jsonform import JsonValue
+from kafkaproto.protocol.frames import with_length
 from kafkaproto.removed_versions import add_label, explain_request, explain_response
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import add_format
 from kafkaproto.tools.inspect.capture_text import OutdatedClients, capture_lines, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
-from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError, add_input, read_bytes, read_traffic
+from kafkaproto.tools.inspect.command_input import (
+    TOOL,
+    InputError,
+    UsageError,
+    add_input,
+    parse_traffic,
+    read_bytes,
+    read_packets_or_blocks,
+)
 from kafkaproto.tools.inspect.command_subject import (
     add_subject,
     data_word,
@@ -49,6 +59,8 @@ a response, which does not identify its API:
   kafkaproto explain --response-frame UnregisterController 0 --file response.bin
 a message without its frame:
   kafkaproto explain UnregisterControllerRequest 0 "00 00 27 06 00"
+record batches without a message, or a log segment:
+  kafkaproto explain --file 00000000000000000000.log
 
 Secrets are [hidden], with their bytes: see --show-secrets. Exit code: 0 valid input, 1 invalid input (the
 last lines give the position and reason), 2 invalid arguments."""
@@ -63,6 +75,7 @@ def add_explain(parser: argparse.ArgumentParser) -> None:
     parser.epilog = _EXAMPLES
     add_subject(parser, "")
     add_input(parser)
+    parser.add_argument("--records", action="store_true", help="the input is record batches, however damaged")
     parser.add_argument("--open", type=int, metavar="N", help="show request N of a capture in full, with its response")
     parser.add_argument("--full", action="store_true", help="do not truncate long values")
     add_format(parser, "the rows with full values, or an object per line for a capture")
@@ -71,6 +84,9 @@ def add_explain(parser: argparse.ArgumentParser) -> None:
 
 
 def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
+    if arguments.records:
+        _check_records_option(arguments, schemas)
+        return _show(arguments, explain_batches(schemas, read_bytes(arguments, data_word(arguments.words))))
     if arguments.open is None and (arguments.request_frame or arguments.response_frame):
         explain = _of_frames(arguments, schemas)
         return _show_message(arguments, schemas, explain(read_bytes(arguments, data_word(arguments.words))))
@@ -80,7 +96,23 @@ def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         explanation = selected.explain(name, version, read_bytes(arguments, word))
         key = selected.schema(name).api_key if removed else None
         return _show_message(arguments, schemas, add_label(explanation, key, version))
-    return _show_capture(arguments, schemas, read_traffic(arguments, data_word(arguments.words), schemas))
+    content = read_packets_or_blocks(arguments, data_word(arguments.words))
+    if isinstance(content, Sequence) and _are_batches(schemas, data := b"".join(content)):
+        if arguments.open is not None:
+            raise UsageError(f"--open {arguments.open}: the input is record batches, which have no requests")
+        return _show(arguments, explain_batches(schemas, data))
+    return _show_capture(arguments, schemas, parse_traffic(schemas, content))
+
+
+def _check_records_option(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
+    selects_frame = arguments.request_frame or arguments.response_frame or arguments.open is not None
+    if selects_frame or names_message(arguments.words, schemas):
+        raise UsageError("--records cannot be used with NAME VERSION, --request-frame, --response-frame or --open")
+
+
+def _are_batches(schemas: SchemaSet, data: bytes) -> bool:
+    """A checksum is proof. A damaged batch only takes precedence over responses, which almost any bytes can match."""
+    return starts_with_batch(data) or (resembles_batch(data) and not is_request(schemas, with_length(data)))
 
 
 def _of_frames(arguments: argparse.Namespace, schemas: SchemaSet) -> Callable[[bytes], Explanation]:
@@ -92,7 +124,10 @@ def _of_frames(arguments: argparse.Namespace, schemas: SchemaSet) -> Callable[[b
 
 
 def _show_message(arguments: argparse.Namespace, schemas: SchemaSet, explanation: Explanation) -> int:
-    explanation = expand_nested(schemas, explanation)
+    return _show(arguments, expand_nested(schemas, explanation))
+
+
+def _show(arguments: argparse.Namespace, explanation: Explanation) -> int:
     if arguments.format == "json":
         print_json(_stream_json(arguments, explanation))
     else:

@@ -15,7 +15,7 @@ from typing import IO, Any
 from kafkaproto.captures.capture import Capture, read_input, stream_capture
 from kafkaproto.captures.dumps import DumpError, from_base64, from_hex, read_dump
 from kafkaproto.captures.packets import payload_of
-from kafkaproto.captures.pcap_reader import is_capture, read_packets
+from kafkaproto.captures.pcap_reader import Packet, is_capture, read_packets
 from kafkaproto.layout.text import text_in
 from kafkaproto.sets import SchemaSet
 from kafkaproto.text_files import TextFileError, decode_text, detect_encoding, parse_json, read_up_to
@@ -82,11 +82,28 @@ def read_blocks(arguments: argparse.Namespace, word: str | None) -> Sequence[byt
 
 def read_traffic(arguments: argparse.Namespace, word: str | None, schemas: SchemaSet) -> Iterator[Capture]:
     """The requests and responses in the input, in parts. Raises the errors of ``read_blocks``."""
-    with _open_input(arguments.file, word, "DATA", arguments.form) as (source, stream):
-        if not isinstance(stream, str) and is_capture(stream.peek(4)):
-            yield from stream_capture(schemas, read_packets(stream))
-        else:
-            yield read_input(schemas, _read_blocks(source, stream, arguments.form))
+    yield from parse_traffic(schemas, read_packets_or_blocks(arguments, word))
+
+
+def read_packets_or_blocks(arguments: argparse.Namespace, word: str | None) -> Iterator[Packet] | Sequence[bytes]:
+    """The packets of a capture file, which are read on demand, or else the result of ``read_blocks``."""
+    with ExitStack() as stack:
+        source, stream = stack.enter_context(_open_input(arguments.file, word, "DATA", arguments.form))
+        if isinstance(stream, str) or not is_capture(stream.peek(4)):
+            return _read_blocks(source, stream, arguments.form)
+        return _read_and_close(stream, stack.pop_all())
+
+
+def _read_and_close(stream: io.BufferedReader, resources: ExitStack) -> Iterator[Packet]:
+    with resources:
+        yield from read_packets(stream)
+
+
+def parse_traffic(schemas: SchemaSet, content: Iterator[Packet] | Sequence[bytes]) -> Iterator[Capture]:
+    """The requests and responses in the result of ``read_packets_or_blocks``, in parts."""
+    if isinstance(content, Iterator):
+        return stream_capture(schemas, content)
+    return iter([read_input(schemas, content)])
 
 
 def read_json(path: Path | None, word: str | None) -> object:
@@ -123,7 +140,8 @@ def _as_text(data: bytes) -> str | None:
 def _read_whole(source: str, stream: IO[bytes]) -> bytes:
     data = read_up_to(stream, MAX_INPUT_BYTES + 1)
     if len(data) > MAX_INPUT_BYTES:
-        raise InputError(f"{source}: larger than {MAX_INPUT_BYTES >> 20} MiB; only explain reads more, from pcap(ng)")
+        advice = "only explain reads more, from pcap(ng), and dump-log from segments"
+        raise InputError(f"{source}: larger than {MAX_INPUT_BYTES >> 20} MiB; {advice}")
     return data
 
 

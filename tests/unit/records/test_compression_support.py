@@ -1,0 +1,29 @@
+"""Compression options that Kafka cannot read are still decoded, but the tools report them."""
+
+import pytest
+
+import kafkaproto
+from kafkaproto.records import decode_batch
+from kafkaproto.records.segment import segment_name
+from kafkaproto.tools.inspect.kafkaproto_command import main
+from tests.bench.traffic import produce
+from tests.unit.records.compression_samples import BATCHES, RECORDS
+
+
+@pytest.mark.parametrize(("data", "reason"), BATCHES.values(), ids=BATCHES)
+def test_tools_say_what_kafka_cannot_decompress(data, reason, tmp_path, capsys):
+    assert [record.value for record in decode_batch(data, legacy=True)] == [RECORDS[0].value]
+    segment = tmp_path / segment_name(0)
+    segment.write_bytes(data)
+    request, _, version = produce(data)
+    exit_codes = {
+        ("dump-log", str(segment)): int(bool(reason)),
+        ("explain", data.hex()): int(bool(reason)),
+        # An error in nested content is a note, since the request itself is valid.
+        ("explain", kafkaproto.encode_request(request, version).hex()): 0,
+    }
+    for arguments, exit_code in exit_codes.items():
+        assert main(arguments) == exit_code
+        shown = "".join(capsys.readouterr())
+        assert reason in shown
+        assert ("Kafka " in shown) == bool(reason)
