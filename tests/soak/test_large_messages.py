@@ -1,7 +1,7 @@
 """Each shape of a large message is explained within the memory limit, by a process of its own.
 
 By default one shape runs at a fifth of the size, which exceeds the limit if rows are kept. KAFKAPROTO_ROUNDS > 1 runs
-all at full size, which takes up to two minutes each.
+all at full size, which takes up to three minutes each.
 """
 
 import sys
