@@ -146,7 +146,7 @@ def _format_fields(struct: Struct) -> str:
 
 def _find_hidden_fields(struct: Struct) -> Mapping[str, str]:
     """The text that replaces each secret value of a struct."""
-    if not _may_have_secrets(type(struct)):
+    if not _may_have_secrets(type(struct).__name__):
         return {}
     from kafkaproto.config.secrets import HIDDEN, is_hidden
 
@@ -154,11 +154,11 @@ def _find_hidden_fields(struct: Struct) -> Mapping[str, str]:
 
 
 @lru_cache(maxsize=1024)
-def _may_have_secrets(struct_class: type[Struct]) -> bool:
+def _may_have_secrets(struct_name: str) -> bool:
     # Imported lazily, to keep start-up fast.
     from kafkaproto.secrets import may_be_in
 
-    return may_be_in(struct_class.__name__)
+    return may_be_in(struct_name)
 
 
 _format_uuid = lru_cache(maxsize=64)(uuid_to_text)
