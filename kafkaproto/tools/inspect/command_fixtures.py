@@ -20,6 +20,9 @@ _EXAMPLES = """\
 The same definitions always give the same files. Those of an earlier export are overwritten, and nothing is deleted.
 fixtures.schema.json in DIR defines the format."""
 
+_MAX_VERSIONS = 256
+"""An open range such as ``0+`` would give hundreds of thousands of vectors."""
+
 _MARKER_WITHIN_BYTES = 300
 """Every file of an export names the format in its first lines."""
 
@@ -37,10 +40,12 @@ def add_fixtures(parser: argparse.ArgumentParser) -> None:
 def _export(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     from kafkaproto.fixtures.files import FORMAT, build_files
 
-    if not arguments.out:
-        raise UsageError("--out: the directory's name is empty")
-    directory = Path(arguments.out).expanduser()
+    directory = _parse_directory(arguments.out)
     selected = _select_messages(arguments.words, schemas)
+    for schema in selected:
+        if schema.valid_versions.highest - schema.valid_versions.lowest >= _MAX_VERSIONS:
+            reason = f"validVersions is {schema.valid_versions}, and an export covers at most {_MAX_VERSIONS} versions"
+            raise InputError(f"{schema.file}: {reason}")
     files = list(build_files(schemas, selected, lambda reason: print_error(TOOL, f"skipped {reason}")))
     try:
         # All paths are checked first, so that a rejected export changes nothing.
@@ -59,18 +64,29 @@ def _export(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     return 0
 
 
+def _parse_directory(text: str) -> Path:
+    if not text:
+        raise UsageError("--out: the directory's name is empty")
+    try:
+        return Path(text).expanduser()
+    except RuntimeError:
+        raise UsageError(f"--out: the home directory in {text!r} is not known") from None
+
+
 def _check_replaceable(path: Path, marker: str) -> None:
     """Raise ``InputError`` if the path has a file that no export wrote. An interrupted one may leave it empty."""
     try:
         with path.open("rb") as existing:
             start = existing.read(_MARKER_WITHIN_BYTES)
     except FileNotFoundError:
+        if path.is_symlink():
+            raise InputError(f"--out: {path} is a link to a missing file; remove it") from None
         return
     if start and marker.encode() not in start:
         raise InputError(f"--out: {path} exists and is not a fixture file; move it, or choose another directory")
 
 
-def _select_messages(words: Sequence[str], schemas: SchemaSet) -> list[MessageSchema]:
+def _select_messages(apis: Sequence[str], schemas: SchemaSet) -> list[MessageSchema]:
     """Find the messages that the arguments name, in alphabetical order. Raises ``UsageError``."""
     from kafkaproto.fixtures.files import has_fixtures
 
@@ -78,10 +94,10 @@ def _select_messages(words: Sequence[str], schemas: SchemaSet) -> list[MessageSc
     available = list(filter(has_fixtures, definitions))
     if not available:
         raise InputError("the definitions have no request, response or metadata record")
-    for word in words:
-        if not any(_matches(word, schema) for schema in available):
-            raise UsageError(f"API {word!r}: {_explain_missing(word, definitions, available)}")
-    return [schema for schema in available if not words or any(_matches(word, schema) for word in words)]
+    for api in apis:
+        if not any(_matches(api, schema) for schema in available):
+            raise UsageError(f"API {api!r}: {_explain_missing(api, definitions, available)}")
+    return [schema for schema in available if not apis or any(_matches(api, schema) for api in apis)]
 
 
 def _list_names(schema: MessageSchema) -> list[str]:
@@ -92,21 +108,21 @@ def _list_names(schema: MessageSchema) -> list[str]:
     return [schema.name, api_name, str(schema.api_key)]
 
 
-def _matches(word: str, schema: MessageSchema) -> bool:
+def _matches(api: str, schema: MessageSchema) -> bool:
     """Whether an argument selects the message. Case and underscores are ignored, so CREATE_TOPICS works too."""
-    wanted = word.replace("_", "").lower()
+    wanted = api.replace("_", "").lower()
     return any(wanted == name.replace("_", "").lower() for name in _list_names(schema))
 
 
-def _explain_missing(word: str, definitions: Sequence[MessageSchema], available: Sequence[MessageSchema]) -> str:
+def _explain_missing(api: str, definitions: Sequence[MessageSchema], available: Sequence[MessageSchema]) -> str:
     for schema in definitions:
-        if _matches(word, schema) and not schema.valid_versions:
+        if _matches(api, schema) and not schema.valid_versions:
             return "it has no versions in these definitions; --schemas takes those of another release"
-        if _matches(word, schema):
+        if _matches(api, schema):
             return "only requests, responses and metadata records have fixtures"
-        if schema.replaces and word in (schema.replaces, schema.replaces.removesuffix("Request")):
+        if schema.replaces and api in (schema.replaces, schema.replaces.removesuffix("Request")):
             return f"an overlay replaces it with {schema.name}"
     known_names = {name for schema in available for name in _list_names(schema) if not name.isdecimal()}
-    similar_names = difflib.get_close_matches(word, sorted(known_names), n=1)
+    similar_names = difflib.get_close_matches(api, sorted(known_names), n=1)
     suggestion = f" (did you mean {similar_names[0]}?)" if similar_names else ""
     return f"these definitions have no such API or message{suggestion}; --overlay adds those of a fork"

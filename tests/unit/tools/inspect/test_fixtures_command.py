@@ -204,6 +204,44 @@ def test_a_foreign_file_of_the_same_name_stops_the_export(tmp_path):
     assert read_bytes(tmp_path) == {foreign.relative_to(tmp_path): b'{"apiKey": 12}'}
 
 
+def test_a_dangling_link_is_not_followed(tmp_path):
+    (tmp_path / "out").mkdir()
+    (tmp_path / "out" / JSON_SCHEMA.name).symlink_to(tmp_path / "elsewhere")
+    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat")
+    assert (code, (tmp_path / "elsewhere").exists()) == (1, False)
+    assert "is a link to a missing file" in stderr
+
+
+@pytest.mark.parametrize("directory", ["", "~no-such-user/out"])
+def test_an_unusable_directory_name_is_a_usage_error(directory):
+    code, _, stderr = run(main, "fixtures", "--out", directory, "Heartbeat")
+    assert (code, stderr[:18]) == (2, "kafkaproto: --out:")
+
+
+def test_an_open_range_of_versions_is_rejected(tmp_path):
+    definition = {"type": "request", "apiKey": 999, "validVersions": "0+", "flexibleVersions": "none", "fields": []}
+    write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
+    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
+    assert code == 1
+    assert "ProbeRequest.json: validVersions is 0+" in stderr
+
+
+def test_a_tagged_struct_with_only_unknown_tags_has_a_vector(generated):
+    vectors = generated["requests/FetchRequest.json"]["valid"]
+    (value,) = [
+        vector["value"] for vector in vectors if (vector["version"], vector["name"]) == (15, "only-unknown-tags")
+    ]
+    assert value["replicaState"].pop("_unknownTaggedFields")
+    assert value["replicaState"] == {"replicaId": -1, "replicaEpoch": "-1"}
+
+
+def test_records_have_a_vector_whose_length_needs_two_bytes(generated):
+    vectors = generated["requests/ProduceRequest.json"]["valid"]
+    (body,) = [vector["body"] for vector in vectors if (vector["version"], vector["name"]) == (9, "length-127")]
+    request = BUNDLED.decode("ProduceRequest", 9, bytes.fromhex(body))
+    assert len(request.topic_data[0].partition_data[0].records) == 127
+
+
 def test_a_file_in_place_of_the_directory_is_an_error_that_names_it(tmp_path):
     (tmp_path / "out").write_text("")
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "Heartbeat")
