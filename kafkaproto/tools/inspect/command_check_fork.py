@@ -17,8 +17,8 @@ _EPILOG = """\
 This changes the cluster for good: it registers and removes a controller, raises one feature by one level, and tries to
 remove a voter's registration. Never run it on a cluster that you need.
 
-It needs ALTER, DESCRIBE and CLUSTER_ACTION on the cluster. Exit code: 0 no check failed, 1 a check failed or the
-cluster could not be read, 2 invalid arguments."""
+It needs ALTER, DESCRIBE and CLUSTER_ACTION on the cluster. Exit code: 0 no check failed, 1 a check failed, the
+run was interrupted or the cluster could not be read, 2 invalid arguments."""
 
 
 def add_check_fork(parser: argparse.ArgumentParser) -> None:
@@ -50,7 +50,6 @@ async def _run_checks(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     from kafkaproto.client import ClientConfig
     from kafkaproto.client.registrations import RegistrationReader
     from kafkaproto.tools.inspect.fork_checks import ForkChecks, Status
-    from kafkaproto.tools.inspect.fork_probe import ForkProbe
 
     def create_client(config: ClientConfig) -> RegistrationReader:
         return RegistrationReader(**client_arguments(arguments, config, TOOL), schema_set=schemas)
@@ -62,9 +61,10 @@ async def _run_checks(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         if arguments.unauthorized_config is not None:
             config = read_config(arguments.unauthorized_config, TOOL)
             unauthorized = await clients.enter_async_context(create_client(config))
-        async for result in ForkChecks(ForkProbe(reader), unauthorized).run():
+        checks = await ForkChecks.prepare(reader, unauthorized)
+        async for result in checks.run():
             counts[result.status] += 1
             print(f"{result.status.value:<12} {result.name}: {one_line(result.detail)}", flush=True)
-    passed, failed, not_checked = (counts[status] for status in Status)
-    print(f"{passed} passed, {failed} failed, {not_checked} not checked")
-    return FAILURE if failed else SUCCESS
+    not_checked = counts[Status.NOT_CHECKED] + counts[Status.INTERRUPTED]
+    print(f"{counts[Status.PASSED]} passed, {counts[Status.FAILED]} failed, {not_checked} not checked")
+    return FAILURE if counts[Status.FAILED] or counts[Status.INTERRUPTED] else SUCCESS

@@ -7,14 +7,15 @@ cluster come last.
 from __future__ import annotations
 
 import itertools
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from enum import Enum
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from kafkaproto.client.connection import Connection
-from kafkaproto.client.errors import ClientError, error_name
+from kafkaproto.client.errors import ClientError, ProtocolError, UnsupportedByServerError, error_name
 from kafkaproto.client.features import FeatureUpdate
+from kafkaproto.client.quorum_info import QuorumInfo
 from kafkaproto.client.registrations import RegistrationReader
 from kafkaproto.client.views import Node
 from kafkaproto.messages import RegisterControllerRecord
@@ -22,9 +23,10 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, KRAFT_VERSION, METADATA_VERSION
-from kafkaproto.tools.inspect.fork_probe import ForkProbe, Removal
+from kafkaproto.tools.inspect.fork_probe import ForkProbe, Removal, connect_to_controller
 
 _FIRST_TEST_ID = 9990
+_AFTER_INTERRUPTION = "run again, and suspect the server if this repeats"
 
 
 class Status(Enum):
@@ -33,6 +35,7 @@ class Status(Enum):
     PASSED = "ok"
     FAILED = "FAILED"
     NOT_CHECKED = "not checked"
+    INTERRUPTED = "interrupted"
 
 
 class Result(NamedTuple):
@@ -61,19 +64,48 @@ class _Check(NamedTuple):
 class ForkChecks:
     """One run of all checks. ``unauthorized`` is a client whose principal lacks ALTER on the cluster."""
 
-    def __init__(self, probe: ForkProbe, unauthorized: RegistrationReader | None) -> None:
+    def __init__(
+        self,
+        probe: ForkProbe,
+        quorum: QuorumInfo,
+        controllers: Sequence[Node],
+        unauthorized: RegistrationReader | None,
+        test_id: int,
+    ) -> None:
         self._probe = probe
+        self._active_id = quorum.leader_id
+        self._epoch = quorum.leader_epoch
+        self._controllers = controllers
         self._unauthorized = unauthorized
-        self._active_id = -1
-        self._controllers: tuple[Node, ...] = ()
-        self._test_id = _FIRST_TEST_ID
+        self._test_id = test_id
+        self._supported_ranges: Mapping[str, tuple[int, int]] = {}
         self._stale_ranges: Mapping[str, tuple[int, int]] = {}
         self._upgrade: FeatureUpdate | None = None
+        self._upgrade_obstacle = ""
         self._marks = False
 
+    @classmethod
+    async def prepare(cls, reader: RegistrationReader, unauthorized: RegistrationReader | None) -> Self:
+        """Inspect the cluster without changing it. Raises ``ClientError`` if it can't be checked at all."""
+        cluster = await reader.describe_cluster()
+        quorum = await reader.describe_metadata_quorum()
+        active = cluster.node(quorum.leader_id)
+        if active is None:
+            raise ClientError(f"the active controller {quorum.leader_id} is not listed by DescribeCluster")
+        probe = ForkProbe(reader, await connect_to_controller(reader, active))
+        if unauthorized is not None:
+            try:
+                await connect_to_controller(reader, active, unauthorized)
+            except ClientError as error:
+                raise ClientError(f"--unauthorized-config: {error}") from error
+        log = await probe.read_log()
+        replica_ids = {replica.replica_id for replica in (*quorum.voters, *quorum.observers)}
+        used_ids = {*log.controllers, *log.brokers, *replica_ids}
+        test_id = next(node_id for node_id in itertools.count(_FIRST_TEST_ID) if node_id not in used_ids)
+        return cls(probe, quorum, cluster.nodes, unauthorized, test_id)
+
     async def run(self) -> AsyncIterator[Result]:
-        """Yield each result as it is known. Raises ``ClientError`` if the cluster or its log can't be read at all."""
-        await self._inspect_cluster()
+        """Yield each result as it is known."""
         checks = [
             _Check("API key 94", self._check_api, is_required=True),
             _Check("unknown id", self._check_unknown_id, is_required=True),
@@ -88,25 +120,28 @@ class ForkChecks:
             _Check("upgrade is unblocked", self._check_upgrade_succeeds),
             _Check("voter", self._check_voter),
         ]
-        failed_requirement = ""
+        reason_to_stop = ""
         for check in checks:
-            if failed_requirement:
-                yield Result(check.name, Status.NOT_CHECKED, f"it depends on the check {failed_requirement!r}")
+            if reason_to_stop:
+                yield Result(check.name, Status.NOT_CHECKED, reason_to_stop)
                 continue
-            result = await _run_check(check)
-            if check.is_required and result.status is not Status.PASSED:
-                failed_requirement = check.name
+            result = await self._run_undisturbed(check)
+            if result.status is Status.INTERRUPTED:
+                reason_to_stop = "the run was interrupted"
+            elif check.is_required and result.status is not Status.PASSED:
+                reason_to_stop = f"it depends on the check {check.name!r}"
             yield result
 
-    async def _inspect_cluster(self) -> None:
-        cluster = await self._probe.reader.describe_cluster()
-        quorum = await self._probe.reader.describe_metadata_quorum()
-        log = await self._probe.read_log()
-        self._active_id = quorum.leader_id
-        self._controllers = cluster.nodes
-        replica_ids = {replica.replica_id for replica in (*quorum.voters, *quorum.observers)}
-        used_ids = {*log.controllers, *log.brokers, *replica_ids}
-        self._test_id = next(node_id for node_id in itertools.count(_FIRST_TEST_ID) if node_id not in used_ids)
+    async def _run_undisturbed(self, check: _Check) -> Result:
+        """Run a check. Its verdict counts only if no response was lost, and the leader has not changed."""
+        try:
+            result = await _run_check(check)
+            quorum = await self._probe.reader.describe_metadata_quorum()
+        except ClientError as error:
+            return Result(check.name, Status.INTERRUPTED, f"{error}; {_AFTER_INTERRUPTION}")
+        if quorum.leader_epoch != self._epoch:
+            return Result(check.name, Status.INTERRUPTED, f"there was an election; {_AFTER_INTERRUPTION}")
+        return result
 
     # -- Rejections. A request that meets two conditions shows which one the server tests first.
 
@@ -139,7 +174,7 @@ class ForkChecks:
         if self._unauthorized is None:
             raise _UncheckableError("it needs --unauthorized-config")
         (active,) = (node for node in self._controllers if node.id == self._active_id)
-        connections = [await self._probe.connect(active, self._unauthorized)]
+        connections = [await connect_to_controller(self._probe.reader, active, self._unauthorized)]
         connections += filter(None, [await self._connect_to_standby(self._unauthorized)])
         expected = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
         details = [
@@ -153,7 +188,7 @@ class ForkChecks:
         for node in self._controllers:
             if node.id != self._active_id and quorum.is_fetching(node.id):
                 with suppress(ClientError):
-                    return await self._probe.connect(node, client)
+                    return await connect_to_controller(self._probe.reader, node, client)
         return None
 
     async def _expect_rejection(
@@ -167,6 +202,7 @@ class ForkChecks:
     async def _register_stale_controller(self) -> str:
         supported = (await self._probe.read_versions()).supported_features
         finalized = (await self._probe.read_log()).finalized
+        self._supported_ranges = supported
         self._upgrade = await self._find_possible_upgrade(supported, finalized)
         self._stale_ranges = {
             feature: (min(supported.get(feature, (0, 0))[0], level), level) for feature, level in finalized.items()
@@ -181,8 +217,12 @@ class ForkChecks:
         other_features = sorted(supported.keys() - {METADATA_VERSION, KRAFT_VERSION})
         for feature in (METADATA_VERSION, *other_features):
             update = FeatureUpdate(feature, finalized.get(feature, 0) + 1)
-            if await self._probe.upgrade(update, validate_only=True) == ErrorCode.NONE:
+            error_code, message = await self._probe.upgrade(update, validate_only=True)
+            if error_code == ErrorCode.NONE:
                 return update
+            if error_code != ErrorCode.INVALID_UPDATE_VERSION:
+                raise _MismatchError(f"validating {_describe(update)} gave {_name(error_code)}: {message}")
+            self._upgrade_obstacle = self._upgrade_obstacle or f"{_describe(update)} was rejected with: {message}"
         return None
 
     async def _register(self) -> RegisterControllerRecord:
@@ -195,7 +235,7 @@ class ForkChecks:
 
     async def _check_upgrade_is_blocked(self) -> str:
         upgrade = self._require_upgrade()
-        error_code = await self._probe.upgrade(upgrade, validate_only=True)
+        error_code, _ = await self._probe.upgrade(upgrade, validate_only=True)
         _expect_code(error_code, ErrorCode.INVALID_UPDATE_VERSION, _describe(upgrade))
         return f"{_name(error_code)} for {_describe(upgrade)}"
 
@@ -203,15 +243,13 @@ class ForkChecks:
         log = await self._probe.read_log()
         stale = log.controllers[self._test_id]
         removal = await self._probe.remove(self._test_id)
-        _expect_code(removal.error_code, ErrorCode.NONE, f"removing {self._test_id}")
-        if self._test_id not in removal.written:
-            raise _MismatchError("the response is a success, but nothing was written")
+        _check_success(removal)
         if len(removal.written) > 1:
             raise _MismatchError(f"the registrations of {sorted(removal.written)} were written, not only that one")
         marked = removal.written[self._test_id]
         self._marks = marked is not None
         if marked is not None:
-            return _check_marked_registration(stale, marked)
+            return _check_marked_registration(stale, marked, self._supported_ranges)
         if log.finalized[METADATA_VERSION] < CONTROLLER_UNREGISTRATION_LEVEL:
             raise _MismatchError("an UnregisterControllerRecord below 4.4-IV2, which older nodes can't read")
         return "an UnregisterControllerRecord deleted the registration"
@@ -235,7 +273,7 @@ class ForkChecks:
 
     async def _check_upgrade_succeeds(self) -> str:
         upgrade = self._require_upgrade()
-        error_code = await self._probe.upgrade(upgrade, validate_only=False)
+        error_code, _ = await self._probe.upgrade(upgrade, validate_only=False)
         _expect_code(error_code, ErrorCode.NONE, _describe(upgrade))
         if (await self._probe.read_log()).finalized.get(upgrade.feature) != upgrade.level:
             raise _MismatchError(f"{_describe(upgrade)} succeeded, but the log does not have that level")
@@ -243,21 +281,24 @@ class ForkChecks:
 
     def _require_upgrade(self) -> FeatureUpdate:
         if self._upgrade is None:
-            raise _UncheckableError("no feature could be raised before the checks; format with a lower level")
+            raise _UncheckableError(f"no feature could be raised before the checks; {self._upgrade_obstacle}")
         return self._upgrade
 
     # -- Guards
 
     async def _check_voter(self) -> str:
         quorum = await self._probe.reader.describe_metadata_quorum()
-        registered_ids = (await self._probe.read_log()).controllers.keys()
-        voter_ids = {voter.replica_id for voter in quorum.voters} & registered_ids - {self._active_id}
+        registrations = dict((await self._probe.read_log()).controllers)
+        voter_ids = {voter.replica_id for voter in quorum.voters} & registrations.keys() - {self._active_id}
         if not voter_ids:
             raise _UncheckableError("no other voter is registered")
         voter_id = min(voter_ids)
         removal = await self._probe.remove(voter_id)
         if removal.error_code != ErrorCode.NONE:
             return _check_rejections(ErrorCode.INVALID_REQUEST, [removal])
+        # An earlier run may have marked it, and a repeat writes nothing.
+        if not _is_marked(registrations[voter_id]):
+            _check_success(removal)
         is_static = not any(voter.directory_id.int for voter in quorum.voters)
         if self._marks and is_static:
             raise _MismatchError(f"{voter_id} was accepted, although it is in controller.quorum.voters")
@@ -268,10 +309,20 @@ class ForkChecks:
 async def _run_check(check: _Check) -> Result:
     try:
         return Result(check.name, Status.PASSED, await check.run())
-    except (_MismatchError, ClientError) as error:
+    except (_MismatchError, ProtocolError, UnsupportedByServerError) as error:
         return Result(check.name, Status.FAILED, str(error))
     except _UncheckableError as error:
         return Result(check.name, Status.NOT_CHECKED, str(error))
+
+
+def _check_success(removal: Removal) -> None:
+    _expect_code(removal.error_code, ErrorCode.NONE, f"removing {removal.controller_id}")
+    if removal.controller_id not in removal.written:
+        raise _MismatchError(f"removing {removal.controller_id} succeeded, but nothing was written")
+
+
+def _is_marked(registration: RegisterControllerRecord) -> bool:
+    return DECOMMISSION_MARKER in _get_ranges(registration)
 
 
 def _check_rejections(expected: ErrorCode, removals: list[Removal]) -> str:
@@ -284,7 +335,9 @@ def _check_rejections(expected: ErrorCode, removals: list[Removal]) -> str:
     return f"{_name(expected)} for {controller_ids}"
 
 
-def _check_marked_registration(stale: RegisterControllerRecord, marked: RegisterControllerRecord) -> str:
+def _check_marked_registration(
+    stale: RegisterControllerRecord, marked: RegisterControllerRecord, supported_ranges: Mapping[str, tuple[int, int]]
+) -> str:
     """Describe the encoding of a marked registration. Raises ``_MismatchError`` if it is neither A nor A+G."""
     stale_ranges = _get_ranges(stale)
     marked_ranges = _get_ranges(marked)
@@ -295,10 +348,14 @@ def _check_marked_registration(stale: RegisterControllerRecord, marked: Register
         raise _MismatchError("the marked registration has another incarnation id or other endpoints")
     if marked_ranges == stale_ranges:
         return "the registration is marked, and keeps its ranges (encoding A)"
-    for feature, (_, level) in stale_ranges.items():
+    for feature, (_, highest_supported) in supported_ranges.items():
+        _, finalized_level = stale_ranges.get(feature, (0, 0))
         lowest, highest = marked_ranges.get(feature, (0, 0))
-        if not lowest <= level < highest:
-            raise _MismatchError(f"the marked registration has changed ranges, but {feature} is {lowest}-{highest}")
+        # Open ranges are for unpatched controllers of later releases, so they must exceed this release's.
+        if lowest > finalized_level or highest <= highest_supported:
+            raise _MismatchError(
+                f"the marked record has neither its old nor open ranges: {feature} is {lowest}-{highest}"
+            )
     return "the registration is marked, with open ranges (encoding A+G)"
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Mapping
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import trio
 
@@ -23,12 +23,9 @@ from kafkaproto.messages import (
     UpdateFeaturesRequest,
     UpdateFeaturesResponse,
 )
-from kafkaproto.messages.base import Message
 from kafkaproto.messages.controller_registration_request import Feature, Listener
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.uuids import random_uuid
-
-R = TypeVar("R", bound=Message)
 
 _CONNECT_TIMEOUT_S = 10.0
 _STALE_LISTENER = Listener(name="CONTROLLER", host="stale-controller.invalid", port=9093)
@@ -44,10 +41,14 @@ class Removal(NamedTuple):
 
 
 class ForkProbe:
-    """Sends single requests to a cluster, and follows the registrations in its metadata log."""
+    """Sends requests to the controller that was active at the start, and follows the registrations in its log.
 
-    def __init__(self, reader: RegistrationReader) -> None:
+    A request is never retried, and never goes to a later leader: either would change what its response means.
+    """
+
+    def __init__(self, reader: RegistrationReader, active: Connection) -> None:
         self.reader = reader
+        self._active = active
         self._log = Registrations()
 
     async def read_log(self) -> Registrations:
@@ -57,25 +58,13 @@ class ForkProbe:
 
     async def read_versions(self) -> NodeApiVersions:
         """Ask the active controller for its APIs and features."""
-        return await self.reader.ask_leader(Connection.handshake)
-
-    async def connect(self, node: Node, client: RegistrationReader | None = None) -> Connection:
-        """Connect to one controller, with the credentials of ``client`` if it is given."""
-        deadline = trio.current_time() + _CONNECT_TIMEOUT_S
-        verified = await self.reader.discovery.connect_to_node(CONTROLLER, node.id, [node.address], deadline)
-        if client is None:
-            return verified
-        # A principal without permissions can't read the cluster id, so it relies on the address that was just verified.
-        return await client.discovery.pool.connect(verified.address, deadline)
+        return await self._active.handshake()
 
     async def remove(self, controller_id: int, connection: Connection | None = None) -> Removal:
         """Send API key 94 on the connection, or else to the active controller."""
         before = dict((await self.read_log()).controllers)
         request = UnregisterControllerRequest(controller_id=controller_id)
-        if connection is None:
-            response = await self._ask_leader(request, UnregisterControllerResponse)
-        else:
-            response = await connection.request(request, UnregisterControllerResponse)
+        response = await (connection or self._active).request(request, UnregisterControllerResponse)
         # A controller responds after the commit, so the log now has whatever the request wrote.
         after = (await self.read_log()).controllers
         # Each record is a new object, so identity also reveals a record that repeats the old one.
@@ -95,19 +84,26 @@ class ForkProbe:
             listeners=[_STALE_LISTENER],
             features=features,
         )
-        response = await self._ask_leader(request, ControllerRegistrationResponse)
+        response = await self._active.request(request, ControllerRegistrationResponse)
         return response.error_code
 
-    async def upgrade(self, update: FeatureUpdate, *, validate_only: bool) -> int:
-        """Raise a feature's level. Returns the error code."""
+    async def upgrade(self, update: FeatureUpdate, *, validate_only: bool) -> tuple[int, str]:
+        """Raise a feature's level. Returns the error code and the server's message."""
         key = FeatureUpdateKey(feature=update.feature, max_version_level=update.level, upgrade_type=UpgradeType.UPGRADE)
         request = UpdateFeaturesRequest(feature_updates=[key], validate_only=validate_only)
-        response = await self._ask_leader(request, UpdateFeaturesResponse)
+        response = await self._active.request(request, UpdateFeaturesResponse)
         # Before 4.0, the error is that of the feature's result.
-        error_codes = [response.error_code, *(result.error_code for result in response.results)]
-        return next(filter(None, error_codes), 0)
+        errors = [(result.error_code, result.error_message or "") for result in response.results if result.error_code]
+        return errors[0] if errors else (response.error_code, response.error_message or "")
 
-    async def _ask_leader(self, request: Message, response_class: type[R]) -> R:
-        return await self.reader.ask_leader(
-            lambda connection, deadline: connection.request(request, response_class, deadline)
-        )
+
+async def connect_to_controller(
+    reader: RegistrationReader, node: Node, other_client: RegistrationReader | None = None
+) -> Connection:
+    """Connect to one controller, with the credentials of ``other_client`` if it is given."""
+    deadline = trio.current_time() + _CONNECT_TIMEOUT_S
+    verified = await reader.discovery.connect_to_node(CONTROLLER, node.id, [node.address], deadline)
+    if other_client is None:
+        return verified
+    # A principal without permissions can't read the cluster id, so it relies on the address that was just verified.
+    return await other_client.discovery.pool.connect(verified.address, deadline)

@@ -9,7 +9,7 @@ from kafkaproto.tools.inspect.kafkaproto_command import main
 from mockcontroller import running, running_cluster
 from mockcontroller.decisions.quorum import decommission
 from mockcontroller.handlers import unregister_controller as handler
-from mockcontroller.metadata.registrations import ControllerRegistration
+from mockcontroller.metadata.registrations import ControllerRegistration, FeatureRange
 from tests.unit.tools.in_process import run
 
 FORK = {"release": "4.2", "metadata_version": "4.0"}
@@ -31,7 +31,7 @@ def check_fork(mock, *arguments):
         f"--disposable-cluster-id={mock.cluster_id}",
         *arguments,
     )
-    assert stderr == ""
+    assert [line for line in stderr.splitlines() if "; trying again" not in line] == []
     results = {}
     for line in stdout.splitlines()[:-1]:
         name, _, detail = line[13:].partition(": ")
@@ -124,8 +124,53 @@ def test_a_server_that_acknowledges_an_unknown_id_fails(times):
     assert results["record"] == ("not checked", "it depends on the check 'unknown id'")
 
 
+def test_a_voter_removal_that_is_only_acknowledged_fails():
+    with running_cluster(**THREE_FORKS) as cluster:
+        cluster.fault("UnregisterController", where={"controllerId": 2}, edit={"errorCode": 0})
+        code, results = check_fork(cluster)
+    assert (code, results["voter"]) == (1, ("FAILED", "removing 2 succeeded, but nothing was written"))
+
+
+def test_a_second_run_accepts_a_voter_that_the_first_one_marked():
+    with running_cluster(**THREE_FORKS, guards="static") as cluster:
+        assert [check_fork(cluster)[0] for _ in range(2)] == [0, 0]
+
+
+@pytest.mark.parametrize("skip", range(9))
+@pytest.mark.parametrize("disturbance", [{"elect": True}, {"drop": "before"}, {"drop": "after"}], ids=str)
+def test_an_election_or_a_lost_response_is_no_failure_of_the_server(disturbance, skip):
+    with running_cluster(**THREE_FORKS) as cluster:
+        cluster.fault("UnregisterController", skip=skip, **disturbance)
+        code, results = check_fork(cluster)
+    assert (code, list_checks(results, "FAILED")) == (1, [])
+    assert len(list_checks(results, "interrupted")) == 1
+
+
+def test_an_unexpected_error_of_update_features_fails():
+    with running(**FORK) as mock:
+        mock.fault("UpdateFeatures", error="CLUSTER_AUTHORIZATION_FAILED")
+        code, results = check_fork(mock)
+    assert code == 1
+    assert "metadata.version=26 gave CLUSTER_AUTHORIZATION_FAILED (31)" in results["stale registration"][1]
+
+
+def test_an_unusable_unauthorized_config_stops_before_any_change(tmp_path):
+    (tmp_path / "tls").write_text("security.protocol=SSL\n")
+    with running(**FORK) as mock:
+        connection = ["--bootstrap-controller", mock.bootstrap, f"--disposable-cluster-id={mock.cluster_id}"]
+        code, stdout, stderr = run(main, "check-fork", *connection, "--unauthorized-config", tmp_path / "tls")
+        assert list(mock.registrations) == [3000]
+    assert (code, stdout) == (1, "")
+    assert stderr.startswith("kafkaproto: --unauthorized-config: ")
+
+
 def mark(registration, facts):
     return decommission.mark_decommissioned(registration, "A+G", facts)
+
+
+def widen_by_one_level(registration):
+    features = [FeatureRange(name, lowest, highest + 1) for name, lowest, highest in registration.features]
+    return registration._replace(features=(*features, decommission.MARKER))
 
 
 DEFECTIVE_RECORDS = {
@@ -135,6 +180,7 @@ DEFECTIVE_RECORDS = {
         lambda registration, facts: mark(registration, facts)._replace(endpoints=()).record()
     ),
     "below 4.4-IV2": lambda registration, facts: UnregisterControllerRecord(controller_id=registration.controller_id),
+    "metadata.version is 7-26": lambda registration, facts: widen_by_one_level(registration).record(),
     "metadata.version is 0-0": (
         lambda registration, facts: registration._replace(features=(decommission.MARKER,)).record()
     ),
