@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import threading
 import zipfile
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -12,6 +13,7 @@ import pytest
 import kafkaproto
 from kafkaproto import Message, SchemaError, SchemaSet, UnknownMessageError
 from kafkaproto.messages.static_configs import BrokerRegistrationRequest
+from kafkaproto.schema import definitions
 from kafkaproto.schema.definitions import bundled_definition
 from kafkaproto.schema.directories import bundled_directory
 from kafkaproto.schema.model import MessageKind
@@ -98,9 +100,10 @@ def test_what_a_set_lacks() -> None:
         kafkaproto.from_json("NoSuchThing", 0, {})
 
 
-def test_threads_that_ask_together_get_one_class() -> None:
+def test_threads_that_ask_together_get_one_class(monkeypatch) -> None:
     """A second schema of one definition would bring a second class, which no isinstance would take for the first."""
-    bundled_definition.__globals__["_bundled_definition"].cache_clear()
+    # An empty cache for this test alone. Clearing the real one would give later tests such second schemas.
+    monkeypatch.setattr(definitions, "_bundled_definition", cache(definitions._bundled_definition.__wrapped__))
     found: list[object] = []
     ready = threading.Barrier(8)
 
