@@ -13,7 +13,6 @@ from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ClientError, ConfigError, OutcomeUnknownError, ProtocolError
 from kafkaproto.client.item_calls import ItemAdmin, ItemResult, find_error
-from kafkaproto.client.observation import Observation
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     CreateAclsRequest,
@@ -81,14 +80,11 @@ class AclsAdmin(ItemAdmin):
         """Delete every ACL that a filter matches. Returns the deleted ACLs of each filter, or its error.
 
         An ``AclBinding`` matches only itself, and ``AclBindingFilter()`` every ACL. The errors are those of
-        ``create_acls``.
+        ``create_acls``, and ``OutcomeUnknownError`` if the ACLs are gone but the list of them was lost.
         """
         api = "DeleteAcls"
         selectors = [filters] if isinstance(filters, _Selector) else list(filters)
         _reject_members("filters", selectors, _NOT_IN_FILTERS)
-
-        async def observe(deadline: float) -> Mapping[_Selector, Sequence[AclBinding]]:
-            return {selector: await self._read_acls(selector, deadline) for selector in selectors}
 
         async def send(
             connection: Connection, pending: Sequence[_Selector], deadline: float
@@ -98,18 +94,12 @@ class AclsAdmin(ItemAdmin):
             deleted = [_convert_deletion(api, result, connection) for result in response.filter_results]
             return _pair_by_position(api, pending, deleted, connection)
 
-        before = Observation(observe, self._config)
-        results = await self._call_for_items(api, selectors, send, writes=True, before=before)
-        # A retry does not list what an earlier attempt deleted. Its success shows that every earlier match is gone.
+        results = await self._call_for_items(api, selectors, send, writes=True)
+        # An earlier DescribeAcls could not complete the list: even the active controller's authorizer may lag.
+        reason = f"no ACL matches any more, but a retry of {api} does not list those that an earlier attempt deleted"
         for selector in results.in_doubt:
-            listed = results.by_item[selector]
-            if isinstance(listed, ClientError):
-                continue
-            if isinstance(before.state, ClientError):
-                reason = f"no ACL matches any more, but a retry of {api} can't show which were deleted ({before.state})"
+            if not isinstance(results.by_item[selector], ClientError):
                 results.by_item[selector] = OutcomeUnknownError(reason)
-            else:
-                results.by_item[selector] = _sort({*before.state[selector], *listed})
         return results.by_item
 
     async def _read_acls(self, selector: _Selector, deadline: float) -> Sequence[AclBinding]:

@@ -230,7 +230,7 @@ class AdminClient(Blocking):
         """Delete every ACL that a filter matches. Returns the deleted ACLs of each filter, or its error.
 
         An ``AclBinding`` matches only itself, and ``AclBindingFilter()`` every ACL. The errors are those of
-        ``create_acls``.
+        ``create_acls``, and ``OutcomeUnknownError`` if the ACLs are gone but the list of them was lost.
         """
         return self._do(self._admin.delete_acls, filters)
 

@@ -235,13 +235,13 @@ class ClusterAdmin(RequestRouter):
             if not await _verified(before.state, error):
                 raise
 
-    async def _eventually(self, verify: Verifier) -> bool:
+    async def _eventually(self, verify: Verifier, failure: str = "the target is still listed") -> bool:
         """Wait until the state shows a change that the controller has. Raises ``ClientError`` after a few seconds."""
         for delay in _PUBLISH_DELAYS_S:
             await trio.sleep(delay)
             if await verify():
                 return True
-        raise ClientError("the target is still listed")
+        raise ClientError(failure)
 
     async def _is_unlisted(self, node_id: int, *, include_fenced_brokers: bool = False) -> bool:
         async def verify() -> bool:
@@ -287,7 +287,7 @@ def build_unknown_outcome(rejection: AdminError, reason: object) -> OutcomeUnkno
     """The error for a rejected retry, if ``reason`` keeps the state from showing what the earlier attempt did."""
     error = OutcomeUnknownError(
         f"a retry of {rejection.api} got {rejection.name} ({rejection.code}), so either an earlier attempt succeeded "
-        f"or the target is invalid, and the state does not show which ({reason})"
+        f"or it would have got the same error, and the state does not show which ({reason})"
     )
     error.__cause__ = rejection
     return error

@@ -29,7 +29,7 @@ class TopicLogReader(MetadataObserver):
     async def read_topics(
         self, names: Collection[str], offset: int
     ) -> tuple[Mapping[str, TopicState], Mapping[str, TopicState]]:
-        """Those of the topics that existed before the record at ``offset``, and those that exist now."""
+        """Those of the topics that existed before the record at ``offset``, and the last of each name since then."""
         consumer = _TopicConsumer(frozenset(names), offset, self._set)
         try:
             await read_committed(self, consumer)
@@ -83,7 +83,10 @@ class _TopicConsumer:
                 self.topics[record.name] = TopicState(record.topic_id)
                 self._names_by_id[record.topic_id] = record.name
             case RemoveTopicRecord() if record.topic_id in self._names_by_id:
-                del self.topics[self._names_by_id.pop(record.topic_id)]
+                name = self._names_by_id.pop(record.topic_id)
+                # A topic that is deleted after the offset is kept, since the change may have applied to it.
+                if self.earlier is None:
+                    del self.topics[name]
             case PartitionRecord() if record.topic_id in self._names_by_id:
                 topic = self.topics[self._names_by_id[record.topic_id]]
                 topic.replicas[record.partition_id] = tuple(record.replicas)

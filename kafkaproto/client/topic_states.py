@@ -1,7 +1,7 @@
 """Decides from a topic's state before and after a change whether an attempt without a response made that change.
 
 Each judge returns true if the change was made, false if the server's rejection is about the earlier state, and ``None``
-if the states don't show which.
+if the states don't show which. ``after`` is the last topic of that name since the change began, even if it is deleted.
 """
 
 from __future__ import annotations
@@ -32,16 +32,21 @@ def judge_creation(topic: NewTopic, before: TopicState | None, after: TopicState
     return True if _is_as_requested(topic, after) else None
 
 
-def judge_deletion(before: TopicState | None) -> bool:
+def judge_deletion(before: TopicState | None, after: TopicState | None) -> bool | None:
     """Judge UNKNOWN_TOPIC_OR_PARTITION, which itself shows that the topic is gone."""
-    return before is not None
+    if before is not None:
+        return True
+    # Another client's new topic may have been there just in time to be deleted.
+    return False if after is None else None
 
 
 def judge_growth(count: int, before: TopicState | None, after: TopicState | None) -> bool | None:
     """Judge INVALID_PARTITIONS."""
-    if before is not None and len(before.replicas) >= count:
+    if before is None or after is None or before.topic_id != after.topic_id:
+        return None
+    if len(before.replicas) >= count:
         return False
-    return True if after is not None and len(after.replicas) == count else None
+    return True if len(after.replicas) == count else None
 
 
 def _is_as_requested(topic: NewTopic, state: TopicState) -> bool:

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 
 from kafkaproto.client.arguments import check_arguments
-from kafkaproto.client.configs import Resource, list_changes, redact_values
-from kafkaproto.client.connection import Connection
+from kafkaproto.client.configs import ConfigsAdmin, Resource, list_changes, redact_values
+from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ClientError, ConfigError
 from kafkaproto.client.item_calls import find_error
-from kafkaproto.client.topic_history import TopicHistoryAdmin, read_topics
+from kafkaproto.client.topic_history import TopicHistoryAdmin
 from kafkaproto.client.topic_states import TopicState, judge_creation, judge_deletion, judge_growth
-from kafkaproto.client.topic_views import NewTopic, TopicDescription
+from kafkaproto.client.topic_views import NewTopic, TopicDescription, convert_topic
 from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import (
     CreatePartitionsRequest,
@@ -20,10 +20,13 @@ from kafkaproto.messages import (
     CreateTopicsResponse,
     DeleteTopicsRequest,
     DeleteTopicsResponse,
+    MetadataRequest,
+    MetadataResponse,
 )
 from kafkaproto.messages.create_partitions_request import CreatePartitionsTopic
 from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
+from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.protocol.error_codes import ErrorCode
 
 _DEFAULT = -1
@@ -34,7 +37,7 @@ _TOPIC_STATES_FIRST_VERSION = 6
 _Errors = Mapping[str, AdminError | None]
 
 
-class TopicsAdmin(TopicHistoryAdmin):
+class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
     """An admin client that also has the calls about topics."""
 
     @check_arguments
@@ -68,10 +71,9 @@ class TopicsAdmin(TopicHistoryAdmin):
 
         if validate_only:
             return (await self._call_for_items(api, by_name, send, writes=False)).by_item
-        with_configs = {name for name, topic in by_name.items() if topic.configs}
-        observation = self._observe_topics(list(by_name), with_configs)
-        results = await self._call_for_items(api, by_name, send, writes=True, before=observation)
-        return await self._settle(results, ErrorCode.TOPIC_ALREADY_EXISTS, observation, judge)
+        log_end = self._observe_log_end()
+        results = await self._call_for_items(api, by_name, send, writes=True, before=log_end)
+        return await self._settle(results, ErrorCode.TOPIC_ALREADY_EXISTS, log_end, judge)
 
     @check_arguments
     async def describe_topics(self, names: Iterable[str]) -> Mapping[str, TopicDescription | ClientError]:
@@ -79,7 +81,7 @@ class TopicsAdmin(TopicHistoryAdmin):
 
         A broker may show a change a moment after the call that made it has returned.
         """
-        results = await self._call_for_items("Metadata", names, read_topics, writes=False, connect=self._for_metadata)
+        results = await self._call_for_items("Metadata", names, _read_topics, writes=False, connect=self._for_metadata)
         return results.by_item
 
     @check_arguments
@@ -106,9 +108,9 @@ class TopicsAdmin(TopicHistoryAdmin):
 
         if validate_only:
             return (await self._call_for_items(api, counts, send, writes=False)).by_item
-        observation = self._observe_topics(list(counts))
-        results = await self._call_for_items(api, counts, send, writes=True, before=observation)
-        return await self._settle(results, ErrorCode.INVALID_PARTITIONS, observation, judge)
+        log_end = self._observe_log_end()
+        results = await self._call_for_items(api, counts, send, writes=True, before=log_end)
+        return await self._settle(results, ErrorCode.INVALID_PARTITIONS, log_end, judge)
 
     @check_arguments
     async def delete_topics(self, names: Iterable[str]) -> Mapping[str, ClientError | None]:
@@ -117,7 +119,6 @@ class TopicsAdmin(TopicHistoryAdmin):
         The errors include UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED and TOPIC_DELETION_DISABLED.
         """
         api = "DeleteTopics"
-        distinct = list(dict.fromkeys(names))
 
         async def send(connection: Connection, pending: Sequence[str], deadline: float) -> _Errors:
             request = DeleteTopicsRequest(timeout_ms=self._config.request_timeout_ms)
@@ -128,12 +129,30 @@ class TopicsAdmin(TopicHistoryAdmin):
             response = await connection.request(request, DeleteTopicsResponse, deadline)
             return {result.name or "": find_error(api, result, connection) for result in response.responses}
 
-        def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool:
-            return judge_deletion(before)
+        def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:
+            return judge_deletion(before, after)
 
-        observation = self._observe_topics(distinct)
-        results = await self._call_for_items(api, distinct, send, writes=True, before=observation)
-        return await self._settle(results, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, observation, judge)
+        log_end = self._observe_log_end()
+        results = await self._call_for_items(api, names, send, writes=True, before=log_end)
+        return await self._settle(results, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, log_end, judge)
+
+
+async def _read_topics(
+    connection: Connection, names: Sequence[str], deadline: float
+) -> dict[str, TopicDescription | AdminError]:
+    """Send Metadata once. It never creates a topic."""
+    topics = [MetadataRequestTopic(name=name) for name in names]
+    request = MetadataRequest(topics=topics, allow_auto_topic_creation=False)
+    response = await connection.request(request, MetadataResponse, deadline)
+    check("Metadata", response.error_code, None, connection)
+    results: dict[str, TopicDescription | AdminError] = {}
+    for topic in response.topics:
+        name = topic.name or ""
+        if topic.error_code:
+            results[name] = AdminError("Metadata", topic.error_code, None, connection.address)
+        else:
+            results[name] = convert_topic(name, topic)
+    return results
 
 
 def _index_by_name(topics: Iterable[NewTopic | str]) -> dict[str, NewTopic]:

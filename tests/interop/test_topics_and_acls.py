@@ -15,6 +15,7 @@ from kafkaproto.client import (
     Connection,
     ConnectionLostError,
     NewTopic,
+    OutcomeUnknownError,
     PatternType,
     UnsupportedByServerError,
 )
@@ -29,6 +30,16 @@ CHANGES = ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls", "De
 
 def name_errors(results):
     return {item: result.name if isinstance(result, AdminError) else result for item, result in results.items()}
+
+
+def list_unknown(results):
+    return [item for item, result in results.items() if isinstance(result, OutcomeUnknownError)]
+
+
+def assert_results(results, expected, unknown):
+    """``unknown`` lists the items whose outcome must be unknown instead."""
+    assert list_unknown(results) == unknown
+    assert name_errors(results) == expected | {item: results[item] for item in unknown}
 
 
 def lose_first_responses(patch):
@@ -55,17 +66,20 @@ async def wait_until(read, is_done):
             await trio.lowlevel.checkpoint()
 
 
-async def change_everything(admin, broker, name):
+async def change_everything(admin, broker, name, *, is_lossy=False):
     """Leaves the topic ``name`` with three partitions, and one ACL for it."""
     gone = f"{name}-gone"
+    is_unverifiable = is_lossy and admin is broker
     topics = [NewTopic(name, 2, 1, {"retention.ms": 60_000}), gone, "old", NewTopic("wide", 1, 5)]
     errors = {"old": "TOPIC_ALREADY_EXISTS", "wide": "INVALID_REPLICATION_FACTOR"}
-    assert name_errors(await admin.create_topics(topics)) == {name: None, gone: None, **errors}
+    unknown = [name, gone, "old"] if is_unverifiable else []
+    assert_results(await admin.create_topics(topics), {name: None, gone: None, **errors}, unknown)
     await wait_until(broker.list_topics, lambda names: gone in names)
     grown = await admin.create_partitions({name: 3, "old": 1})
-    assert name_errors(grown) == {name: None, "old": "INVALID_PARTITIONS"}
+    assert_results(grown, {name: None, "old": "INVALID_PARTITIONS"}, [name, "old"] if is_unverifiable else [])
     deleted = await admin.delete_topics([gone, "none"])
-    assert name_errors(deleted) == {gone: None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}
+    unknown = [gone, "none"] if is_unverifiable else []
+    assert_results(deleted, {gone: None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}, unknown)
 
     read = AclBinding(AclResourceType.TOPIC, name, "User:alice", AclOperation.READ)
     deny = AclBinding(
@@ -75,7 +89,7 @@ async def change_everything(admin, broker, name):
     created = await admin.create_acls([read, invalid, deny])
     assert name_errors(created) == {read: None, invalid: "INVALID_REQUEST", deny: None}
     await wait_until(admin.describe_acls, lambda acls: deny in acls)
-    assert await admin.delete_acls([read]) == {read: [read]}
+    assert_results(await admin.delete_acls([read]), {read: [read]}, [read] if is_lossy else [])
     await wait_until(broker.describe_acls, lambda acls: deny in acls and read not in acls)
 
 
@@ -94,7 +108,7 @@ async def test_kafkas_tools_see_the_changes(any_release, kafka_tools, tmp_path):
                 await change_everything(admin, broker, kind)
                 with pytest.MonkeyPatch.context() as patch:
                     lost = lose_first_responses(patch)
-                    await change_everything(admin, broker, f"{kind}-lost")
+                    await change_everything(admin, broker, f"{kind}-lost", is_lossy=True)
                 assert tuple(lost) == CHANGES
                 names += [kind, f"{kind}-lost"]
             with pytest.raises(UnsupportedByServerError, match="only brokers"):

@@ -55,6 +55,10 @@ def connect(request, mock):
     return connect
 
 
+at_controllers = pytest.mark.parametrize("connect", ["controllers"], indirect=True)
+through_brokers = pytest.mark.parametrize("connect", ["servers"], indirect=True)
+
+
 @pytest.fixture
 def admin(connect):
     with connect() as admin:
@@ -171,9 +175,10 @@ def test_an_item_that_the_response_omits_is_not_a_success(mock, admin):
         admin.create_acls([READ])
 
 
+@at_controllers
 @pytest.mark.parametrize("drop", ["before", "after"])
 def test_a_lost_response_does_not_change_the_results(mock, admin, drop):
-    for api in ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls", "DeleteAcls"):
+    for api in ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls"):
         mock.fault(api, drop=drop)
     created = admin.create_topics([NewTopic("a", 2, 1, {"retention.ms": 5}), NewTopic("old", 2)])
     assert name_errors(created) == {"a": None, "old": "TOPIC_ALREADY_EXISTS"}
@@ -185,9 +190,72 @@ def test_a_lost_response_does_not_change_the_results(mock, admin, drop):
         assert error.after_lost_connection
         assert not error.outcome_unknown
     assert admin.create_acls([READ]) == {READ: None}
-    assert admin.delete_acls([READ, DENY]) == {READ: [READ], DENY: []}
 
 
+@at_controllers
+def test_a_creation_is_verified_with_configs_that_kafka_normalizes(mock, admin):
+    configs = {"cleanup.policy": "compact, delete", "preallocate": "TRUE", "min.cleanable.dirty.ratio": 1}
+    mock.fault("CreateTopics", drop="after")
+    assert admin.create_topics([NewTopic("a", configs=configs)]) == {"a": None}
+
+
+@through_brokers
+def test_a_stale_broker_does_not_make_another_clients_topic_ours(mock, connect, other):
+    lag = mock.fault(lag=True, node=3000)
+    other.create_topics(["a"])
+    mock.fault("CreateTopics", drop="before")
+    with connect(on_retry=lambda _: lag.release()) as admin:
+        error = admin.create_topics(["a"])["a"]
+    assert isinstance(error, OutcomeUnknownError)
+    assert error.__cause__.name == "TOPIC_ALREADY_EXISTS"
+    assert "or it would have got the same error" in str(error)
+
+
+@through_brokers
+def test_a_stale_broker_does_not_make_our_change_a_certain_failure(mock, admin):
+    mock.fault(lag=True, node=3000)
+    admin.delete_topics(["old"])
+    admin.create_topics(["a"])
+    for api in ("CreateTopics", "CreatePartitions", "DeleteTopics"):
+        mock.fault(api, drop="after")
+    for results in (admin.create_topics(["old"]), admin.create_partitions({"old": 2}), admin.delete_topics(["a"])):
+        (error,) = results.values()
+        assert isinstance(error, OutcomeUnknownError)
+        assert "a broker's metadata may be stale" in str(error)
+
+
+def test_a_lost_list_of_deleted_acls_is_not_guessed(mock, admin):
+    admin.create_acls([READ])
+    mock.fault("DeleteAcls", drop="after")
+    error = admin.delete_acls([READ])[READ]
+    assert isinstance(error, OutcomeUnknownError)
+    assert "no ACL matches any more" in str(error)
+    assert admin.describe_acls() == []
+
+
+@at_controllers
+def test_a_topic_that_came_and_went_leaves_the_outcome_unknown(mock, connect, other):
+    def create_and_delete(_):
+        other.create_topics(["a"])
+        other.delete_topics(["a"])
+
+    mock.fault("DeleteTopics", drop="before")
+    with connect(on_retry=create_and_delete) as admin:
+        assert isinstance(admin.delete_topics(["a"])["a"], OutcomeUnknownError)
+
+
+@at_controllers
+def test_a_replaced_topic_has_not_grown(mock, connect, other):
+    def replace_topic(_):
+        other.delete_topics(["old"])
+        other.create_topics([NewTopic("old", 3)])
+
+    mock.fault("CreatePartitions", drop="before")
+    with connect(on_retry=replace_topic) as admin:
+        assert isinstance(admin.create_partitions({"old": 3})["old"], OutcomeUnknownError)
+
+
+@at_controllers
 @pytest.mark.parametrize("theirs", [NewTopic("a", 1, configs={"retention.ms": 5}), NewTopic("a", 2)])
 def test_the_topic_of_another_client_is_not_taken_for_ours(mock, connect, other, theirs):
     mock.fault("CreateTopics", drop="before")
@@ -197,15 +265,13 @@ def test_the_topic_of_another_client_is_not_taken_for_ours(mock, connect, other,
     assert "the topic is not as requested" in str(error)
 
 
+@at_controllers
 def test_an_unreadable_state_leaves_the_outcome_unknown(mock, admin):
-    admin.create_acls([READ])
-    mock.fault("Metadata", error="TOPIC_AUTHORIZATION_FAILED", times=None, optional=True)
-    for api in ("DescribeQuorum", "DescribeAcls"):
-        mock.fault(api, error="CLUSTER_AUTHORIZATION_FAILED", times=None, optional=True)
+    mock.fault("DescribeQuorum", error="CLUSTER_AUTHORIZATION_FAILED", times=None)
     assert admin.create_topics(["a"]) == {"a": None}
-    for api in ("CreateTopics", "DeleteTopics", "DeleteAcls"):
+    for api in ("CreateTopics", "DeleteTopics"):
         mock.fault(api, drop="after")
-    for results in (admin.create_topics(["b"]), admin.delete_topics(["a"]), admin.delete_acls([READ])):
+    for results in (admin.create_topics(["b"]), admin.delete_topics(["a"])):
         (error,) = results.values()
         assert isinstance(error, OutcomeUnknownError)
         assert "AUTHORIZATION_FAILED" in str(error)
@@ -213,7 +279,7 @@ def test_an_unreadable_state_leaves_the_outcome_unknown(mock, admin):
 
 def test_a_deletion_is_retried_after_a_leader_change(mock, admin, other):
     mock.fault("DeleteTopics", error="NOT_CONTROLLER")
-    assert name_errors(admin.delete_topics(["old", "none"])) == {"old": None, "none": "UNKNOWN_TOPIC_OR_PARTITION"}
+    assert admin.delete_topics(["old"]) == {"old": None}
     assert other.list_topics() == []
 
 
