@@ -1,185 +1,112 @@
-"""Checks the arguments of the client's calls against their annotations, before anything is sent.
+"""Names an argument of an invalid type in a ``TypeError``.
 
-A value of another type is converted where its meaning is plain:
-
-* a single item, such as a string, where several are expected, and any iterable where a sequence is;
-* the name or number of an enum's member;
-* Kafka's text form of a UUID;
-* a whole float for an integer, a numeric string for a float, and 0, 1 or ``None`` for a flag.
-
-Anything else raises a ``TypeError`` that names the argument. It shows types, never values, which may be secret.
+`check_arguments` rejects such an argument before anything is sent. A released call must not do that: programs pass it
+wrappers, mocks and other values that work although they don't match the annotation. `diagnose_arguments` therefore
+passes every value on unchanged, and looks at the types only after the call has failed.
 """
 
 from __future__ import annotations
 
-import dataclasses
 import inspect
-import uuid
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from contextlib import suppress
-from enum import IntEnum
-from functools import cache, wraps
-from types import NoneType, UnionType
-from typing import Any, SupportsIndex, TypeVar, Union, cast, get_args, get_origin, get_type_hints
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from functools import partial, wraps
+from typing import Any, TypeGuard, TypeVar, cast
 
-from kafkaproto.uuids import uuid_from_text
+from kafkaproto.client.type_mismatches import Mismatch, find_mismatches, find_named_mismatches
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-_COLLECTIONS = (Collection, Iterable, Sequence)
-_UNIONS = (Union, UnionType)
-_INVALID = object()
+_CONSTRUCTOR_SUSPECTS = "_find_constructor_mismatches"
+"""The attribute of a client with the function that checks the arguments of its constructor."""
+_SUSPECTS_MAX = 5
+"""Each item of a long list may be a suspect, and an error is one line."""
 
-_read_annotations: Callable[[Any], dict[str, Any]] = cache(get_type_hints)
+
+class ArgumentTypeError(TypeError):
+    """Already names its argument, so no diagnosis replaces it."""
+
+
+def require_type(name: str, value: object, expected: Any) -> None:
+    """Raise ``TypeError`` unless the annotation ``expected`` describes the value."""
+    _reject(find_mismatches(name, value, expected))
 
 
 def check_arguments(method: F) -> F:
-    """Decorate a method or constructor. Its annotations are evaluated at the first call, to keep imports fast."""
+    """Decorate a call, so that it rejects arguments which don't match their annotations."""
 
     @wraps(method)
-    def call(*args: object, **kwargs: object) -> object:
-        bound = _bind(method, args, kwargs)
-        return method(*bound.args, **bound.kwargs)
-
-    @wraps(method)
-    async def call_async(*args: object, **kwargs: object) -> object:
-        bound = _bind(method, args, kwargs)
+    async def call(*args: object, **kwargs: object) -> object:
+        try:
+            bound = inspect.signature(method).bind(*args, **kwargs)
+        except TypeError as error:
+            raise TypeError(f"{method.__name__}(): {error}") from None
+        for name, value in bound.arguments.items():
+            # The check would consume a generator.
+            if name != "self" and isinstance(value, Iterable) and not isinstance(value, Collection):
+                bound.arguments[name] = list(value)
+        _reject(find_named_mismatches(method, bound.arguments))
         return await method(*bound.args, **bound.kwargs)
 
-    return cast("F", call_async if inspect.iscoroutinefunction(method) else call)
+    return cast("F", call)
 
 
-def _bind(method: Callable[..., Any], args: Sequence[object], kwargs: Mapping[str, object]) -> inspect.BoundArguments:
+def diagnose_arguments(method: F) -> F:
+    """Decorate a released call or constructor, so that it names the arguments which may have made it fail."""
+
+    @wraps(method)
+    def construct(self: object, *args: object, **kwargs: object) -> None:
+        find = partial(_find_argument_mismatches, method, args, kwargs)
+        with diagnose_failure(lambda _: find()):
+            method(self, *args, **kwargs)
+        # The constructor only stores most of its arguments, so an invalid one makes a later call fail.
+        setattr(self, _CONSTRUCTOR_SUSPECTS, find)
+
+    @wraps(method)
+    async def call(self: object, *args: object, **kwargs: object) -> object:
+        def find_suspects(error: Exception) -> Iterator[Mismatch]:
+            yield from _find_argument_mismatches(method, args, kwargs)
+            find_in_constructor = getattr(self, _CONSTRUCTOR_SUSPECTS, list)
+            for mismatch in find_in_constructor():
+                # Python's message names the type that failed. The other mismatches may be harmless.
+                if type(mismatch.value).__name__ in str(error):
+                    yield mismatch
+
+        with diagnose_failure(find_suspects):
+            return await method(self, *args, **kwargs)
+
+    return cast("F", call if inspect.iscoroutinefunction(method) else construct)
+
+
+@contextmanager
+def diagnose_failure(find_suspects: Callable[[Exception], Iterable[Mismatch]]) -> Iterator[None]:
+    """Replace the error that a value of an invalid type causes by one that names the suspects, if there are any."""
     try:
-        bound = inspect.signature(method).bind(*args, **kwargs)
-    except TypeError as error:
-        raise TypeError(f"{method.__name__}(): {error}") from None
-    annotations = _read_annotations(method)
-    for name, value in bound.arguments.items():
-        if name in annotations:
-            bound.arguments[name] = convert_argument(name, value, annotations[name])
-    return bound
+        yield
+    except (AttributeError, TypeError) as error:
+        suspects = [] if isinstance(error, ArgumentTypeError) else list(find_suspects(error))
+        if not suspects:
+            raise
+        raise ArgumentTypeError("; ".join(map(str, suspects[:_SUSPECTS_MAX]))) from error
 
 
-def convert_argument(path: str, value: object, expected: Any) -> Any:
-    """The value as the annotation ``expected`` describes it. ``path`` names it in a ``TypeError``."""
-    choices = _list_choices(expected)
-    # A value that already has one of the types must not be converted to another.
-    for choice in choices:
-        if _has_outer_type(value, choice):
-            return _convert_contents(path, value, choice)
-    for choice in choices:
-        converted = _convert_plain_meaning(value, choice)
-        if converted is not _INVALID:
-            return _convert_contents(path, converted, choice)
-    raise TypeError(f"{path}: expected {_describe(expected)}, got {_name_type(value)}")
+def is_keyed_by_names(value: object) -> TypeGuard[Mapping[str, Any]]:
+    """Whether this is the mapping form of an argument. Any other mapping is an iterable of its keys."""
+    return isinstance(value, Mapping) and all(isinstance(key, str) for key in value)
 
 
-def _list_choices(expected: Any) -> tuple[Any, ...]:
-    return get_args(expected) if get_origin(expected) in _UNIONS else (expected,)
+def _find_argument_mismatches(
+    method: Callable[..., Any], args: Sequence[object], kwargs: Mapping[str, object]
+) -> Iterable[Mismatch]:
+    try:
+        # ``None`` stands for ``self``, which has no annotation.
+        bound = inspect.signature(method).bind(None, *args, **kwargs)
+    except TypeError:
+        # Python's own error names a missing or unknown argument.
+        return ()
+    return find_named_mismatches(method, bound.arguments)
 
 
-def _has_outer_type(value: object, expected: Any) -> bool:
-    origin = get_origin(expected)
-    if origin in _COLLECTIONS:
-        # These are iterable, but a caller means them as one value.
-        is_single = isinstance(value, str | bytes | bytearray | Mapping) or hasattr(value, "_fields")
-        return isinstance(value, Iterable) and not is_single
-    if origin is type:
-        return isinstance(value, type) and issubclass(value, _find_base(expected))
-    if isinstance(value, bool):
-        return expected is bool
-    return isinstance(value, origin or expected)
-
-
-def _convert_plain_meaning(value: object, expected: Any) -> object:
-    if get_origin(expected) in _COLLECTIONS:
-        return _convert_to_items(value, get_args(expected)[0])
-    if expected is bool:
-        return bool(value) if value in (0, 1, None) else _INVALID
-    if isinstance(value, bool):
-        return _INVALID
-    if isinstance(expected, type) and issubclass(expected, IntEnum):
-        return _convert_to_member(value, expected)
-    if expected is int and (isinstance(value, SupportsIndex) or (isinstance(value, float) and value.is_integer())):
-        return int(value)
-    with suppress(TypeError, ValueError):
-        if expected is float:
-            return float(cast("Any", value))
-        if expected is uuid.UUID and isinstance(value, str):
-            return uuid_from_text(value)
-    return _INVALID
-
-
-def _convert_to_items(value: object, item_type: Any) -> object:
-    if isinstance(value, Mapping):
-        # Taking only the keys would silently drop what the caller put in the values.
-        return _INVALID
-    is_item = any(_has_outer_type(value, choice) for choice in _list_choices(item_type))
-    return [value] if is_item else _INVALID
-
-
-def _convert_to_member(value: object, enum: type[IntEnum]) -> object:
-    if isinstance(value, str):
-        return enum.__members__.get(value.upper(), _INVALID)
-    # A member of another enum is a mistake, whatever its number.
-    if type(value) is not int:
-        return _INVALID
-    # A number without a member is sent as it is, since a later release or a fork may know it.
-    return next((member for member in enum if member == value), value)
-
-
-def _convert_contents(path: str, value: Any, expected: Any) -> object:
-    origin = get_origin(expected)
-    if origin in _COLLECTIONS:
-        (item_type,) = get_args(expected)
-        # A list, since a retry can't iterate over a generator again.
-        return [convert_argument(f"{path}[{index}]", item, item_type) for index, item in enumerate(value)]
-    if origin is Mapping:
-        key_type, item_type = get_args(expected)
-        entries = {}
-        for key, item in value.items():
-            converted_key = convert_argument(f"a key of {path}", key, key_type)
-            entries[converted_key] = convert_argument(f"{path}[{key!r}]", item, item_type)
-        return entries
-    # A class with __post_init__ checks its own fields.
-    if dataclasses.is_dataclass(expected) and not hasattr(expected, "__post_init__"):
-        annotations = _read_annotations(expected)
-        fields = {
-            field.name: convert_argument(f"{path}.{field.name}", getattr(value, field.name), annotations[field.name])
-            for field in dataclasses.fields(expected)
-        }
-        is_unchanged = all(converted is getattr(value, name) for name, converted in fields.items())
-        return value if is_unchanged else dataclasses.replace(value, **fields)
-    return value
-
-
-def _find_base(class_annotation: Any) -> type:
-    """The class in ``type[X]``, or the bound if X is a type variable."""
-    (parameter,) = get_args(class_annotation)
-    return cast("type", getattr(parameter, "__bound__", parameter))
-
-
-def _name_type(value: object) -> str:
-    if isinstance(value, type):
-        return f"the class {value.__name__}"
-    return "None" if value is None else type(value).__name__
-
-
-def _describe(expected: Any) -> str:
-    origin, parameters = get_origin(expected), get_args(expected)
-    if origin in _UNIONS:
-        return " or ".join(map(_describe, parameters))
-    if origin in _COLLECTIONS:
-        return f"an iterable of {_describe(parameters[0])}"
-    if origin is Mapping:
-        return f"a mapping from {_describe(parameters[0])} to {_describe(parameters[1])}"
-    if origin is type:
-        return f"a subclass of {_find_base(expected).__name__}"
-    if origin is not None:
-        return f"a {origin.__name__.lower()}"
-    if expected is NoneType:
-        return "None"
-    if issubclass(expected, IntEnum):
-        return f"{expected.__name__} ({', '.join(expected.__members__)})"
-    return str(expected.__name__)
+def _reject(mismatches: Iterable[Mismatch]) -> None:
+    for mismatch in mismatches:
+        raise ArgumentTypeError(str(mismatch))

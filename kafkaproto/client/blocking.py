@@ -122,7 +122,7 @@ class AdminClient(Blocking):
         return self._do(self._admin.delete_scram_credential, user, mechanism)
 
     def describe_client_quotas(
-        self, entity: Mapping[str, str | None], *, any_name: Collection[str] = ()
+        self, entity: Mapping[str, str | None], *, any_name: str | Collection[str] = ()
     ) -> Sequence[ClientQuota]:
         """The quotas of ``entity``, combined with every name of the types in ``any_name``. Needs bootstrap servers."""
         return self._do(self._admin.describe_client_quotas, entity, any_name=any_name)
@@ -177,7 +177,7 @@ class AdminClient(Blocking):
         return self._do(self._admin.list_groups)
 
     def create_topics(
-        self, topics: NewTopic | Iterable[NewTopic | str], *, validate_only: bool = False
+        self, topics: NewTopic | str | Iterable[NewTopic | str], *, validate_only: bool = False
     ) -> Mapping[str, ClientError | None]:
         """Create topics. Returns the error of each name, or ``None`` if the controller has created the topic.
 
@@ -186,7 +186,7 @@ class AdminClient(Blocking):
         """
         return self._do(self._admin.create_topics, topics, validate_only=validate_only)
 
-    def describe_topics(self, names: Iterable[str]) -> Mapping[str, TopicDescription | ClientError]:
+    def describe_topics(self, names: str | Iterable[str]) -> Mapping[str, TopicDescription | ClientError]:
         """The partitions of each topic, or its error, such as UNKNOWN_TOPIC_OR_PARTITION. Needs bootstrap servers.
 
         A broker may show a change a moment after the call that made it has returned.
@@ -202,7 +202,7 @@ class AdminClient(Blocking):
         """
         return self._do(self._admin.create_partitions, counts, validate_only=validate_only)
 
-    def delete_topics(self, names: Iterable[str]) -> Mapping[str, ClientError | None]:
+    def delete_topics(self, names: str | Iterable[str]) -> Mapping[str, ClientError | None]:
         """Delete topics. Returns the error of each name, or ``None`` if the controller has deleted the topic.
 
         The errors include UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED and TOPIC_DELETION_DISABLED.
@@ -264,7 +264,7 @@ class AdminClient(Blocking):
         """The state of the quorum, from its leader. The error can be CLUSTER_AUTHORIZATION_FAILED."""
         return self._do(self._admin.describe_metadata_quorum)
 
-    def add_raft_voter(self, voter_id: int, directory_id: uuid.UUID, endpoints: Sequence[RaftEndpoint]) -> None:
+    def add_raft_voter(self, voter_id: int, directory_id: uuid.UUID | str, endpoints: Sequence[RaftEndpoint]) -> None:
         """Make an observer a voter. Returns when the change is committed.
 
         The errors are DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION in a static quorum, and REQUEST_TIMED_OUT
@@ -272,7 +272,7 @@ class AdminClient(Blocking):
         """
         return self._do(self._admin.add_raft_voter, voter_id, directory_id, endpoints)
 
-    def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID) -> None:
+    def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID | str) -> None:
         """Make a voter an observer. Returns when the change is committed.
 
         The errors are VOTER_NOT_FOUND, also for the only voter, UNSUPPORTED_VERSION in a static quorum, and

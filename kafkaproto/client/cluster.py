@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection
-from dataclasses import replace
-from typing import Any
+from typing import Any, cast
 
 import trio
 
-from kafkaproto.client.arguments import check_arguments
+from kafkaproto.client.arguments import diagnose_arguments
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS
+from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.errors import (
     AdminError,
     ClientError,
@@ -43,7 +43,7 @@ Verifier = Callable[[], Awaitable[bool]]
 class ClusterAdmin(RequestRouter):
     """The calls about nodes. `AdminClient` documents the arguments."""
 
-    @check_arguments
+    @diagnose_arguments
     async def describe_cluster(self, *, include_fenced_brokers: bool = False) -> ClusterDescription:
         """The cluster's id and its nodes: controllers if the client has bootstrap controllers, else brokers.
 
@@ -57,17 +57,19 @@ class ClusterAdmin(RequestRouter):
 
         return await self._call(attempt)
 
-    @check_arguments
+    @diagnose_arguments
     async def api_versions(self, node: Node | int) -> NodeApiVersions:
         """The supported APIs and features of a node, or of the node with this id. Not retried."""
         deadline = self._compute_deadline()
-        if isinstance(node, int):
+        if isinstance(node, int) and not hasattr(node, "address"):
             return (await self._listed(node, deadline)).versions
+        node = cast("Node", node)
         if self.known_cluster_id is None and node not in self._discovery.book.nodes:
             # The caller chose this address, and there is no id to compare with.
             return (await self._discovery.pool.connect(node.address, deadline)).versions
         return (await self._connect_to_node(node, deadline)).versions
 
+    @diagnose_arguments
     async def find_active_controller(self) -> Node:
         """The active controller, with the address at which this client reaches it. Needs bootstrap controllers."""
         if self._endpoint_type == BROKERS:
@@ -79,7 +81,7 @@ class ClusterAdmin(RequestRouter):
 
         return await self._call(attempt)
 
-    @check_arguments
+    @diagnose_arguments
     async def unregister_broker(self, broker_id: int) -> None:
         """Delete a broker's registration. The error can be BROKER_ID_NOT_REGISTERED."""
 
@@ -97,7 +99,7 @@ class ClusterAdmin(RequestRouter):
         request = UnregisterBrokerRequest(broker_id=broker_id)
         await self._change(request, UnregisterBrokerResponse, ErrorCode.BROKER_ID_NOT_REGISTERED, observe)
 
-    @check_arguments
+    @diagnose_arguments
     async def unregister_controller(self, controller_id: int) -> None:
         """Delete a controller's registration (KIP-1312, Kafka 4.4).
 
@@ -143,7 +145,7 @@ class ClusterAdmin(RequestRouter):
                 "does not support can stop it. Restarting it before that undoes the mark."
             )
 
-    @check_arguments
+    @diagnose_arguments
     async def decommission_controller(
         self,
         controller_id: int,
@@ -190,7 +192,7 @@ class ClusterAdmin(RequestRouter):
             addresses.append(self._leader.address)
         return {
             "bootstrap_controllers": [str(address) for address in addresses],
-            "config": replace(self._config, expect_cluster_id=self._discovery.identity.cluster_id),
+            "config": amend_config(self._config, expect_cluster_id=self._discovery.identity.cluster_id),
             "connect": self._connect,
             "schema_set": self._set,
             "on_retry": self._on_retry,

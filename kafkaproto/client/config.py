@@ -2,22 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import ssl
+from collections.abc import Mapping
 from dataclasses import dataclass, fields
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
-from kafkaproto.client.arguments import convert_argument
+from kafkaproto.client.arguments import diagnose_failure, require_type
 from kafkaproto.client.errors import ConfigError
+from kafkaproto.client.sasl_mechanisms import SaslCredentials
+from kafkaproto.client.type_mismatches import find_field_mismatches
 from kafkaproto.constants import SecurityProtocol
-from kafkaproto.protocol.addresses import Address, AddressMap, AddressMappings
-
-if TYPE_CHECKING:
-    import ssl
-
-    from kafkaproto.client.sasl_mechanisms import SaslCredentials
+from kafkaproto.protocol.addresses import AddressMap, AddressMappings
 
 _INT32_MAX: Final = 2**31 - 1
+
+LATER_SETTINGS: Mapping[str, Any] = {
+    "connect_to": AddressMappings,
+    "expect_cluster_id": str | None,
+    "resolve_canonical_names": bool,
+}
+"""The types of the settings that no release has. Only these may be checked before they are used."""
 
 _NUMBERS: Mapping[str, str] = {
     "request.timeout.ms": "request_timeout_ms",
@@ -79,14 +84,17 @@ class ClientConfig:
     """Names in the properties that Kafka's admin client does not have. They have no effect."""
 
     def __post_init__(self) -> None:
-        self._check_types()
-        forms = str | Iterable[str] | Mapping[str | Address, str | Address]
-        connect_to = convert_argument("connect_to", self.connect_to, forms)
+        for name, expected in LATER_SETTINGS.items():
+            require_type(name, getattr(self, name), expected)
         try:
             # A tuple keeps the config immutable and hashable.
-            object.__setattr__(self, "connect_to", AddressMap.parse(connect_to).format_entries())
+            object.__setattr__(self, "connect_to", AddressMap.parse(self.connect_to).format_entries())
         except ValueError as error:
             raise ConfigError("connect_to", str(error)) from None
+        with diagnose_failure(lambda _: find_field_mismatches(ClientConfig, self)):
+            self._check_ranges()
+
+    def _check_ranges(self) -> None:
         for field in fields(self):
             value = getattr(self, field.name)
             if isinstance(value, int) and value < 0:
@@ -96,20 +104,6 @@ class ClientConfig:
                 "default.api.timeout.ms",
                 f"{self.default_api_timeout_ms} is below request.timeout.ms, which is {self.request_timeout_ms}",
             )
-
-    def _check_types(self) -> None:
-        for name in (*_NUMBERS.values(), "max_frame_bytes"):
-            value = getattr(self, name)
-            # A time that was computed from seconds is often a float.
-            if not isinstance(value, float):
-                convert_argument(name, value, int)
-        convert_argument("client_id", self.client_id, str | None)
-        convert_argument("expect_cluster_id", self.expect_cluster_id, str | None)
-        convert_argument("resolve_canonical_names", self.resolve_canonical_names, bool)
-        if self.tls is not None and not hasattr(self.tls, "wrap_bio"):
-            raise TypeError(f"tls: expected ssl.SSLContext or None, got {type(self.tls).__name__}")
-        if self.login is not None and not hasattr(self.login, "mechanism"):
-            raise TypeError(f"login: expected SaslCredentials or None, got {type(self.login).__name__}")
 
     @property
     def security_protocol(self) -> SecurityProtocol:
@@ -162,6 +156,7 @@ class ClientConfig:
     @classmethod
     def from_mapping(cls, settings: Mapping[str, str | int | float | bool]) -> ClientConfig:
         """Like `from_properties`, but a value may be a number or a flag, and an unknown name is a ``ConfigError``."""
+        require_type("config", settings, Mapping[str, str | int | float | bool])
         for name in settings:
             if not _is_known(name):
                 raise ConfigError(name, "unknown setting; a mapping has Kafka's names, such as request.timeout.ms")

@@ -15,8 +15,9 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields
+from typing import cast
 
-from kafkaproto.client.arguments import check_arguments
+from kafkaproto.client.arguments import diagnose_arguments, is_keyed_by_names, require_type
 from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.cluster_description import BROKERS, is_broker
 from kafkaproto.client.config import format_value
@@ -113,7 +114,10 @@ def list_changes(values: Mapping[str, str | int | float | bool | None]) -> list[
 
 
 def _to_resource(resource: Resource | str) -> Resource:
-    return Resource(ConfigResourceType.TOPIC, resource) if isinstance(resource, str) else resource
+    # A member of a string enum may have the attributes of a resource.
+    if isinstance(resource, str) and not hasattr(resource, "type"):
+        return Resource(ConfigResourceType.TOPIC, resource)
+    return cast("Resource", resource)
 
 
 def redact_values(text: str, resource: Resource, changes: Sequence[ConfigChange]) -> str:
@@ -130,7 +134,7 @@ def redact_values(text: str, resource: Resource, changes: Sequence[ConfigChange]
 class ConfigsAdmin(ClusterAdmin):
     """An admin client that also has the calls about configs."""
 
-    @check_arguments
+    @diagnose_arguments
     async def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]:
         """All configs of the resource, ordered by name. A string is the name of a topic.
 
@@ -172,7 +176,7 @@ class ConfigsAdmin(ClusterAdmin):
 
         return await self._call(attempt, _FINAL)
 
-    @check_arguments
+    @diagnose_arguments
     async def alter_configs(
         self,
         resource: Resource | str,
@@ -190,8 +194,11 @@ class ConfigsAdmin(ClusterAdmin):
         """
         name = "IncrementalAlterConfigs"
         resource = _to_resource(resource)
-        if isinstance(changes, Mapping):
+        if is_keyed_by_names(changes):
+            require_type("changes", changes, Mapping[str, str | int | float | bool | None])
             changes = list_changes(changes)
+        # A retry can't read a generator again.
+        changes = list(cast("Sequence[ConfigChange]", changes))
 
         async def attempt(deadline: float) -> None:
             own_node = self._endpoint_type == BROKERS or resource.type is ConfigResourceType.BROKER_LOGGER
@@ -219,6 +226,7 @@ class ConfigsAdmin(ClusterAdmin):
 
         await self._call(attempt, _FINAL, None if validate_only else name)
 
+    @diagnose_arguments
     async def list_topics(self) -> Sequence[str]:
         """Names of all topics, also of Kafka's internal ones.
 
@@ -234,7 +242,7 @@ class ConfigsAdmin(ClusterAdmin):
 
         return await self._call(attempt)
 
-    @check_arguments
+    @diagnose_arguments
     async def list_config_resources(self, resource_type: ConfigResourceType) -> Sequence[str]:
         """Names of all resources of that type that have configs (KIP-1142).
 
@@ -258,6 +266,7 @@ class ConfigsAdmin(ClusterAdmin):
 
         return await self._call(attempt)
 
+    @diagnose_arguments
     async def list_groups(self) -> Sequence[str]:
         """Ids of all groups that a broker coordinates. Raises ``UnsupportedByServerError`` if a controller is asked."""
         name = "ListGroups"

@@ -9,12 +9,12 @@ from __future__ import annotations
 import os
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from dataclasses import replace
 from typing import TypeVar
 
 import trio
 
 from kafkaproto.client.config import ClientConfig
+from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import (
     AdminError,
@@ -68,7 +68,7 @@ async def open_connection(
     for context in config.tls.list_candidates(address):
         try:
             # An attempt includes ApiVersions, because TLS 1.3 delivers the rejection after the TLS handshake.
-            connection = await _open_once(connect, address, replace(config, tls=context), make, deadline)
+            connection = await _open_once(connect, address, amend_config(config, tls=context), make, deadline)
         except KeyRejectedError as error:
             # Only an alert leads to the next key: a lost connection must not change the client's principal.
             rejections.append(error)
@@ -83,7 +83,11 @@ async def _open_once(
 ) -> C:
     limit = min(deadline, trio.current_time() + config.connection_setup_timeout_ms / 1000)
     connection = make(await _reach(connect, address, config, limit))
-    await connection.handshake(deadline)
+    try:
+        await connection.handshake(deadline)
+    except BaseException:
+        await connection.aclose()
+        raise
     return connection
 
 
@@ -108,7 +112,7 @@ async def _reach(connect: Connector, address: Address, config: ClientConfig, lim
 
 async def _speaks_plaintext(connect: Connector, address: Address, config: ClientConfig) -> bool:
     """Whether the node responds to ApiVersions without TLS."""
-    plain = replace(config, tls=None, login=None)
+    plain = amend_config(config, tls=None, login=None)
     with trio.move_on_after(_PROBE_TIMEOUT_S), suppress(OSError, ClientError):
         connection = Connection(await connect(address), address, plain)
         try:

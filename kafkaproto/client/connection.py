@@ -9,11 +9,13 @@ caller reconnects and retries.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from typing import TypeVar, cast
 
 import trio
 
+from kafkaproto.client.arguments import ArgumentTypeError
 from kafkaproto.client.config import ClientConfig
 from kafkaproto.client.errors import (
     AdminError,
@@ -24,9 +26,10 @@ from kafkaproto.client.errors import (
     UnsupportedByServerError,
 )
 from kafkaproto.client.tls import raise_refusal
+from kafkaproto.client.version_choice import find_pinned_version
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.client.write_journal import note_sending
-from kafkaproto.errors import DecodeError, UnsupportedVersionError
+from kafkaproto.errors import DecodeError, KafkaProtoError, UnsupportedVersionError
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.addresses import Address
@@ -140,28 +143,25 @@ class Connection:
             )
         return common
 
-    async def request(
-        self, message: Message, answer: type[R], deadline: float = float("inf"), version: int | None = None
-    ) -> R:
-        """Send the request in this version, or else in the highest common one, and return its response.
+    async def request(self, message: Message, answer: type[R], deadline: float = float("inf")) -> R:
+        """Send the request in the highest common version, unless another is pinned, and return its response.
 
-        Raises ``UnsupportedByServerError`` before anything is sent, ``UnsupportedVersionError`` for a version or field
-        that the message lacks, ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on
-        reauthentication.
+        Raises ``UnsupportedByServerError`` before anything is sent, ``UnsupportedVersionError`` for a field that the
+        version lacks, ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
         """
+        version = find_pinned_version(type(message))
         if version is None:
             version = self.version_of(type(message))
-        else:
-            self._require_version(type(message), version)
         async with self._lock:
             await self._authenticate(deadline)
             got = await self._exchange(message, version, deadline, answer)
-        assert isinstance(got, answer)
         self.has_answered = True
+        if not isinstance(got, answer):
+            raise ArgumentTypeError(f"answer: the request was sent, but got a {got.NAME}, which is no instance of it")
         return got
 
-    def _require_version(self, request: type[Message], version: int) -> None:
-        require_valid_version(request, version)
+    def require_version(self, request: type[Message], version: int) -> None:
+        """Raise ``UnsupportedByServerError`` unless both sides have this version of the request."""
         common = self.list_common_versions(request)
         if version not in common:
             reason = f"version {version} was requested, but the common versions are {common[0]} to {common[-1]}"
@@ -272,14 +272,27 @@ class Connection:
         if api_key == ApiKey.API_VERSIONS and version > 0 and _first_error(frame) == ErrorCode.UNSUPPORTED_VERSION:
             # This error always comes in version 0, which every client can read (KIP-511).
             version = 0
-        # The caller's class may be an overlay's, which the set does not have under this key.
-        which = api_key if answer is Message else answer
         try:
-            response = self._set.decode_response(frame, which, version)
+            return self._decode_body(frame, api_key, version, answer)
         except DecodeError as error:
             raise ProtocolError(self.address, f"{name} version {version}: {error}") from error
-        # Bytes left over are ignored, as Kafka's clients do.
-        return response.body
+
+    def _decode_body(self, frame: bytes, api_key: int, version: int, answer: type[Message]) -> Message:
+        """Bytes left over are ignored, as Kafka's clients do."""
+        if not is_message_class(answer):
+            return self._set.decode_response(frame, api_key, version).body
+        # The key comes first, since a caller's wrapper of the set may accept nothing else.
+        with suppress(KafkaProtoError):
+            body = self._set.decode_response(frame, api_key, version).body
+            if isinstance(body, answer):
+                return body
+        # The class may be an overlay's, which the set does not have under this key.
+        return self._set.decode_response(frame, answer, version).body
+
+
+def is_message_class(answer: object) -> bool:
+    """Whether this is the class of one message, and not a base class or a union."""
+    return isinstance(answer, type) and issubclass(answer, Message) and answer is not Message
 
 
 def require_valid_version(request: type[Message], version: int) -> None:

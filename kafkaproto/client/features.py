@@ -10,8 +10,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import cast
 
-from kafkaproto.client.arguments import check_arguments
+from kafkaproto.client.arguments import diagnose_arguments, is_keyed_by_names, require_type
 from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.connection import check
 from kafkaproto.client.errors import AdminError, UnsupportedByServerError
@@ -38,7 +39,7 @@ class FeatureUpdate:
 class FeaturesAdmin(ClusterAdmin):
     """An admin client that also has the calls about features."""
 
-    @check_arguments
+    @diagnose_arguments
     async def describe_features(self, node_id: int | None = None) -> NodeApiVersions:
         """One node's view of the features. Without ``node_id`` this is the active controller, or any broker.
 
@@ -52,6 +53,7 @@ class FeaturesAdmin(ClusterAdmin):
 
         return await self._call(attempt)
 
+    @diagnose_arguments
     async def has_dynamic_quorum(self) -> bool:
         """Whether kraft.version 1 is in effect. Kafka 3.9 and 4.0 accept that level and stay static."""
 
@@ -61,7 +63,7 @@ class FeaturesAdmin(ClusterAdmin):
 
         return await self._call(attempt)
 
-    @check_arguments
+    @diagnose_arguments
     async def update_features(
         self, updates: Sequence[FeatureUpdate] | Mapping[str, int], *, validate_only: bool = False
     ) -> Mapping[str, AdminError | None]:
@@ -75,8 +77,11 @@ class FeaturesAdmin(ClusterAdmin):
         Raises ``AdminError`` if the whole request is rejected; INVALID_UPDATE_VERSION names the first blocked feature
         and the blocking node. Raises ``UnsupportedByServerError`` for servers before 3.3.
         """
-        if isinstance(updates, Mapping):
+        if is_keyed_by_names(updates):
+            require_type("updates", updates, Mapping[str, int])
             updates = [FeatureUpdate(feature, level) for feature, level in updates.items()]
+        # A retry can't read a generator again.
+        updates = list(cast("Sequence[FeatureUpdate]", updates))
         if not validate_only and len(updates) > 1 and any(u.feature == KRAFT_VERSION and u.level for u in updates):
             await self.update_features(updates, validate_only=True)
 

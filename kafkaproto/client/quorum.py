@@ -14,8 +14,9 @@ import uuid
 from collections.abc import Sequence
 from functools import partial
 
-from kafkaproto.client.arguments import check_arguments
+from kafkaproto.client.arguments import diagnose_arguments
 from kafkaproto.client.cluster import ClusterAdmin, Verifier
+from kafkaproto.client.errors import ConfigError
 from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint
 from kafkaproto.messages import (
     AddRaftVoterRequest,
@@ -26,6 +27,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.add_raft_voter_request import Listener
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.uuids import uuid_from_text
 
 NO_DIRECTORY = ZERO_UUID
 
@@ -35,6 +37,7 @@ _MAY_BE_MADE = (ErrorCode.REQUEST_TIMED_OUT,)
 class QuorumAdmin(ClusterAdmin):
     """An admin client that also has the calls about the quorum."""
 
+    @diagnose_arguments
     async def describe_metadata_quorum(self) -> QuorumInfo:
         """The state of the quorum, from its leader. The error can be CLUSTER_AUTHORIZATION_FAILED."""
 
@@ -43,13 +46,16 @@ class QuorumAdmin(ClusterAdmin):
 
         return await self._call(attempt)
 
-    @check_arguments
-    async def add_raft_voter(self, voter_id: int, directory_id: uuid.UUID, endpoints: Sequence[RaftEndpoint]) -> None:
+    @diagnose_arguments
+    async def add_raft_voter(
+        self, voter_id: int, directory_id: uuid.UUID | str, endpoints: Sequence[RaftEndpoint]
+    ) -> None:
         """Make an observer a voter. Returns when the change is committed.
 
         The errors are DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION in a static quorum, and REQUEST_TIMED_OUT
         if the leader can't reach the observer or another change is still under way.
         """
+        directory_id = _to_uuid(directory_id)
         request = AddRaftVoterRequest(
             cluster_id=None,
             timeout_ms=self._config.request_timeout_ms,
@@ -62,13 +68,14 @@ class QuorumAdmin(ClusterAdmin):
         observe = partial(self._observe_voter, (voter_id, directory_id), wanted=True)
         await self._change(request, AddRaftVoterResponse, ErrorCode.DUPLICATE_VOTER, observe, retried_once=_MAY_BE_MADE)
 
-    @check_arguments
-    async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID) -> None:
+    @diagnose_arguments
+    async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID | str) -> None:
         """Make a voter an observer. Returns when the change is committed.
 
         The errors are VOTER_NOT_FOUND, also for the only voter, UNSUPPORTED_VERSION in a static quorum, and
         REQUEST_TIMED_OUT if another change is still under way.
         """
+        directory_id = _to_uuid(directory_id)
         request = RemoveRaftVoterRequest(cluster_id=None, voter_id=voter_id, voter_directory_id=directory_id)
         observe = partial(self._observe_voter, (voter_id, directory_id), wanted=False)
         await self._change(request, RemoveRaftVoterResponse, ErrorCode.VOTER_NOT_FOUND, observe, final=_MAY_BE_MADE)
@@ -81,3 +88,12 @@ class QuorumAdmin(ClusterAdmin):
             return is_done(await self.describe_metadata_quorum())
 
         return None if is_done(await self._read_quorum(deadline)) else verify
+
+
+def _to_uuid(directory_id: uuid.UUID | str) -> uuid.UUID:
+    if not isinstance(directory_id, str):
+        return directory_id
+    try:
+        return uuid_from_text(directory_id)
+    except ValueError as error:
+        raise ConfigError("directory_id", str(error)) from None

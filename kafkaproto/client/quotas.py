@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from kafkaproto.client.arguments import check_arguments
+from kafkaproto.client.arguments import diagnose_arguments
 from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.messages import (
     AlterClientQuotasRequest,
@@ -31,11 +31,14 @@ class ClientQuota:
 class QuotasAdmin(ClusterAdmin):
     """An admin client that also has the calls about quotas."""
 
-    @check_arguments
+    @diagnose_arguments
     async def describe_client_quotas(
-        self, entity: Mapping[str, str | None], *, any_name: Collection[str] = ()
+        self, entity: Mapping[str, str | None], *, any_name: str | Collection[str] = ()
     ) -> Sequence[ClientQuota]:
         """The quotas of ``entity``, combined with every name of the types in ``any_name``. Needs bootstrap servers."""
+        # An empty string is an empty collection.
+        if isinstance(any_name, str) and any_name:
+            any_name = [any_name]
         components = [
             ComponentData(entity_type=kind, match_type=_MATCH_DEFAULT if name is None else _MATCH_NAME, match=name)
             for kind, name in entity.items()
@@ -49,7 +52,7 @@ class QuotasAdmin(ClusterAdmin):
             for entry in (await self.request(request, DescribeClientQuotasResponse)).entries or ()
         ]
 
-    @check_arguments
+    @diagnose_arguments
     async def alter_client_quotas(self, entity: Mapping[str, str | None], values: Mapping[str, float | None]) -> None:
         """Set quotas of an entity such as ``{"user": "alice"}``. The value ``None`` removes a quota."""
         entry = EntryData(

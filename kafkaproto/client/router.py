@@ -12,16 +12,17 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from types import TracebackType
-from typing import Self, TypeVar
+from typing import Self, TypeVar, cast
 
 import trio
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
-from kafkaproto.client.arguments import check_arguments
+from kafkaproto.client.arguments import ArgumentTypeError, diagnose_arguments, require_type
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, require_broker
 from kafkaproto.client.config import ClientConfig
+from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.connect import Connector, open_stream
-from kafkaproto.client.connection import Connection, check, require_valid_version
+from kafkaproto.client.connection import Connection, check, is_message_class, require_valid_version
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import (
     AdminError,
@@ -37,11 +38,12 @@ from kafkaproto.client.errors import (
 )
 from kafkaproto.client.leader import LeaderFinder
 from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
-from kafkaproto.client.version_choice import choose_version
+from kafkaproto.client.version_choice import choose_version, pin_version
 from kafkaproto.client.views import ClusterDescription, Node
 from kafkaproto.client.write_journal import SETUP_APIS, find_written_api
 from kafkaproto.event_loops import require_trio
 from kafkaproto.messages.base import Message
+from kafkaproto.messages.classes import class_of
 from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
@@ -65,7 +67,7 @@ class RequestRouter:
 
     _FINDS_LEADER_BY_FETCH = False
 
-    @check_arguments
+    @diagnose_arguments
     def __init__(
         self,
         *,
@@ -83,13 +85,15 @@ class RequestRouter:
         self._endpoint_type = BROKERS if bootstrap_controllers is None else CONTROLLERS
         option = "bootstrap.servers" if bootstrap_controllers is None else "bootstrap.controllers"
         entries = [given] if isinstance(given, str | Address) else given
+        texts = [str(entry) if isinstance(entry, Address) else entry for entry in entries]
         try:
-            self._bootstrap = parse_addresses(map(str, entries))
+            self._bootstrap = parse_addresses(texts)
         except ValueError as error:
             raise ConfigError(option, str(error)) from None
-        if isinstance(config, Mapping):
+        # A mapping that has the settings as attributes is used like a ClientConfig.
+        if isinstance(config, Mapping) and not hasattr(config, "request_timeout_ms"):
             config = ClientConfig.from_mapping(config)
-        self._config = config or ClientConfig()
+        self._config = amend_config(cast("ClientConfig | None", config) or ClientConfig())
         self._connect = connect
         self._set = schema_set or SchemaSet.bundled()
         self._on_retry = on_retry
@@ -113,7 +117,7 @@ class RequestRouter:
 
     # -- calls
 
-    @check_arguments
+    @diagnose_arguments
     async def request(
         self, message: Message, answer: type[R], *, final: Collection[int] = (), version: int | None = None
     ) -> R:
@@ -129,15 +133,22 @@ class RequestRouter:
         codes in ``final`` are not retried.
         """
         _require_pair(message, answer)
+        require_type("version", version, int | None)
         if version is not None:
             require_valid_version(type(message), version)
 
         async def attempt(deadline: float) -> R:
             connection = await self._for_writing(deadline)
             chosen = version
-            if chosen is None:
-                chosen = choose_version(message, connection.list_common_versions(type(message)))
-            return await self._send_on(connection, message, answer, deadline, version=chosen)
+            if chosen is not None:
+                connection.require_version(type(message), chosen)
+            else:
+                lowest = connection.list_common_versions(type(message))[0]
+                # A program may override ``version_of`` to limit the version.
+                highest = connection.version_of(type(message))
+                chosen = choose_version(message, range(min(lowest, highest), highest + 1))
+            with pin_version(type(message), chosen):
+                return await self._send_on(connection, message, answer, deadline)
 
         return await self._call(attempt, final, find_written_api(message))
 
@@ -146,17 +157,11 @@ class RequestRouter:
         return await self._send_on(await self._for_writing(deadline), message, answer, deadline, results)
 
     async def _send_on(
-        self,
-        connection: Connection,
-        message: Message,
-        answer: type[R],
-        deadline: float,
-        results: str = "",
-        version: int | None = None,
+        self, connection: Connection, message: Message, answer: type[R], deadline: float, results: str = ""
     ) -> R:
         if find_written_api(message):
             self._require_verified(connection)
-        response = await connection.request(message, answer, deadline, version)
+        response = await connection.request(message, answer, deadline)
         name = message.NAME.removesuffix("Request")
         for part in (response, *getattr(response, results, ())):
             check(name, getattr(part, "error_code", 0), getattr(part, "error_message", None), connection)
@@ -267,15 +272,19 @@ class RequestRouter:
 
 
 def _require_pair(message: Message, answer: type[Message]) -> None:
-    """Raise ``TypeError`` unless these are a request and the class of its response."""
-    request = message.schema()
+    """Raise ``TypeError`` unless this is a request whose response may be an instance of ``answer``."""
+    request = type(message).schema()
     if request.kind is not MessageKind.REQUEST:
-        raise TypeError(f"message: expected a request, got {message.NAME}")
-    if answer is Message:
+        raise ArgumentTypeError(f"message: expected a request, got {message.NAME}")
+    if not is_message_class(answer):
+        # Whatever ``isinstance`` accepts may describe the response, such as a base class or a union. The rest raises.
+        isinstance(message, answer)
         return
     response = answer.schema()
-    if response.kind is not MessageKind.RESPONSE or response.api_key != request.api_key:
-        raise TypeError(f"answer: expected the class of the response to {message.NAME}, got {answer.NAME}")
+    is_of_the_api = response.kind is MessageKind.RESPONSE and response.api_key == request.api_key
+    # The codec never returns an instance of a subclass.
+    if not is_of_the_api or answer is not class_of(response):
+        raise ArgumentTypeError(f"answer: expected the class of the response to {message.NAME}, got {answer.__name__}")
 
 
 def _require_trio() -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import partial
 
-from kafkaproto.client.arguments import check_arguments
+from kafkaproto.client.arguments import diagnose_arguments
 from kafkaproto.client.cluster import ClusterAdmin, Verifier
 from kafkaproto.client.connection import check
 from kafkaproto.client.errors import ConfigError
@@ -26,12 +26,12 @@ _NAMES = {number: name for name, number in MECHANISMS.items()}
 class ScramAdmin(ClusterAdmin):
     """An admin client that also has the calls about SCRAM credentials."""
 
-    @check_arguments
+    @diagnose_arguments
     async def describe_scram_credentials(self, user: str | None = None) -> Mapping[str, Mapping[str, int]]:
         """The iteration counts by user and mechanism, for one user or all. Needs bootstrap servers."""
         return await self._call(partial(self._read_credentials, user))
 
-    @check_arguments
+    @diagnose_arguments
     async def set_scram_credential(self, user: str, mechanism: str, password: str, *, iterations: int = 4096) -> None:
         """Create or replace a credential. ``mechanism`` is SCRAM-SHA-256 or SCRAM-SHA-512."""
         number = _mechanism_number(mechanism)
@@ -47,7 +47,7 @@ class ScramAdmin(ClusterAdmin):
         send = partial(self._send, request, AlterUserScramCredentialsResponse, results="results")
         await self._call(send, writes="AlterUserScramCredentials")
 
-    @check_arguments
+    @diagnose_arguments
     async def delete_scram_credential(self, user: str, mechanism: str) -> None:
         """Delete a credential. The error can be RESOURCE_NOT_FOUND."""
 

@@ -31,9 +31,9 @@ async def with_tls(stream: trio.abc.Stream, address: Address, context: ssl.SSLCo
     Raises ``AuthenticationError`` if one side rejects the other, and ``trio.BrokenResourceError`` if the connection
     ends.
     """
-    # Kafka's messages are length-prefixed, so a missing close_notify does no harm.
-    secured = trio.SSLStream(stream, context, server_hostname=address.host, https_compatible=True)
     try:
+        # Kafka's messages are length-prefixed, so a missing close_notify does no harm.
+        secured = trio.SSLStream(stream, context, server_hostname=address.host, https_compatible=True)
         await secured.do_handshake()
     except BaseException as error:
         await trio.aclose_forcefully(stream)

@@ -42,7 +42,7 @@ class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
 
     @check_arguments
     async def create_topics(
-        self, topics: NewTopic | Iterable[NewTopic | str], *, validate_only: bool = False
+        self, topics: NewTopic | str | Iterable[NewTopic | str], *, validate_only: bool = False
     ) -> Mapping[str, ClientError | None]:
         """Create topics. Returns the error of each name, or ``None`` if the controller has created the topic.
 
@@ -50,7 +50,7 @@ class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
         INVALID_CONFIG and TOPIC_AUTHORIZATION_FAILED.
         """
         api = "CreateTopics"
-        by_name = _index_by_name([topics] if isinstance(topics, NewTopic) else topics)
+        by_name = _index_by_name([topics] if isinstance(topics, NewTopic | str) else topics)
 
         async def send(connection: Connection, names: Sequence[str], deadline: float) -> _Errors:
             request = CreateTopicsRequest(
@@ -76,11 +76,12 @@ class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
         return await self._settle(results, ErrorCode.TOPIC_ALREADY_EXISTS, log_end, judge)
 
     @check_arguments
-    async def describe_topics(self, names: Iterable[str]) -> Mapping[str, TopicDescription | ClientError]:
+    async def describe_topics(self, names: str | Iterable[str]) -> Mapping[str, TopicDescription | ClientError]:
         """The partitions of each topic, or its error, such as UNKNOWN_TOPIC_OR_PARTITION. Needs bootstrap servers.
 
         A broker may show a change a moment after the call that made it has returned.
         """
+        names = [names] if isinstance(names, str) else names
         results = await self._call_for_items("Metadata", names, _read_topics, writes=False, connect=self._for_metadata)
         return results.by_item
 
@@ -113,12 +114,13 @@ class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
         return await self._settle(results, ErrorCode.INVALID_PARTITIONS, log_end, judge)
 
     @check_arguments
-    async def delete_topics(self, names: Iterable[str]) -> Mapping[str, ClientError | None]:
+    async def delete_topics(self, names: str | Iterable[str]) -> Mapping[str, ClientError | None]:
         """Delete topics. Returns the error of each name, or ``None`` if the controller has deleted the topic.
 
         The errors include UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED and TOPIC_DELETION_DISABLED.
         """
         api = "DeleteTopics"
+        names = [names] if isinstance(names, str) else names
 
         async def send(connection: Connection, pending: Sequence[str], deadline: float) -> _Errors:
             request = DeleteTopicsRequest(timeout_ms=self._config.request_timeout_ms)

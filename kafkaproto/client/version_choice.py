@@ -6,12 +6,35 @@ omits an ignorable field that a version lacks, as Kafka does, so in the highest 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 
 from kafkaproto.errors import UnsupportedVersionError
 from kafkaproto.layout import nodes
 from kafkaproto.message_codec import codec_of
 from kafkaproto.messages.base import Message, Struct
+
+_pinned: ContextVar[tuple[type[Message], int] | None] = ContextVar("pinned_version", default=None)
+
+
+@contextmanager
+def pin_version(request: type[Message], version: int) -> Iterator[None]:
+    """Make this task's connections send such requests in this version.
+
+    It is no argument of ``Connection.request``, because programs override and patch that with its released signature.
+    """
+    token = _pinned.set((request, version))
+    try:
+        yield
+    finally:
+        _pinned.reset(token)
+
+
+def find_pinned_version(request: type[Message]) -> int | None:
+    """The version that `pin_version` has set for such requests, if any."""
+    pinned_request, version = _pinned.get() or (None, None)
+    return version if pinned_request is request else None
 
 
 def choose_version(message: Message, versions: Sequence[int]) -> int:

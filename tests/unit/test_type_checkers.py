@@ -30,7 +30,7 @@ from typing import assert_type
 import kafkaproto
 import kafkaproto.client
 from kafkaproto import Message, Response, SchemaSet
-from kafkaproto.client import ClientError, NewTopic, TopicDescription
+from kafkaproto.client import AclBinding, AclOperation, ClientError, NewTopic, TopicDescription
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.messages import MetadataRequest, MetadataResponse
 
@@ -52,6 +52,7 @@ def call(admin: AdminClient) -> None:
     assert_type(admin.describe_topics(["a"])["a"], TopicDescription | ClientError)
     admin.create_topics([NewTopic("a", configs={"retention.ms": 5}), "b"])
     admin.update_features({"metadata.version": 33})
+    assert_type(AclBinding("TOPIC", "a", "User:a", "READ").operation, AclOperation)
 
 
 async def call_on_trio(admin: kafkaproto.client.AdminClient) -> None:

@@ -1,9 +1,8 @@
-"""Every public call exports its types, converts arguments whose meaning is plain, and names the others."""
+"""Every public call exports its types, accepts its short forms, and names an argument of an invalid type."""
 
 import dataclasses
 import inspect
 import re
-import ssl
 from typing import get_args, get_type_hints
 
 import pytest
@@ -17,7 +16,6 @@ from kafkaproto.client import (
     Address,
     AdminClient,
     ClientConfig,
-    ConfigChange,
     ConfigError,
     ConfigResourceType,
     NewTopic,
@@ -40,8 +38,7 @@ def collect_project_types(annotation, found):
         return
     found.add(annotation)
     if dataclasses.is_dataclass(annotation):
-        names = {"ssl": ssl, "SaslCredentials": client.SaslCredentials}
-        collect_project_types(list(get_type_hints(annotation, localns=names).values()), found)
+        collect_project_types(list(get_type_hints(annotation).values()), found)
 
 
 def test_every_type_in_a_signature_is_exported():
@@ -55,72 +52,98 @@ def test_every_type_in_a_signature_is_exported():
 
 
 @pytest.mark.parametrize(
-    ("name", "parameter"),
-    [(name, parameter) for name, call in CALLS.items() for parameter in list(inspect.signature(call).parameters)[1:]],
+    "name", [name for name in CALLS if name.endswith(("_topics", "_partitions", "_acls")) and name != "list_topics"]
 )
-async def test_every_parameter_rejects_an_invalid_type_by_name(name, parameter):
-    parameters = list(inspect.signature(CALLS[name]).parameters.values())[1:]
-    valid = {
-        "message": messages.MetadataRequest(),
-        "answer": messages.MetadataResponse,
-        "resource": "orders",
-        "directory_id": "AAAAAAAAAAAAAAAAAAAAAQ",
-        "entity": {},
-        "values": {},
-        **dict.fromkeys(("changes", "endpoints", "updates", "topics"), ()),
-        **dict.fromkeys(("voter_id", "controller_id"), 1),
-        **dict.fromkeys(("user", "mechanism", "password"), "text"),
-        "counts": {},
-    }
-    arguments = {one.name: valid.get(one.name) for one in parameters if one.default is one.empty}
-    arguments[parameter] = object()
+async def test_the_calls_about_topics_and_acls_reject_an_invalid_type_before_they_connect(name):
+    parameters = list(inspect.signature(CALLS[name]).parameters)[1:]
+    valid = {"topics": (), "counts": {}}
     async with AdminClient(bootstrap_servers=NOWHERE) as admin:
-        with pytest.raises(TypeError, match=f"^{parameter}: expected .+, got object$"):
-            await getattr(admin, name)(**arguments)
+        for parameter in parameters:
+            arguments = {one: valid[one] for one in parameters if one in valid}
+            with pytest.raises(TypeError, match=f"^{parameter}: expected .+, got object$"):
+                await getattr(admin, name)(**{**arguments, parameter: object()})
+
+
+@pytest.fixture(scope="module")
+def mock():
+    with running(topic="a") as mock:
+        yield mock
 
 
 @pytest.mark.parametrize("variant", [AdminClient, blocking.AdminClient, for_asyncio.AdminClient])
-def test_every_parameter_of_a_constructor_rejects_an_invalid_type_by_name(variant):
-    for parameter in inspect.signature(variant).parameters:
-        with pytest.raises(TypeError, match=f"^{parameter}: expected .+, got object$"):
-            variant(**{"bootstrap_servers": NOWHERE, parameter: object()})
+def test_a_constructor_names_the_argument_that_makes_it_fail(variant):
+    with pytest.raises(TypeError, match=r"^bootstrap_servers\[0\]: expected str or Address, got int$"):
+        variant(bootstrap_servers=[9092])
+    with pytest.raises(TypeError, match=r"^config\['retries'\]: expected .+, got None$"):
+        variant(bootstrap_servers=NOWHERE, config={"retries": None})
 
 
-def test_every_setting_rejects_an_invalid_type_by_name():
-    for name in {field.name for field in dataclasses.fields(ClientConfig)} - {"unknown_settings"}:
-        with pytest.raises(TypeError, match=f"^{name}: expected .+, got object$"):
-            ClientConfig(**{name: object()})
+@pytest.mark.parametrize(
+    ("path", "arguments"),
+    [
+        ("config", {"config": "client.properties"}),
+        ("connect", {"connect": 1}),
+        ("schema_set", {"schema_set": "4.4"}),
+        ("on_retry", {"on_retry": True, "bootstrap_controllers": NOWHERE}),
+        ("config.retries", {"config": ClientConfig(retries="3", request_timeout_ms=5e3)}),
+        ("config.tls", {"config": ClientConfig(tls=True)}),
+        ("config.login", {"config": ClientConfig(login=("alice", "secret"))}),
+    ],
+)
+async def test_a_call_names_the_argument_of_the_constructor_that_makes_it_fail(mock, path, arguments):
+    async with AdminClient(**{"bootstrap_controllers": mock.bootstrap, **arguments}) as admin:
+        with pytest.raises(TypeError, match=f"^{path}: expected [^;]+$"):
+            await admin.describe_metadata_quorum()
+
+
+@pytest.mark.parametrize("name", ["request_timeout_ms", "connect_to", "expect_cluster_id", "resolve_canonical_names"])
+def test_a_config_names_the_setting_that_makes_it_fail(name):
+    with pytest.raises(TypeError, match=f"^{name}: expected .+, got object$"):
+        ClientConfig(**{name: object()})
+
+
+async def test_the_error_of_a_callback_is_not_blamed_on_a_harmless_setting():
+    def fail(_):
+        raise AttributeError("of the callback")
+
+    config = ClientConfig(request_timeout_ms=5e3)
+    async with AdminClient(bootstrap_servers=NOWHERE, config=config, on_retry=fail) as admin:
+        with pytest.raises(AttributeError, match="of the callback"):
+            await admin.describe_cluster()
 
 
 @pytest.mark.parametrize(
     ("name", "arguments", "text"),
     [
-        ("unregister_broker", ["1"], "broker_id: expected int, got str"),
-        ("unregister_broker", [True], "broker_id: expected int, got bool"),
-        ("delete_topics", [b"a"], "names: expected an iterable of str, got bytes"),
+        ("delete_topics", [b"a"], "names: expected str or an iterable of str, got bytes"),
         ("delete_topics", [["a", None]], "names[1]: expected str, got None"),
-        ("create_topics", [{"a": 3}], "topics: expected NewTopic or an iterable of NewTopic or str, got dict"),
+        ("create_topics", [{"a": 3}], "topics: expected NewTopic or str or an iterable of NewTopic or str, got dict"),
         ("create_topics", [[NewTopic("a", "3")]], "topics[0].num_partitions: expected int or None, got str"),
         ("create_partitions", [{"a": 1.5}], "counts['a']: expected int, got float"),
         ("create_partitions", [{1: 1}], "a key of counts: expected str, got int"),
-        ("alter_configs", ["a", [ConfigChange("k", b"secret")]], "changes[0].value: expected str or None, got bytes"),
-        ("request", [messages.MetadataRequest, None], "message: expected Message, got the class MetadataRequest"),
+        ("alter_configs", ["a", ["k=secret"]], "changes[0]: expected ConfigChange, got str"),
         (
-            "list_config_resources",
-            [AclResourceType.GROUP],
-            "resource_type: expected ConfigResourceType (TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP), got Acl",
+            "alter_configs",
+            ["a", {"k": b"secret"}],
+            "changes['k']: expected str or int or float or bool or None, got by",
         ),
+        ("update_features", [{"metadata.version": "4.4"}], "updates['metadata.version']: expected int, got str"),
+        ("describe_configs", [None], "resource: expected Resource or str, got None"),
+        ("api_versions", ["3000"], "node: expected Node or int, got str"),
+        ("alter_client_quotas", ["alice", {}], "entity: expected a mapping from str to str or None, got str"),
+        ("request", [messages.MetadataRequest(), None], "answer: expected a subclass of Message, got None"),
+        ("request", [messages.MetadataRequest, None], "message: expected Message, got the class MetadataRequest"),
     ],
 )
-def test_an_error_has_the_path_and_the_types(name, arguments, text):
+def test_an_error_has_the_path_and_the_types(mock, name, arguments, text):
     with (
-        blocking.AdminClient(bootstrap_servers=NOWHERE) as admin,
+        blocking.AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
         pytest.raises(TypeError, match=f"^{re.escape(text)}"),
     ):
         getattr(admin, name)(*arguments)
 
 
-def test_arguments_with_a_plain_meaning_are_accepted():
+def test_the_short_forms_of_arguments_are_accepted():
     options = {"authorizer": "standard", "super_users": "User:ANONYMOUS", "metadata_version": "4.3"}
     with (
         running(broker_listen="127.0.0.1:0", **options) as mock,
@@ -130,7 +153,7 @@ def test_arguments_with_a_plain_meaning_are_accepted():
     ):
         assert admin.create_topics("orders") == {"orders": None}
         admin.alter_configs("orders", {"retention.ms": 5, "preallocate": True, "segment.ms": 9})
-        admin.alter_configs(Resource("topic", "orders"), {"segment.ms": None})
+        admin.alter_configs("orders", {"segment.ms": None})
         own = {entry.name: entry.value for entry in admin.describe_configs("orders") if entry.source == 1}
         assert own == {"retention.ms": "5", "preallocate": "true"}
 

@@ -63,7 +63,14 @@ def test_the_response_class_is_checked_before_anything_is_sent(admin):
         admin.request(request, MetadataResponse)
     with pytest.raises(TypeError, match="message: expected a request, got MetadataResponse"):
         admin.request(MetadataResponse(), MetadataResponse)
+    with pytest.raises(TypeError, match=r"answer: expected the class of the response to .+, got Subclass"):
+        admin.request(request, type("Subclass", (DeleteTopicsResponse,), {}))
     assert admin.list_topics() == ["a", "b"]
+
+
+def test_a_union_without_the_response_is_an_error(admin):
+    with pytest.raises(TypeError, match="answer: the request was sent"):
+        admin.request(MetadataRequest(), DeleteTopicsResponse | FindCoordinatorResponse)
 
 
 def test_the_response_of_an_overlay_has_the_given_class():

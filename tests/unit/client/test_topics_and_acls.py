@@ -108,6 +108,23 @@ def test_each_acl_has_its_own_result(admin):
     assert admin.describe_acls() == [READ]
 
 
+def test_an_acl_with_names_for_members_finds_its_own_results(admin):
+    acl = AclBinding("topic", "orders", "User:alice", "READ", "ALLOW", pattern_type="LITERAL")
+    assert acl.operation is AclOperation.READ
+    assert admin.create_acls([acl])[acl] is None
+    assert acl in admin.describe_acls()
+    reads = AclBindingFilter(operation="READ")
+    assert admin.delete_acls([reads])[reads] == [acl]
+
+
+def test_an_acl_rejects_what_is_no_member():
+    for operation in ("REED", 99):
+        with pytest.raises(ConfigError, match="operation: expected one of UNKNOWN, ANY, ALL, READ"):
+            AclBindingFilter(operation=operation)
+    with pytest.raises(TypeError, match=r"operation: expected AclOperation .+ or str, got AclPermission"):
+        AclBinding("TOPIC", "orders", "User:alice", AclPermission.ALLOW)
+
+
 def test_the_calls_work_on_asyncio(mock):
     async def main():
         async with for_asyncio.AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:

@@ -1,0 +1,115 @@
+"""Compares values with annotations. It changes no value, and describes types only, since a value may be secret."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from enum import IntEnum
+from functools import cache
+from types import NoneType, UnionType
+from typing import Any, NamedTuple, Protocol, Union, cast, get_args, get_origin, get_type_hints
+
+_COLLECTIONS = (Collection, Iterable, Sequence)
+_UNIONS = (Union, UnionType)
+
+_read_annotations: Callable[[Any], dict[str, Any]] = cache(get_type_hints)
+
+
+class Mismatch(NamedTuple):
+    """A value that does not have the annotated type. ``path`` names it, such as ``topics[0].name``."""
+
+    path: str
+    expected: Any
+    value: object
+
+    def __str__(self) -> str:
+        return f"{self.path}: expected {_describe(self.expected)}, got {_name_type(self.value)}"
+
+
+def find_named_mismatches(owner: Any, values: Mapping[str, object], prefix: str = "") -> Iterator[Mismatch]:
+    """The mismatches among the arguments of the function ``owner``, or the fields of the class ``owner``."""
+    annotations = _read_annotations(owner)
+    for name, value in values.items():
+        if name in annotations:
+            yield from find_mismatches(prefix + name, value, annotations[name])
+
+
+def find_field_mismatches(owner: Any, instance: object, prefix: str = "") -> Iterator[Mismatch]:
+    """The mismatches among the fields that the dataclass ``owner`` declares."""
+    values = {field.name: getattr(instance, field.name, None) for field in dataclasses.fields(owner)}
+    return find_named_mismatches(owner, values, prefix)
+
+
+def find_mismatches(path: str, value: object, expected: Any) -> Iterator[Mismatch]:
+    """The value, or those of its parts, that the annotation ``expected`` does not describe."""
+    choices = get_args(expected) if get_origin(expected) in _UNIONS else (expected,)
+    candidates = [choice for choice in choices if _has_outer_type(value, choice)]
+    if not candidates:
+        yield Mismatch(path, expected, value)
+        return
+    by_candidate = [list(_find_inner_mismatches(path, value, choice)) for choice in candidates]
+    yield from min(by_candidate, key=len)
+
+
+def _has_outer_type(value: object, expected: Any) -> bool:
+    origin = get_origin(expected)
+    if origin in _COLLECTIONS:
+        # These are iterable, but a caller means them as one value.
+        is_single = isinstance(value, str | bytes | bytearray | Mapping)
+        return isinstance(value, origin) and not is_single
+    if origin is type:
+        return isinstance(value, type) and issubclass(value, _find_base(expected))
+    if isinstance(value, bool):
+        return expected is bool
+    if expected is float:
+        return isinstance(value, int | float)
+    if Protocol in getattr(expected, "__bases__", ()):
+        return all(hasattr(value, name) for name in vars(expected) if not name.startswith("_"))
+    return isinstance(value, origin or expected)
+
+
+def _find_inner_mismatches(path: str, value: Any, expected: Any) -> Iterator[Mismatch]:
+    origin = get_origin(expected)
+    # Reading an iterator would consume it.
+    if origin in _COLLECTIONS and isinstance(value, Collection):
+        (item_type,) = get_args(expected)
+        for index, item in enumerate(value):
+            yield from find_mismatches(f"{path}[{index}]", item, item_type)
+    elif origin is Mapping:
+        key_type, item_type = get_args(expected)
+        for key, item in value.items():
+            yield from find_mismatches(f"a key of {path}", key, key_type)
+            yield from find_mismatches(f"{path}[{key!r}]", item, item_type)
+    elif dataclasses.is_dataclass(expected):
+        yield from find_field_mismatches(expected, value, f"{path}.")
+
+
+def _find_base(class_annotation: Any) -> type:
+    """The class in ``type[X]``, or the bound if X is a type variable."""
+    (parameter,) = get_args(class_annotation)
+    return cast("type", getattr(parameter, "__bound__", parameter))
+
+
+def _name_type(value: object) -> str:
+    if isinstance(value, type):
+        return f"the class {value.__name__}"
+    return "None" if value is None else type(value).__name__
+
+
+def _describe(expected: Any) -> str:
+    origin, parameters = get_origin(expected), get_args(expected)
+    if origin in _UNIONS:
+        return " or ".join(map(_describe, parameters))
+    if origin in _COLLECTIONS:
+        return f"an iterable of {_describe(parameters[0])}"
+    if origin is Mapping:
+        return f"a mapping from {_describe(parameters[0])} to {_describe(parameters[1])}"
+    if origin is type:
+        return f"a subclass of {_find_base(expected).__name__}"
+    if origin is not None:
+        return f"a {origin.__name__.lower()}"
+    if expected is NoneType:
+        return "None"
+    if issubclass(expected, IntEnum):
+        return f"{expected.__name__} ({', '.join(expected.__members__)})"
+    return str(expected.__name__)

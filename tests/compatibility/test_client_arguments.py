@@ -1,0 +1,197 @@
+"""Values that differ from the client's annotations, but worked in the releases, still work.
+
+This file uses only released names, so it also passes in a checkout of 4b9512d.
+"""
+
+import enum
+from collections import UserString, namedtuple
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from kafkaproto import SchemaSet, Struct
+from kafkaproto.client import AdminClient, ClientConfig, Connection, Node, parse_addresses
+from kafkaproto.client.configs import ConfigChange, Resource
+from kafkaproto.client.features import FeatureUpdate
+from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataResponse
+from mockcontroller import running
+
+TOPIC = Resource(ConfigResourceType.TOPIC, "orders")
+DESCRIBE = DescribeClusterRequest(endpoint_type=2)
+RELEASED_SETTINGS = {
+    name: getattr(ClientConfig(), name)
+    for name in (
+        "client_id", "request_timeout_ms", "default_api_timeout_ms", "retry_backoff_ms", "retry_backoff_max_ms",
+        "connection_setup_timeout_ms", "retries", "max_frame_bytes", "tls", "login", "unknown_settings",
+    )
+}  # fmt: skip
+
+
+def build_tuple(**fields):
+    return namedtuple("Fields", fields)(**fields)  # noqa: PYI024 - the fields vary
+
+
+class OwnType(enum.IntEnum):
+    TOPIC = 2
+
+
+class OwnResource(Resource):
+    def __init__(self, name):
+        super().__init__(2, name)
+
+
+class OwnChange(ConfigChange):
+    def __init__(self, value):
+        super().__init__("retention.ms", value, 0)
+
+
+class OwnUpdate(FeatureUpdate):
+    def __init__(self, level):
+        super().__init__("metadata.version", level, 1)
+
+
+class OwnConfig(ClientConfig):
+    def __init__(self):
+        super().__init__(client_id="own")
+
+
+class AttributeDict(dict):
+    def __getattr__(self, name):
+        if name not in self:
+            raise AttributeError(name)
+        return self[name]
+
+
+class KeyedSet:
+    """Has only what the released client used."""
+
+    encode_request = SchemaSet.bundled().encode_request
+
+    def decode_response(self, frame, api_key, version):
+        return SchemaSet.bundled().decode_response(frame, int(api_key), version)
+
+
+@pytest.fixture(scope="module")
+def mock():
+    with running(topic="orders", metadata_version="4.3") as mock:
+        yield mock
+
+
+@pytest.fixture
+async def admin(mock):
+    async with AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+        yield admin
+
+
+async def list_node_ids(**arguments):
+    async with AdminClient(**arguments) as admin:
+        return [node.id for node in (await admin.describe_cluster()).nodes]
+
+
+@pytest.mark.parametrize(
+    "wrap",
+    [
+        lambda address: {address: "east"},
+        lambda address: build_tuple(first=address, second=address),
+        lambda address: iter([address]),
+        lambda address: enum.Enum("Hosts", {"FIRST": address}, type=str),
+    ],
+    ids=["dict", "namedtuple", "iterator", "enum"],
+)
+async def test_any_iterable_of_addresses_is_accepted(mock, wrap):
+    assert await list_node_ids(bootstrap_controllers=wrap(mock.bootstrap)) == [3000]
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("on_retry", False),
+        ("config", ""),
+        ("config", False),
+        ("config", {}),
+        ("config", ClientConfig(retries=False)),
+        ("config", ClientConfig(request_timeout_ms=5000.0, client_id=None)),
+        ("config", OwnConfig()),
+        ("config", SimpleNamespace(**RELEASED_SETTINGS)),
+        ("config", build_tuple(**RELEASED_SETTINGS)),
+        ("config", AttributeDict(RELEASED_SETTINGS)),
+        ("config", Mock(wraps=ClientConfig(), **RELEASED_SETTINGS)),
+        ("schema_set", Mock(wraps=SchemaSet.bundled())),
+        ("schema_set", KeyedSet()),
+    ],
+)
+async def test_the_constructor_accepts_any_value_that_works(mock, name, value):
+    assert await list_node_ids(bootstrap_controllers=mock.bootstrap, **{name: value}) == [3000]
+
+
+@pytest.mark.parametrize(
+    "resource",
+    [
+        SimpleNamespace(type=ConfigResourceType.TOPIC, name="orders"),
+        build_tuple(type=ConfigResourceType.TOPIC, name="orders"),
+        Resource(OwnType.TOPIC, "orders"),
+        OwnResource("orders"),
+    ],
+)
+async def test_a_resource_is_anything_with_its_attributes(admin, resource):
+    assert await admin.describe_configs(resource) == await admin.describe_configs(TOPIC)
+
+
+@pytest.mark.parametrize(
+    ("changes", "value"),
+    [
+        ([build_tuple(name="retention.ms", value="1", operation=ConfigOperation.SET)], "1"),
+        ([OwnChange("2")], "2"),
+        ({"key": ConfigChange("retention.ms", "3")}.values(), "3"),
+        ({ConfigChange("retention.ms", "4"): "a remark"}, "4"),
+    ],
+)
+async def test_changes_are_any_iterable_of_objects_with_their_attributes(admin, changes, value):
+    await admin.alter_configs(TOPIC, changes)
+    assert {entry.name: entry.value for entry in await admin.describe_configs(TOPIC)}["retention.ms"] == value
+
+
+async def test_a_feature_update_may_have_its_own_constructor(admin):
+    assert await admin.update_features([OwnUpdate(31)], validate_only=True) == {"metadata.version": None}
+
+
+async def test_a_node_is_anything_with_its_attributes(mock, admin):
+    (address,) = parse_addresses(mock.bootstrap)
+    lookalike = SimpleNamespace(id=3000, address=address, host=address.host, port=address.port)
+    assert await admin.api_versions(lookalike) == await admin.api_versions(Node(3000, *address))
+
+
+async def test_a_password_may_be_like_a_string(mock, admin):
+    assert await admin.set_scram_credential("alice", "SCRAM-SHA-256", UserString("wonderland")) is None
+
+
+async def test_a_flag_is_any_true_value(admin, monkeypatch):
+    async def run(self, controller_id, *, dry_run, **_):
+        return dry_run
+
+    monkeypatch.setattr("kafkaproto.client.decommission.Decommissioner.run", run)
+    assert await admin.decommission_controller(9990, reregister="yes", dry_run="1") == "1"
+
+
+@pytest.mark.parametrize("answer", [object, Struct, DescribeClusterResponse | MetadataResponse])
+async def test_the_response_class_is_anything_that_isinstance_accepts(admin, answer):
+    assert type(await admin.request(DESCRIBE, answer)) is DescribeClusterResponse
+
+
+@pytest.mark.parametrize("final", [None, {41: "NOT_CONTROLLER"}, frozenset({41})])
+async def test_final_codes_are_not_read_without_an_error(admin, final):
+    assert (await admin.request(DESCRIBE, DescribeClusterResponse, final=final)).controller_id == 3000
+
+
+async def test_a_patch_of_a_connections_request_sees_the_request(admin, monkeypatch):
+    request, sent = Connection.request, []
+
+    async def record(self, message, answer, deadline=float("inf")):
+        sent.append(message)
+        return await request(self, message, answer, deadline)
+
+    monkeypatch.setattr(Connection, "request", record)
+    await admin.request(DESCRIBE, DescribeClusterResponse)
+    assert sent[-1] is DESCRIBE
