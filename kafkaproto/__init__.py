@@ -69,9 +69,39 @@ _HOMES = {
 }  # fmt: skip
 _HOME = {name: module for module, names in _HOMES.items() for name in names}
 
-# Hidden from type checkers, which accept any name from a module with __getattr__, and can't compute __all__.
+# Type checkers can't compute this list from the table.
+__all__ = [
+    "DecodeError",
+    "EncodeError",
+    "Explanation",
+    "JsonFormError",
+    "KafkaProtoError",
+    "Message",
+    "Request",
+    "Response",
+    "SchemaError",
+    "SchemaSet",
+    "Struct",
+    "UnknownMessageError",
+    "UnknownTag",
+    "UnsupportedVersionError",
+    "backend",
+    "decode",
+    "decode_prefix",
+    "decode_request",
+    "decode_response",
+    "encode",
+    "encode_request",
+    "encode_response",
+    "explain",
+    "explain_request",
+    "explain_response",
+    "from_json",
+    "to_json",
+]
+
+# Hidden from type checkers, which accept any name from a module with __getattr__.
 if not _typing.TYPE_CHECKING:
-    __all__ = sorted(_HOME)  # noqa: PLE0605 - the table above is the one list
 
     def __getattr__(name: str) -> object:
         module = _HOME.get(name)

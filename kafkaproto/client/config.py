@@ -182,7 +182,12 @@ class ClientConfig:
 
 def format_value(value: str | float | bool) -> str:
     """The text of a setting or config, as Kafka reads it."""
-    return str(value).lower() if isinstance(value, bool) else str(value)
+    if isinstance(value, bool):
+        return str(value).lower()
+    # Kafka rejects "60000.0" for an integer, but accepts "60000" for a double.
+    if isinstance(value, float) and value.is_integer():
+        return str(int(value))
+    return str(value)
 
 
 def _is_known(name: str) -> bool:

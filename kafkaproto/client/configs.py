@@ -124,10 +124,11 @@ def redact_values(text: str, resource: Resource, changes: Sequence[ConfigChange]
     """Redact the secret values that a server's error message repeats."""
     from kafkaproto.secrets import HIDDEN, is_open
 
+    quoted = [change for change in changes if change.value and change.value in text]
+    secrets = {change.value or "" for change in quoted if not is_open(change.name, resource.type)}
     # A value may be a prefix of another, so the longest is hidden first.
-    for candidate in sorted(changes, key=lambda change: -len(change.value or "")):
-        if candidate.value and not is_open(candidate.name, resource.type):
-            text = re.sub(rf"(?<!\w){re.escape(candidate.value)}(?!\w)", HIDDEN, text)
+    for secret in sorted(secrets, key=len, reverse=True):
+        text = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", HIDDEN, text)
     return text
 
 

@@ -59,11 +59,12 @@ class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
                 validate_only=validate_only,
             )
             response = await connection.request(request, CreateTopicsResponse, deadline)
+            # An error of the whole request is repeated for each topic, and may quote the config of any.
+            configs = [change for name in names for change in list_changes(by_name[name].configs)]
             for result in response.topics:
-                if result.error_message and result.name in by_name:
+                if result.error_message:
                     resource = Resource(ConfigResourceType.TOPIC, result.name)
-                    changes = list_changes(by_name[result.name].configs)
-                    result.error_message = redact_values(result.error_message, resource, changes)
+                    result.error_message = redact_values(result.error_message, resource, configs)
             return {result.name: find_error(api, result, connection) for result in response.topics}
 
         def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:

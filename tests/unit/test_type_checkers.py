@@ -41,6 +41,7 @@ def decode(frame: bytes, schemas: SchemaSet) -> Response:
     assert_type(kafkaproto.decode_response(frame, api_key=3, version=12).body, Message)
     assert_type(kafkaproto.decode_request(frame=frame).body, Message)
     assert_type(kafkaproto.decode(MetadataRequest, 12, frame), MetadataRequest)
+    print(kafkaproto.__all__, kafkaproto.client.__all__)
     print(kafkaproto.explain_response(frame, MetadataResponse, 12))
     print(kafkaproto.decode_response(frame, MetadataResponse, 12).body.topics[0].name)
     print(kafkaproto.decode_response(frame, MetadataResponse, 12).body.topcis)  # error

@@ -41,6 +41,11 @@ def collect_project_types(annotation, found):
         collect_project_types(list(get_type_hints(annotation).values()), found)
 
 
+def test_dir_and_all_list_the_lazy_exports():
+    assert set(client.__all__) <= set(dir(client))
+    assert set(kafkaproto.__all__) == set(kafkaproto._HOME)
+
+
 def test_every_type_in_a_signature_is_exported():
     found = set()
     for call in (AdminClient.__init__, *CALLS.values()):
@@ -169,6 +174,17 @@ def test_the_short_forms_of_arguments_are_accepted():
 
         mock.fault("DeleteTopics", drop="before")
         assert admin.delete_topics(name for name in ["orders"]) == {"orders": None}
+
+
+def test_a_whole_float_is_sent_as_an_integer():
+    with (
+        running(broker_listen="127.0.0.1:0") as mock,
+        blocking.AdminClient(bootstrap_controllers=mock.bootstrap, config={"request.timeout.ms": 2e4}) as admin,
+    ):
+        assert admin.create_topics(NewTopic("a", configs={"retention.ms": 6e4})) == {"a": None}
+        admin.alter_configs("a", {"segment.ms": 7e4, "min.cleanable.dirty.ratio": 0.25})
+        own = {entry.name: entry.value for entry in admin.describe_configs("a") if entry.source == 1}
+    assert own == {"retention.ms": "60000", "segment.ms": "70000", "min.cleanable.dirty.ratio": "0.25"}
 
 
 def test_a_directory_id_may_be_text():

@@ -155,8 +155,8 @@ def test_empty_and_invalid_arguments_send_nothing(mock, admin):
 def test_an_error_does_not_repeat_a_secret_config(mock, admin):
     mock.fault("CreateTopics", error="INVALID_CONFIG", message="hunter2 is too short")
     topic = NewTopic("a", configs={"plugin.password": "hunter2"})
-    error = admin.create_topics([topic])["a"]
-    assert error.server_message == "[hidden] is too short"
+    errors = admin.create_topics([topic, "b"])
+    assert [error.server_message for error in errors.values()] == ["[hidden] is too short"] * 2
     assert "hunter2" not in repr(topic)
 
 
