@@ -10,7 +10,8 @@ from unittest.mock import MagicMock
 import pytest
 import trio
 
-from kafkaproto.client import AdminClient
+from kafkaproto.client import AclBinding, AclBindingFilter, AdminClient
+from kafkaproto.messages import MetadataRequest, MetadataResponse
 from mockcontroller import MockController, arunning, arunning_cluster, running
 from mockcontroller.failure_points.every_fault import aevery_fault
 from tests.unit.docs.pages import WITH_ASYNCIO
@@ -96,12 +97,24 @@ def test_aevery_fault_names_its_replacement() -> None:
         asyncio.run(aevery_fault(print))
 
 
+CHECKED_ARGUMENTS = {
+    "mechanism": "SCRAM-SHA-256",
+    "password": "secret",
+    "message": MetadataRequest(),
+    "answer": MetadataResponse,
+    "topics": ["orders"],
+    "names": ["orders"],
+    "counts": {"orders": 2},
+    "acls": AclBinding("TOPIC", "orders", "User:alice", "READ"),
+    "filters": AclBindingFilter(),
+}
+"""Valid values for the arguments that a call checks before it needs an event loop."""
+
+
 @pytest.mark.parametrize("name", ADMIN_CALLS)
 def test_each_call_of_the_trio_client_names_the_asyncio_client(name: str) -> None:
     call = getattr(AdminClient(bootstrap_controllers="127.0.0.1:1"), name)
     required = [one for one in inspect.signature(call).parameters.values() if one.default is one.empty]
-    arguments = {
-        one.name: "SCRAM-SHA-256" if one.name in ("mechanism", "password") else MagicMock() for one in required
-    }
+    arguments = {parameter.name: CHECKED_ARGUMENTS.get(parameter.name, MagicMock()) for parameter in required}
     with pytest.raises(RuntimeError, match=r"use kafkaproto\.client\.asyncio\.AdminClient"):
         asyncio.run(call(**arguments))
