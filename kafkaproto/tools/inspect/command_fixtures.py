@@ -105,7 +105,7 @@ def _list_names(schema: MessageSchema) -> list[str]:
     if schema.kind not in (MessageKind.REQUEST, MessageKind.RESPONSE):
         return [schema.name]
     api_name = schema.name.removesuffix("Request").removesuffix("Response")
-    return [schema.name, api_name, str(schema.api_key)]
+    return [schema.name, api_name] if schema.api_key is None else [schema.name, api_name, str(schema.api_key)]
 
 
 def _matches(api: str, schema: MessageSchema) -> bool:

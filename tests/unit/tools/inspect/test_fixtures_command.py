@@ -218,6 +218,14 @@ def test_an_unusable_directory_name_is_a_usage_error(directory):
     assert (code, stderr[:18]) == (2, "kafkaproto: --out:")
 
 
+def test_a_request_without_an_api_key_is_reported(tmp_path):
+    definition = {"type": "request", "validVersions": "0", "flexibleVersions": "none", "fields": []}
+    write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
+    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
+    assert code == 0
+    assert stderr.startswith("kafkaproto: skipped ProbeRequest: overlay/ProbeRequest.json has no apiKey")
+
+
 def test_an_open_range_of_versions_is_rejected(tmp_path):
     definition = {"type": "request", "apiKey": 999, "validVersions": "0+", "flexibleVersions": "none", "fields": []}
     write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
