@@ -29,6 +29,9 @@ _IMPLAUSIBLE = 1000
 _LATER_VERSIONS = 5
 """How far a newer client's version may exceed the known ones."""
 
+_MAX_REJECTED = 100
+"""More unrecognized frames in a row indicate another protocol. The limit bounds the work for bytes such as zeros."""
+
 
 @dataclass(slots=True)
 class Exchange:
@@ -71,6 +74,8 @@ class Conversation:
         self._pending: dict[int | None, list[Exchange]] = {}
         """The requests that await a response, by correlation id; SASL tokens under ``None``."""
         self._expects_tokens = False
+        self._rejected = 0
+        """The number of unrecognized frames since the last request."""
         self.preamble = Preamble(from_begin=from_begin)
         self.requests = FrameCutter(partial(is_request, schemas, from_client=True), in_step=from_begin)
         self.responses = FrameCutter(partial(_is_response, self._pending), in_step=from_begin)
@@ -97,7 +102,7 @@ class Conversation:
         for frame in self.requests.add(piece):
             exchange = self._add_request(frame)
             if exchange is None:
-                self.requests.reject(frame)
+                self._reject(frame)
             else:
                 yield exchange
 
@@ -112,7 +117,7 @@ class Conversation:
         if request is not None:
             exchange = self._add_request(request)
             if exchange is None:
-                self.requests.reject(request)
+                self._reject(request)
             else:
                 yield exchange
         if response is not None and (exchange := self._add_response(response)).request is None:
@@ -138,17 +143,27 @@ class Conversation:
             if not waiting:
                 del self._pending[exchange.correlation_id]
 
+    def _reject(self, frame: Frame) -> None:
+        self.requests.reject(frame)
+        self._rejected += 1
+        if self._rejected > _MAX_REJECTED:
+            self.requests.lose_step()
+
     def _add_request(self, frame: Frame) -> Exchange | None:
         head = _head(self._schemas, frame.data)
         if self._expects_tokens and not is_request(self._schemas, frame.data):
             exchange = Exchange(frame)
         elif head is None:
             return None
+        elif self._rejected and not is_request(self._schemas, frame.data, from_client=True):
+            # The connection may use another protocol, so a plausible header is too little evidence.
+            return None
         else:
             key, version, correlation_id = head
             exchange = Exchange(frame, None, key, version, correlation_id)
             if version == 0 and key == ApiKey.SASL_HANDSHAKE:
                 self._expects_tokens = True
+        self._rejected = 0
         self._pending.setdefault(exchange.correlation_id, []).append(exchange)
         return exchange
 

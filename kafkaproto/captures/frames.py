@@ -27,12 +27,14 @@ class Frame(NamedTuple):
 class FrameCutter:
     """Splits pieces into frames as they arrive.
 
-    After a gap or an invalid frame, it skips pieces until ``is_frame`` accepts the start of one.
+    When it has lost the frame boundaries, it skips pieces until ``is_frame`` accepts the start of a frame.
     """
 
     def __init__(self, is_frame: Callable[[bytes], bool], *, in_step: bool) -> None:
         self._is_frame = is_frame
         self._in_step = in_step
+        self.is_exact = in_step
+        """Whether every length prefix since the start was read, so that the boundaries are those of the receiver."""
         self._chunks: list[bytes] = []
         self._seen = self._size = 0
         self._latest = 0, 0.0
@@ -87,15 +89,16 @@ class FrameCutter:
         self._seen = self._size = self.buffered = 0
 
     def reject(self, frame: Frame) -> None:
-        """Count the last frame as skipped, and resynchronize."""
+        """Count the last frame as skipped. If its start was a guess, so is its end, which requires resynchronizing."""
         self.skipped += len(frame.data)
-        self.lose_step()
+        if not self.is_exact:
+            self.lose_step()
 
     def lose_step(self) -> None:
         """Skip the incomplete frame, and resynchronize."""
         self.skipped += self.buffered
         self._reset()
-        self._in_step = False
+        self._in_step = self.is_exact = False
 
     def truncate(self) -> None:
         """Keep only the start of the incomplete frame, to free memory."""

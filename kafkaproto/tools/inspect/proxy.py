@@ -16,7 +16,7 @@ from itertools import count
 import trio
 
 from kafkaproto.captures.capture import CapturedConnection
-from kafkaproto.captures.conversations import Conversation, Exchange
+from kafkaproto.captures.conversations import Conversation, Exchange, describe_skipped
 from kafkaproto.captures.nodes import may_name_nodes, named_nodes
 from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.captures.tcp_reassembly import Piece
@@ -144,6 +144,7 @@ class _Connection:
         finally:
             # Also when the tap ends before the connection does.
             self._report_up_to(None)
+            self._report_skipped()
             if self._saved is not None:
                 for by_client in (True, False):
                     self._saved.end(time.time(), by_client=by_client)
@@ -178,13 +179,25 @@ class _Connection:
             self._give_up("is encrypted by TLS, so that it can't be read, and neither can other nodes be found in it")
         elif preamble.error:
             self._give_up(preamble.error)
-        elif self._conversation.skipped:
+        elif not self._conversation.requests.is_exact:
             self._give_up("does not use the Kafka protocol")
         return found
 
     def _give_up(self, why: str) -> None:
         self._is_readable = False
-        self._tap.note(f"connection {self._dialogue.number}: {why}")
+        self._note(why)
+
+    def _note(self, text: str) -> None:
+        self._tap.note(f"connection {self._dialogue.number}: {text}")
+
+    def _report_skipped(self) -> None:
+        """One note for all unrecognized bytes, so that a client cannot flood the output."""
+        if not self._is_readable:
+            return
+        conversation = self._conversation
+        incomplete = conversation.requests.buffered + len(conversation.preamble.held)
+        for note in describe_skipped(conversation.skipped + incomplete):
+            self._note(note)
 
     async def _pump_responses(self) -> None:
         chunks: list[bytes] = []
@@ -256,7 +269,7 @@ class _Connection:
             if nodes:
                 return schemas.encode_response(answer.body, version, correlation_id=answer.correlation_id)
         except (KafkaProtoError, OSError) as error:
-            self._tap.note(f"connection {self._dialogue.number}: cannot rewrite the addresses in a response: {error}")
+            self._note(f"cannot rewrite the addresses in a response: {error}")
         return frame
 
     def _sent(self, data: bytes, *, by_client: bool) -> None:

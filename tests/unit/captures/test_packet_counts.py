@@ -18,6 +18,8 @@ from tests.unit.captures.test_routes import FRAMES, PAIRS, read
 
 PLAIN = tcp(CLIENT._replace(port=1), SERVER, 1, 1, ACK, b"hello")
 INVALID = "invalid or unsupported header"
+PROBE = with_length(struct.pack(">hhih", 18, 32767, 1, 1) + b"c\0\2a\2b\0")
+"""ApiVersions in a version that no release has."""
 
 
 def nest(packet, depth):
@@ -125,6 +127,18 @@ def test_bytes_that_are_no_request_are_counted(junk):
     note = f"{len(junk)} bytes belong to no recognizable request or response"
     assert read(connection([*FRAMES, junk])).notes == [f"connection 1: {note}"]
     assert read_input(BUNDLED, [FRAMES[0] + junk]).notes == [note]
+
+
+@pytest.mark.parametrize("most", [1, 1400])
+def test_the_request_after_an_unrecognized_one_is_read(most):
+    found = read(connection([PROBE + FRAMES[0], *FRAMES[1:]], most=most))
+    assert pairs(found) == PAIRS
+    assert found.notes == [f"connection 1: {len(PROBE)} bytes belong to no recognizable request or response"]
+
+
+def test_a_plausible_header_after_an_unrecognized_frame_is_not_a_request():
+    plausible = with_length(struct.pack(">hhih", 900, 900, 1, -1))
+    assert read(connection([PROBE + plausible])).exchanges == []
 
 
 def test_bytes_of_windows_before_the_first_request_are_counted(monkeypatch):

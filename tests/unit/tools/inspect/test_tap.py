@@ -23,6 +23,7 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.tools.inspect.proxy import Tap
 from tests.unit.captures.builders import PROXY_HEADERS
 from tests.unit.captures.test_capture import pairs, request
+from tests.unit.captures.test_packet_counts import PROBE
 from tests.unit.tools.inspect.command_runs import Capture, failure
 
 BUNDLED = SchemaSet.bundled()
@@ -157,6 +158,8 @@ async def test_what_waits_when_the_tap_ends_is_told(nursery: trio.Nursery) -> No
     [
         (bytes.fromhex("16030100050100000100"), "is encrypted by TLS"),
         (b"GET / HTTP/1.1\r\n\r\n", "does not use the Kafka protocol"),
+        (b"\xff" * 20, "does not use the Kafka protocol"),
+        pytest.param(bytes(1000), "does not use the Kafka protocol", id="zeros"),
     ],
 )
 async def test_what_cannot_be_read_is_handed_on(nursery: trio.Nursery, hello: bytes, note: str) -> None:
@@ -232,3 +235,27 @@ async def test_a_proxy_protocol_header_is_forwarded_and_names_the_client(nursery
         assert reported == [(named or Address(*client.socket.getsockname()), 12)]
     assert tapped.notes == []
     assert pairs(read_input(BUNDLED, [tapped.file.getvalue()])) == [(sent.removeprefix(header), response)]
+
+
+@pytest.mark.parametrize("size", [1, len(PROBE), 1000], ids=["bytewise", "separate", "pipelined"])
+@pytest.mark.parametrize("probes", [1, 3])
+async def test_addresses_are_rewritten_after_an_unrecognized_request(nursery, probes, size):
+    sent = PROBE * probes + request(MetadataRequest(topics=[]), 1, 2)
+
+    async def respond(stream):
+        async with stream:
+            assert await exactly(stream, len(sent)) == sent
+            broker = MetadataResponseBroker(host=HOST, port=stream.socket.getsockname()[1])
+            await stream.send_all(kafkaproto.encode_response(MetadataResponse(brokers=[broker]), 1, correlation_id=2))
+
+    tapped = Tapped(nursery)
+    async with tapped.client(await node(nursery, respond)) as client:
+        for start in range(0, len(sent), size):
+            await client.send_all(sent[start : start + size])
+            await trio.testing.wait_all_tasks_blocked()
+        (broker,) = kafkaproto.decode_response(await frame(client), 3, 1).body.brokers
+        assert broker.port == client.socket.getpeername()[1]
+        assert await client.receive_some() == b""
+    await trio.testing.wait_all_tasks_blocked()
+    assert tapped.told == ["1 3 answered"]
+    assert tapped.notes == [f"connection 1: {len(PROBE) * probes} bytes belong to no recognizable request or response"]
