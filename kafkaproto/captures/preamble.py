@@ -9,12 +9,16 @@ from kafkaproto.protocol.addresses import Address
 TLS = b"\x16\x03"
 """The start of a TLS handshake."""
 
+_MAX_HEADERS = 16
+"""Real chains of load balancers are much shorter. Each header costs a copy of the bytes after it."""
+
 
 class Preamble:
     """Takes the first pieces of a client, however they are split, until ``is_complete``."""
 
     def __init__(self, *, from_begin: bool) -> None:
         self._is_at_begin = from_begin
+        self._headers = 0
         self.is_complete = False
         self.is_tls = False
         self.client: Address | None = None
@@ -45,11 +49,14 @@ class Preamble:
     def _strip_headers(self) -> bool:
         """Returns whether the held bytes are certainly something else."""
         while self.held.startswith(SIGNATURES):
+            if self._headers == _MAX_HEADERS:
+                raise ProxyHeaderError(f"more than {_MAX_HEADERS} headers in a row")
             header = parse_proxy_header(self.held)
             if header is None:
                 return False
             # Each load balancer of a chain puts its header first, so the last one names the real client.
             self.client = header.client or self.client
             self.held = self.held[header.size :]
+            self._headers += 1
             self._is_at_begin = True
         return not any(signature.startswith(self.held) for signature in (*SIGNATURES, TLS[:1]))

@@ -49,6 +49,14 @@ def test_the_last_header_of_a_chain_names_the_client():
     assert (pairs(found), found.dialogues[0].client) == (PAIRS, REAL_6)
 
 
+@pytest.mark.parametrize("most", [40, 1400])
+def test_a_chain_has_at_most_16_headers(most):
+    assert read(behind(HEADER * 16, most=most)).notes == []
+    found = read(connection([HEADER * 17, b"", *FRAMES[:2]], most=most))
+    assert pairs(found) == PAIRS[:1]
+    assert found.notes[0] == "connection 1: invalid PROXY protocol header: more than 16 headers in a row"
+
+
 def test_a_pasted_stream_may_start_with_a_header():
     assert pairs(read_input(BUNDLED, [HEADER + FRAMES[0], FRAMES[1]])) == PAIRS[:1]
 

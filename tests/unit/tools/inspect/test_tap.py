@@ -160,6 +160,7 @@ async def test_what_waits_when_the_tap_ends_is_told(nursery: trio.Nursery) -> No
         (b"GET / HTTP/1.1\r\n\r\n", "does not use the Kafka protocol"),
         (b"\xff" * 20, "does not use the Kafka protocol"),
         pytest.param(bytes(1000), "does not use the Kafka protocol", id="zeros"),
+        pytest.param(b"PROXY UNKNOWN\r\n" * 1000, "more than 16 headers in a row", id="chain of PROXY headers"),
     ],
 )
 async def test_what_cannot_be_read_is_handed_on(nursery: trio.Nursery, hello: bytes, note: str) -> None:
