@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from kafkaproto.captures.conversations import Conversation, Exchange, describe_skipped, is_request
 from kafkaproto.captures.frames import Frame
-from kafkaproto.captures.packet_counts import Outcome
+from kafkaproto.captures.packet_counts import Outcome, PacketCounts
 from kafkaproto.captures.preamble import TLS as TLS  # noqa: PLC0414 - a re-export
 from kafkaproto.captures.proxy_protocol import SIGNATURES
 from kafkaproto.captures.tcp_reassembly import Connection, Stream
@@ -94,8 +94,10 @@ class Flow:
     def notes(self, number: int | None, *, is_whole: bool) -> list[str]:
         """What could not be read. ``number`` is the connection's, or ``None`` if it had no exchanges."""
         if number is None:
-            outcome, description = self.diagnose()
-            return [f"{outcome.value} ({description})"] if self.connection.payload_packets else []
+            # Programs written for earlier releases pass ``None``. A capture adds up such connections instead.
+            counts = PacketCounts()
+            counts.add(*self.diagnose(), count=self.connection.payload_packets)
+            return list(counts.format_notes())
         conversation, streams = self.conversation, self.connection.streams.values()
         losses = (
             describe_skipped(self._skipped) if conversation is None else conversation.describe_losses(self._skipped)

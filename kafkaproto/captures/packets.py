@@ -1,4 +1,4 @@
-"""Finds the TCP segment in a packet, behind the headers that ``headers`` parses."""
+"""Finds the TCP segment in a packet, after the headers that ``headers`` parses."""
 
 from __future__ import annotations
 

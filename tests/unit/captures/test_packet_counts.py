@@ -6,9 +6,11 @@ import pytest
 
 from kafkaproto.captures import capture as capture_module
 from kafkaproto.captures.capture import read_capture, read_input
+from kafkaproto.captures.flows import Flow
 from kafkaproto.captures.headers import ETHERNET, PKTAP, RAW
 from kafkaproto.captures.packets import ACK, RST, SYN, segment_of
 from kafkaproto.captures.pcap_reader import Packet, read_packets
+from kafkaproto.captures.tcp_reassembly import reassemble
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.captures import builders
@@ -79,6 +81,12 @@ def test_skipped_packets_are_counted(link, data, reason):
     assert read_beside_kafka((link, data), (link, data)) == [f"skipped 2 packets: {reason}"]
 
 
+def test_a_flow_without_a_number_has_the_note_of_its_capture():
+    (unlisted,) = reassemble(map(segment_of, captured([PLAIN])))
+    (note,) = read([PLAIN]).notes
+    assert Flow(BUNDLED, unlisted).notes(None, is_whole=True) == [note]
+
+
 def test_ordinary_packets_get_no_note():
     assert read_beside_kafka(*ORDINARY) == []
 
@@ -123,7 +131,7 @@ def test_pasted_blocks_that_are_not_packets_are_counted():
 
 
 @pytest.mark.parametrize("junk", [with_length(b"\xff" * 20), with_length(b"\xff" * 20)[:-1], b"\0\0"])
-def test_bytes_that_are_no_request_are_counted(junk):
+def test_unrecognized_bytes_are_counted(junk):
     note = f"{len(junk)} bytes belong to no recognizable request or response"
     assert read(connection([*FRAMES, junk])).notes == [f"connection 1: {note}"]
     assert read_input(BUNDLED, [FRAMES[0] + junk]).notes == [note]

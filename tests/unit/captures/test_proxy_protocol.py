@@ -25,7 +25,7 @@ from tests.unit.tools.inspect.test_explain import run
 HEADER = proxy_v1(REAL, SERVER)
 
 
-def behind(header, **options):
+def connect_with(header, **options):
     return connection([header + FRAMES[0], *FRAMES[1:]], **options)
 
 
@@ -33,25 +33,25 @@ def behind(header, **options):
 @pytest.mark.parametrize("name", PROXY_HEADERS)
 def test_the_header_names_the_client(name, most):
     header, client = PROXY_HEADERS[name]
-    found = read(behind(header, most=most))
+    found = read(connect_with(header, most=most))
     (listed,) = found.dialogues
     assert (pairs(found), found.notes) == (PAIRS, [])
     assert (listed.client, listed.proxy) == ((CLIENT, None) if client is None else (client, CLIENT))
 
 
 def test_the_header_is_found_without_the_handshake():
-    found = read(behind(HEADER)[3:])
+    found = read(connect_with(HEADER)[3:])
     assert (pairs(found), found.dialogues[0].client) == (PAIRS, REAL)
 
 
 def test_the_last_header_of_a_chain_names_the_client():
-    found = read(behind(HEADER + proxy_v2_tcp(REAL_6, REAL_6)))
+    found = read(connect_with(HEADER + proxy_v2_tcp(REAL_6, REAL_6)))
     assert (pairs(found), found.dialogues[0].client) == (PAIRS, REAL_6)
 
 
 @pytest.mark.parametrize("most", [40, 1400])
 def test_a_chain_has_at_most_16_headers(most):
-    assert read(behind(HEADER * 16, most=most)).notes == []
+    assert read(connect_with(HEADER * 16, most=most)).notes == []
     found = read(connection([HEADER * 17, b"", *FRAMES[:2]], most=most))
     assert pairs(found) == PAIRS[:1]
     assert found.notes[0] == "connection 1: invalid PROXY protocol header: more than 16 headers in a row"
@@ -63,14 +63,14 @@ def test_a_pasted_stream_may_start_with_a_header():
 
 def test_text_and_json_show_client_and_proxy(tmp_path, capsys):
     path = tmp_path / "proxy.pcap"
-    path.write_bytes(pcap(behind(HEADER)))
+    path.write_bytes(pcap(connect_with(HEADER)))
     assert run(capsys, "explain", "--file", path).startswith(f"connection 1: {REAL} via {CLIENT} to {SERVER}\n")
     first = json.loads(run(capsys, "explain", "--format", "json", "--file", path).splitlines()[0])
     assert (first["client"], first["proxy"], first["server"]) == (str(REAL), str(CLIENT), str(SERVER))
 
 
 @pytest.mark.parametrize("most", [1, 1400])
-def test_tls_behind_a_header_is_reported(most):
+def test_tls_after_a_header_is_reported(most):
     found = read(connection([HEADER + bytes.fromhex("16030100050100000100")], most=most))
     assert found.exchanges == []
     assert [note.split(": ")[1] for note in found.notes] == [f"TLS, which cannot be read ({CLIENT} to {SERVER})"]
