@@ -144,6 +144,22 @@ class _Direction:
         return _Direction(self.connection, self.connection.streams[self.receiver], self.receiver, self.sender)
 
 
+def _starts_new_connection(earlier: _Direction, syn: Segment) -> bool:
+    """Whether a SYN reuses the addresses of an earlier connection, rather than repeating its handshake."""
+    connection, begin = earlier.connection, earlier.stream.begin
+    if connection.is_closed:
+        return True
+    if not any(stream.is_used for stream in connection.streams.values()):
+        return False
+    has_other_number = begin != syn.sequence + 1
+    if syn.flags & ACK:
+        # The server's first SYN may follow data, with TCP Fast Open.
+        return begin is not None and has_other_number
+    # Earlier releases of tap started every connection at 0, and could save its end after the next one's start.
+    is_from_earlier_tap = syn.sequence == 0 and not syn.size
+    return has_other_number or is_from_earlier_tap
+
+
 class ConnectionTable:
     """Assigns segments to their connections."""
 
@@ -155,11 +171,9 @@ class ConnectionTable:
         """Add a segment. Returns its connection if that is new."""
         route, flags = (segment.source, segment.target, segment.tunnel), segment.flags
         direction, new = self._by_route.get(route), None
-        if flags & SYN and not flags & ACK and direction is not None and direction.stream.begin != segment.sequence + 1:
-            # The addresses are reused for another connection.
-            earlier = direction.connection
-            earlier.is_closed |= any(stream.is_used for stream in earlier.streams.values())
-            direction = None if earlier.is_closed else direction
+        if flags & SYN and direction is not None and _starts_new_connection(direction, segment):
+            direction.connection.is_closed = True
+            direction = None
         if direction is None:
             source, target, _ = route
             new = Connection({source: Stream(), target: Stream()}, None, segment.packet, segment.time, segment.packet)

@@ -1,5 +1,6 @@
 """Random captures: tunnels and copies do not change the requests, and every packet and byte is used or counted."""
 
+import io
 import random
 import re
 from contextlib import suppress
@@ -8,11 +9,12 @@ import pytest
 
 from kafkaproto.captures import capture as capture_module
 from kafkaproto.captures import sequence_index
-from kafkaproto.captures.capture import read_capture
+from kafkaproto.captures.capture import read_capture, read_input
 from kafkaproto.captures.headers import ETHERNET, PKTAP, RAW, PacketError
 from kafkaproto.captures.packet_counts import Outcome
 from kafkaproto.captures.packets import guess_link, read_segment
 from kafkaproto.captures.pcap_reader import Packet
+from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.captures.preamble import Preamble
 from kafkaproto.captures.proxy_protocol import SIGNATURES, ProxyHeaderError, parse_proxy_header
 from kafkaproto.captures.tcp_reassembly import Piece
@@ -27,6 +29,7 @@ from .random_messages import BUNDLED, ROUNDS, random_damage
 FRAMES = talk(6)
 PAIRS = list(zip(FRAMES[::2], FRAMES[1::2], strict=True))
 HEADERS = [header for header, _ in PROXY_HEADERS.values()]
+EQUAL_NUMBERS = [(0, 0)]
 LINKS = {RAW: bytes, ETHERNET: builders.ethernet, PKTAP: lambda packet: builders.pktap(builders.ethernet(packet))}
 
 
@@ -90,6 +93,53 @@ def test_requests_are_listed_once_and_foreign_packets_are_counted(monkeypatch):
         assert sorted(pairs(found)) == sorted(PAIRS * 3), seed
         assert count_noted(found.notes, r"^skipped (\d+) packet") == len(foreign), seed
         assert found.packets.total() == len(packets), seed
+
+
+def random_pairs(source):
+    """Clients of one kind start with the same request."""
+    return [PAIRS[0], *source.sample(PAIRS[1:], source.randrange(3))]
+
+
+def flatten(sequences):
+    return [entry for sequence in sequences for entry in sequence]
+
+
+@pytest.mark.usefixtures("windows")
+def test_consecutive_connections_are_all_listed_whatever_their_ports_and_numbers():
+    for source, seed in sources(60):
+        sent, packets = [random_pairs(source) for _ in range(6)], []
+        for exchanges in sent:
+            client = CLIENT._replace(port=source.choice([1000, 2000]))
+            packets += connection(flatten(exchanges), client, SERVER, source.choice(EQUAL_NUMBERS))
+        found = read_capture(BUNDLED, captured(packets))
+        assert (pairs(found), len(found.dialogues), found.notes) == (flatten(sent), len(sent), []), seed
+
+
+def save_connection(writer, client, exchanges):
+    """Writes one more step of the connection at each ``next``."""
+    saved = writer.connection(client, SERVER, 0)
+    for number, frame in enumerate(flatten(exchanges)):
+        yield
+        saved.add(frame, 0, by_client=number % 2 == 0)
+    for by_client in (True, False):
+        yield
+        saved.end(0, by_client=by_client)
+
+
+@pytest.mark.usefixtures("windows")
+def test_saved_connections_are_all_listed_however_they_reuse_ports():
+    for source, seed in sources(60):
+        file, sent = io.BytesIO(), [random_pairs(source) for _ in range(8)]
+        writer = CaptureWriter(file)
+        steps = [save_connection(writer, CLIENT._replace(port=source.choice([1000, 2000])), one) for one in sent]
+        while steps:
+            chosen = source.choice(steps[:2])
+            try:
+                next(chosen)
+            except StopIteration:
+                steps.remove(chosen)
+        found = read_input(BUNDLED, [file.getvalue()])
+        assert (sorted(pairs(found)), found.notes) == (sorted(flatten(sent)), []), seed
 
 
 @pytest.mark.usefixtures("windows")
