@@ -151,7 +151,7 @@ def stream_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: b
     Unless ``is_whole``, the user selected the packets, so a missing TCP handshake is not worth a note.
     """
     table, counts, notes = ConnectionTable(), PacketCounts(), []
-    timeline = _Timeline(table, counts, is_whole)
+    timeline = _Timeline(schemas, table, counts, is_whole)
     size = previous = before_previous = without_payload = 0
     try:
         for packet in packets:
@@ -194,7 +194,8 @@ _Entry = tuple[_NumberedFlow, Exchange]
 class _Timeline:
     """Numbers the exchanges of all connections by time, and releases them when they are complete."""
 
-    def __init__(self, table: ConnectionTable, counts: PacketCounts, is_whole: bool) -> None:
+    def __init__(self, schemas: SchemaSet, table: ConnectionTable, counts: PacketCounts, is_whole: bool) -> None:
+        self._schemas = schemas
         self.flows: list[_NumberedFlow] = []
         self._table, self._counts, self._is_whole = table, counts, is_whole
         self._connections = self._exchanges = 0
@@ -214,7 +215,7 @@ class _Timeline:
         return part
 
     def _read_flows(self, part: Capture, request_horizon: float, response_horizon: float) -> None:
-        flows, self.flows = self.flows, []
+        flows, self.flows = list(self._separate_flows()), []
         idle = max(sorted(flow.connection.last_packet for flow in flows)[:-MAX_CONNECTIONS], default=0)
         for flow in flows:
             connection = flow.connection
@@ -232,6 +233,13 @@ class _Timeline:
                 self._close(flow, part)
             else:
                 self.flows.append(flow)
+
+    def _separate_flows(self) -> Iterator[_NumberedFlow]:
+        """Each flow, then the connections that had been taken for its copies."""
+        for flow in self.flows:
+            yield flow
+            for connection in self._table.separate(flow.connection):
+                yield _NumberedFlow(self._schemas, connection)
 
     def _label(self, flow: _NumberedFlow) -> None:
         self._connections += 1

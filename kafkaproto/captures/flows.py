@@ -110,6 +110,7 @@ class Flow:
             "no requests were captured, so the APIs of the responses are unknown": not self._has_requests,
             "begins before the capture": self._has_requests and is_whole and self.connection.client is None,
             f"also captured as {', '.join(other_routes)}": other_routes,
+            "some requests may belong to a connection with equal sequence numbers": self.connection.may_include_others,
             f"{self._missing} bytes weren't captured": self._missing,
             **dict.fromkeys(losses, True),
             "some packets were retransmitted": was_retransmitted,

@@ -14,7 +14,7 @@ _IN_FLIGHT_BYTES = 2**20
 """How far apart two numbers may be to count as close."""
 
 _COUNTED_BELOW = 2**24
-"""Programs that write captures, such as ``tap``, start all connections at the same small numbers."""
+"""Programs that write captures, such as ``tap``, start all connections at small numbers."""
 
 _GENERATION_SIZE = 2**15
 """At least this many positions are remembered, and at most twice as many."""
@@ -53,8 +53,11 @@ class SequenceIndex(Generic[T]):
         if len(recent) >= _GENERATION_SIZE:
             self._older, self._recent = recent, {}
 
-    def find(self, segment: Segment) -> Match[T] | None:
+    def find(self, segment: Segment, *, has_handshake: bool) -> Match[T] | None:
         start, acknowledgement = segment.sequence, segment.acknowledgement
+        if min(start, acknowledgement) < _COUNTED_BELOW and not has_handshake:
+            # The larger number may have started small too, and grown with the traffic.
+            return None
         if max(start, acknowledgement) < _COUNTED_BELOW or _is_close(start, acknowledgement):
             # Such numbers are not random, or do not show the direction.
             return None

@@ -12,7 +12,7 @@ from kafkaproto.captures import sequence_index
 from kafkaproto.captures.capture import read_capture, read_input
 from kafkaproto.captures.headers import ETHERNET, PKTAP, RAW, PacketError
 from kafkaproto.captures.packet_counts import Outcome
-from kafkaproto.captures.packets import guess_link, read_segment
+from kafkaproto.captures.packets import ACK, FIN, RST, SYN, guess_link, read_segment
 from kafkaproto.captures.pcap_reader import Packet
 from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.captures.preamble import Preamble
@@ -29,7 +29,7 @@ from .random_messages import BUNDLED, ROUNDS, random_damage
 FRAMES = talk(6)
 PAIRS = list(zip(FRAMES[::2], FRAMES[1::2], strict=True))
 HEADERS = [header for header, _ in PROXY_HEADERS.values()]
-EQUAL_NUMBERS = [(0, 0)]
+EQUAL_NUMBERS = [(0, 0), (2**24 + 5000, 70_000), (0x31415926, 0x9E3779B9), (2**30, 2**32 - 20)]
 LINKS = {RAW: bytes, ETHERNET: builders.ethernet, PKTAP: lambda packet: builders.pktap(builders.ethernet(packet))}
 
 
@@ -53,7 +53,10 @@ def random_route(source):
 
 
 def random_connection(source, port):
-    """The packets of a connection on up to three routes, each with its own translated address."""
+    """The packets of a connection on up to three routes, each with its own translated address.
+
+    The copies of a packet are in one list, since those that lag by more than a window are listed twice.
+    """
     frames = [source.choice([b"", *HEADERS]) + FRAMES[0], *FRAMES[1:]]
     # The numbers are far apart, as nearly all real ones are. The server's may wrap around.
     numbers = source.randrange(2**25, 2**31), source.choice([2**32 - 20, source.randrange(2**31 + 2**25, 2**32)])
@@ -62,14 +65,15 @@ def random_connection(source, port):
     for number in range(source.randint(1, 3)):
         packets = connection(frames, CLIENT._replace(port=port + number), SERVER, numbers, most)
         routes.append(list(map(random_route(source), packets)))
-    return builders.interleave(*routes)
+    return [list(copies) for copies in zip(*routes, strict=True)]
 
 
 def shuffle_together(source, sequences):
-    """The packets of all sequences, each in its own order."""
+    """The packets of all sequences, each in its own order. A list of packets stays together."""
     turns = [iterator for sequence in sequences for iterator in [iter(sequence)] * len(sequence)]
     source.shuffle(turns)
-    entries = enumerate(map(next, turns), 1)
+    bursts = (entry if isinstance(entry, list) else [entry] for entry in map(next, turns))
+    entries = enumerate(flatten(bursts), 1)
     return [Packet(number, number / 1000, link, data, len(data)) for number, (link, data) in entries]
 
 
@@ -113,6 +117,38 @@ def test_consecutive_connections_are_all_listed_whatever_their_ports_and_numbers
             packets += connection(flatten(exchanges), client, SERVER, source.choice(EQUAL_NUMBERS))
         found = read_capture(BUNDLED, captured(packets))
         assert (pairs(found), len(found.dialogues), found.notes) == (flatten(sent), len(sent), []), seed
+
+
+@pytest.mark.usefixtures("windows")
+def test_concurrent_connections_with_equal_numbers_lose_no_request_that_differs():
+    for source, seed in sources(100):
+        numbers, own_pairs = source.choice(EQUAL_NUMBERS), source.sample(PAIRS[1:], 3)
+        common = PAIRS[: source.randrange(2)]
+        connections = []
+        for port, pair in enumerate(own_pairs, 1000):
+            frames = flatten([*common, pair])
+            packets = connection(frames, CLIENT._replace(port=port), SERVER, numbers, source.choice([30, 1400]))
+            connections.append([(RAW, packet) for packet in packets])
+        packets = shuffle_together(source, connections)
+        found = read_capture(BUNDLED, packets)
+        listed = [request for request, _ in pairs(found)]
+        assert [listed.count(request) for request, _ in own_pairs] == [1, 1, 1], seed
+        assert found.packets.total() == len(packets), seed
+        if not found.notes:
+            assert sorted(pairs(found)) == sorted(common * 3 + own_pairs), seed
+
+
+@pytest.mark.usefixtures("windows")
+def test_every_packet_has_one_outcome_when_addresses_and_numbers_collide():
+    addresses = [CLIENT, SERVER, CLIENT._replace(port=1), SERVER._replace(port=1)]
+    for source, seed in sources(100):
+        packets = []
+        for _ in range(150):
+            numbers = [base + source.choice([0, 1, 1 + len(FRAMES[0])]) for base in source.sample([2**30, 2**31], 2)]
+            (flags,) = source.choices([ACK, SYN, SYN | ACK, FIN | ACK, RST], weights=[40, 1, 1, 1, 1])
+            data = source.choice([b"", *FRAMES[:3]])
+            packets.append(builders.tcp(*source.choices(addresses, k=2), *numbers, flags, data))
+        assert read_capture(BUNDLED, captured(packets)).packets.total() == len(packets), seed
 
 
 def save_connection(writer, client, exchanges):

@@ -4,9 +4,10 @@ import json
 
 import pytest
 
+from kafkaproto.captures import capture as capture_module
 from kafkaproto.captures.capture import read_capture, read_input
 from kafkaproto.captures.headers import ETHERNET, PKTAP
-from kafkaproto.captures.packets import ACK
+from kafkaproto.captures.packets import ACK, SYN
 from kafkaproto.protocol.addresses import Address
 from tests.golden.captures import capture
 from tests.unit.captures import builders
@@ -147,7 +148,7 @@ def test_copies_may_be_segmented_differently_and_fill_gaps():
 
 
 def test_equal_traffic_with_counted_sequence_numbers_is_not_a_copy():
-    """``tap --save`` starts each connection at 0, and clients of one kind send the same first request."""
+    """Earlier releases of ``tap`` started each connection at 0, and clients of one kind send the same first request."""
     routes = [connection(FRAMES, client, numbers=(0, 0)) for client in (CLIENT, MASQUERADED)]
     for skipped in (0, 14):
         assert len(read(interleave(*routes)[skipped:]).dialogues) == 2
@@ -159,9 +160,88 @@ def test_one_equal_initial_sequence_number_is_not_a_copy(numbers):
     assert len(read(interleave(*routes)).dialogues) == 2
 
 
-def test_a_copy_with_other_bytes_is_reported():
-    changed = [FRAMES[0][:-2] + b"\7\0", *FRAMES[1:]]
-    found = read(interleave(connection(FRAMES), connection(changed, MASQUERADED)))
+def list_by_client(found):
+    listed = {}
+    for (sender, _), pair in zip(found.exchanges, pairs(found), strict=True):
+        listed.setdefault(sender.client, []).append(pair)
+    return listed
+
+
+def change_frame(index):
+    """The frames, one of which has another last field."""
+    frames = list(FRAMES)
+    frames[index] = frames[index][:-2] + b"\7\0"
+    return frames, list(zip(frames[::2], frames[1::2], strict=True))
+
+
+@pytest.mark.parametrize("skipped", [0, 3], ids=["with handshake", "without"])
+@pytest.mark.parametrize("most", [1, 1400])
+@pytest.mark.parametrize("index", range(len(FRAMES)))
+def test_equal_numbers_with_other_bytes_are_not_a_copy(index, most, skipped):
+    frames, changed = change_frame(index)
+    first, second = connection(FRAMES)[skipped:], connection(frames, MASQUERADED, most=most)
+    found = read(first[:-2] + second + first[-2:])
+    assert list_by_client(found) == {CLIENT: PAIRS, MASQUERADED: changed}
+    assert found.notes == ["connection 1: begins before the capture"] * bool(skipped)
+
+
+def test_connections_with_equal_numbers_each_keep_their_copies():
+    frames, changed = change_frame(2)
+    senders = (FRAMES, CLIENT), (frames, MASQUERADED)
+    found = read(
+        interleave(*(connection(sent, client, server) for server in (SERVICE, SERVER) for sent, client in senders))
+    )
+    assert list_by_client(found) == {CLIENT: PAIRS, MASQUERADED: changed}
+    assert found.notes == [
+        f"connection 1: also captured as {CLIENT} to {SERVER}",
+        f"connection 2: also captured as {MASQUERADED} to {SERVER}",
+    ]
+
+
+@pytest.mark.parametrize("late", [CLIENT, MASQUERADED])
+def test_a_route_that_differs_after_its_bytes_were_read_is_separated(late, monkeypatch):
+    monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
+    frames, changed = change_frame(2)
+    routes = {client: connection(frames if client == late else FRAMES, client) for client in (CLIENT, MASQUERADED)}
+    start = interleave(*(packets[:7] for packets in routes.values()))
+    late_rest = routes.pop(late)[7:]
+    (early,) = routes.values()
+    pause = [builders.tcp(CLIENT_6, SERVER_6, 1, 0, SYN)] * 30
+    found = read(start + early[7:-2] + pause + late_rest)
+    assert pairs(found) == PAIRS + changed[1:]
+    assert [listed.client for listed, _ in found.exchanges[-2:]] == [late] * 2
+    assert "connection 1: some requests may belong to a connection with equal sequence numbers" in found.notes
+
+
+@pytest.mark.parametrize("skipped", [0, 3], ids=["with handshake", "without"])
+def test_equal_traffic_after_the_end_is_not_a_copy(skipped):
+    found = read(connection(FRAMES)[skipped:] + connection(FRAMES, MASQUERADED)[skipped:])
+    assert list_by_client(found) == {CLIENT: PAIRS, MASQUERADED: PAIRS}
+
+
+def test_equal_traffic_with_one_counted_number_past_16_mib_is_not_a_copy():
+    routes = [connection(FRAMES, client, numbers=(2**24 + 5000, 70_000))[3:] for client in (CLIENT, MASQUERADED)]
+    assert list_by_client(read(interleave(*routes))) == {CLIENT: PAIRS, MASQUERADED: PAIRS}
+
+
+def test_a_connection_that_starts_where_another_one_stands_is_not_its_continuation():
+    first = connection(FRAMES[:2], numbers=(2**30, 2**31))[:-2]
+    second = connection(FRAMES[2:], MASQUERADED, numbers=(2**30 + len(FRAMES[0]), 2**31 + len(FRAMES[1])))
+    assert list_by_client(read(first + second)) == {CLIENT: PAIRS[:1], MASQUERADED: PAIRS[1:]}
+
+
+def test_a_keep_alive_does_not_separate_copies():
+    def send(client):
+        packets = connection(FRAMES, client, numbers=(2**30, 2**31))
+        packets.insert(5, builders.tcp(client, SERVER, 2**30 + len(FRAMES[0]), 2**31 + 1, ACK, b"?"))
+        return packets
+
+    assert list_by_client(read(interleave(send(CLIENT), send(MASQUERADED)))) == {CLIENT: PAIRS}
+
+
+def test_a_retransmission_with_other_bytes_is_reported():
+    frames, _ = change_frame(0)
+    found = read(interleave(connection(FRAMES), connection(frames)))
     assert pairs(found) == PAIRS
     assert "connection 1: 1 repeated packets differ from their first copies, which were used" in found.notes
 
