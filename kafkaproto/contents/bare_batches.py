@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from contextlib import suppress
-from itertools import islice
 
 from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.contents.expand import build_batch_reader
-from kafkaproto.errors import DecodeError, UnknownMessageError
+from kafkaproto.contents.metadata_detection import is_metadata_log, may_be_secret_metadata
 from kafkaproto.explanation.rows import Explanation
 from kafkaproto.explanation.streams import gather_until_error, summarize_rows
 from kafkaproto.protocol.frames import LENGTH_BYTES
-from kafkaproto.protocol.prefixes import METADATA_FRAME_VERSION, decode_metadata_record
 from kafkaproto.records.batch import (
     ATTRIBUTES_AT,
     COMPRESSION_MASK,
@@ -26,16 +23,11 @@ from kafkaproto.records.batch import (
 from kafkaproto.records.compression import Compression
 from kafkaproto.records.errors import BatchError
 from kafkaproto.records.legacy import LegacyBatch
-from kafkaproto.records.record import Record
-from kafkaproto.secrets import may_hold_secrets
 from kafkaproto.sets import SchemaSet
-
-_SAMPLED_RECORDS = 1000
-"""How many records decide whether a log is cluster metadata."""
 
 
 def starts_with_batch(data: bytes) -> bool:
-    """Whether the bytes begin with a batch of any format that has the right checksum."""
+    """Whether the bytes begin with a batch of any format that has a valid checksum."""
     first = _decode_first(data)
     return first is not None and first.is_valid
 
@@ -54,15 +46,25 @@ def resembles_batch(data: bytes) -> bool:
 def explain_batches(schemas: SchemaSet, data: bytes) -> Explanation:
     """Explain consecutive batches of any format, with the messages in their records.
 
-    The fault is the error at which the rows end, or else the first one that a row only notes.
+    ``fault`` is the error at which the rows end, or else the first one that a row only notes. A key or value that does
+    not decode is nested content, and no such error.
+
+    The topic is unknown, so all that may be metadata is hidden unless it is expanded.
     """
-    records = list(islice(_iter_readable_records(data), _SAMPLED_RECORDS))
-    is_metadata = any(_is_metadata(schemas, record) for record in records)
-    # Without a readable record, nothing rules out that this is metadata.
-    is_secret = is_metadata or not records
-    reader = build_batch_reader(schemas, METADATA_TOPIC if is_metadata else None, secret=is_secret)
+    is_metadata = is_metadata_log(schemas, data)
+
+    def screen(key: bytes | None, value: bytes | None, has_valid_checksum: bool) -> str:
+        # Damage can make a metadata record look like any other, or move its secret into a public field.
+        if not has_valid_checksum:
+            return "the checksum is invalid"
+        if not is_metadata and may_be_secret_metadata(schemas, key, value or b""):
+            return "may be a metadata record"
+        return ""
+
+    topic = METADATA_TOPIC if is_metadata else None
+    reader = build_batch_reader(schemas, topic, secret=is_metadata, screen=screen)
     rows, error = gather_until_error(lambda: reader.iter_rows(data))
-    hidden_from = _find_hidden_start(data, summarize_rows(rows).end) if is_secret else None
+    hidden_from = _find_hidden_start(data, summarize_rows(rows).end)
     return Explanation("record batches", data, rows, error or reader.noted_error, hidden_from)
 
 
@@ -92,7 +94,7 @@ def _has_key_and_value(message: LegacyBatch) -> bool:
 
 
 def _has_plausible_header(data: bytes) -> bool:
-    """Whether a producer could have written these fields. Length and checksum are what is usually computed wrong."""
+    """Whether a producer could have written these fields. Length and checksum are often invalid, so are ignored."""
     if len(data) < ATTRIBUTES_AT + 2:
         return False
     header = data[: HEADER.size].ljust(HEADER.size, b"\0")
@@ -101,24 +103,3 @@ def _has_plausible_header(data: bytes) -> bool:
     # In these fields -1 means that there is no value.
     has_valid_numbers = min(leader_epoch, last_offset_delta, *optional) >= -1 and min(base_offset, count) >= 0
     return bool(magic == MAGIC and has_known_attributes and has_valid_numbers)
-
-
-def _iter_readable_records(data: bytes) -> Iterator[Record]:
-    """The records that can be decoded, without control records."""
-    with suppress(BatchError):
-        for batch in iter_batches(data, verify=False, legacy=True):
-            with suppress(BatchError):
-                yield from () if batch.is_control else batch
-
-
-def _is_metadata(schemas: SchemaSet, record: Record) -> bool:
-    """Whether this is a metadata record, or may be a damaged one that holds a secret."""
-    value = record.value or b""
-    if record.key is not None or len(value) < 2 or value[0] != METADATA_FRAME_VERSION:
-        return False
-    try:
-        if not may_hold_secrets(schemas.record(value[1]).NAME):
-            decode_metadata_record(schemas, value)
-    except (DecodeError, UnknownMessageError):
-        return False
-    return True

@@ -10,7 +10,7 @@ from uuid import UUID
 
 from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.contents import messages
-from kafkaproto.contents.batches import BatchReader
+from kafkaproto.contents.batches import BatchReader, Screen
 from kafkaproto.errors import DecodeError, KafkaProtoError
 from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, shift_rows
 from kafkaproto.explanation.streams import gather_rows, gather_until_error
@@ -52,7 +52,9 @@ def expand_nested(
     return replace(explanation, rows=_open_rows(context, explanation.message, explanation.stream))
 
 
-def build_batch_reader(schemas: SchemaSet, topic: str | None, *, secret: bool) -> BatchReader:
+def build_batch_reader(
+    schemas: SchemaSet, topic: str | None, *, secret: bool, screen: Screen | None = None
+) -> BatchReader:
     """A reader that expands the messages in the records of this topic. ``None`` is a topic whose name is unknown."""
     context = _Context(schemas, {}, None)
 
@@ -65,7 +67,7 @@ def build_batch_reader(schemas: SchemaSet, topic: str | None, *, secret: bool) -
         head = next(iter(in_value))
         return in_key, _open_rows(context, head.name, in_value)
 
-    return BatchReader(open_record, secret=secret)
+    return BatchReader(open_record, secret=secret, screen=screen)
 
 
 class _Context(NamedTuple):

@@ -29,7 +29,7 @@ def is_readable(data):
     return True
 
 
-def test_bare_batches_have_a_fault_exactly_if_they_are_unreadable():
+def test_bare_batches_have_an_error_exactly_if_they_are_unreadable():
     source = random.Random(SEED)
     samples = [data for data, _ in BATCHES.values()]
     for _ in range(600 * ROUNDS):
@@ -43,7 +43,7 @@ def test_bare_batches_have_a_fault_exactly_if_they_are_unreadable():
         assert (explanation.fault is None) == is_readable(data), (SEED, data.hex())
 
 
-def test_damaged_framing_has_a_fault_exactly_if_it_is_unreadable():
+def test_damaged_framing_has_an_error_exactly_if_it_is_unreadable():
     source = random.Random(SEED)
     for _ in range(1000 * ROUNDS):
         batch = decode_batch(random_framing(source))

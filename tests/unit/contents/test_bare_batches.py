@@ -1,23 +1,30 @@
 """``explain`` recognizes record batches without a message around them."""
 
 import json
+import tracemalloc
 
 import pytest
 
-from kafkaproto.contents.bare_batches import resembles_batch, starts_with_batch
-from kafkaproto.messages import ConfigRecord
+from kafkaproto.contents.bare_batches import explain_batches, resembles_batch, starts_with_batch
+from kafkaproto.explanation import streams
+from kafkaproto.messages import ConfigRecord, NoOpRecord, UserScramCredentialRecord
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.protocol.prefixes import encode_metadata_record
 from kafkaproto.records import Compression, Record, encode_batch, iter_batches
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.golden.corpora import rows
 from tests.property.random_messages import BUNDLED
+from tests.unit.records.compression_samples import legacy_message
 from tests.unit.records.samples import RECORDS_AT, sealed
 from tests.unit.user_files.samples import DATA
 
 BATCH = encode_batch([Record(b"hello", timestamp=1_700_000_000_000)])
 SEGMENT = DATA / "every-format.segment"
 PASSWORD = ConfigRecord(resource_type=4, resource_name="1", name="ssl.key.password", value="hunter2-hunter2")
+CREDENTIAL = UserScramCredentialRecord(name="u", salt=b"hunter2", stored_key=b"hunter2", server_key=b"hunter2")
+PASSWORD_VALUE, CREDENTIAL_VALUE, NO_OP_VALUE = (
+    encode_metadata_record(BUNDLED, message, 0) for message in (PASSWORD, CREDENTIAL, NoOpRecord())
+)
 
 
 def explain(capsys, *arguments):
@@ -36,6 +43,15 @@ def replace_byte(data, position, value):
     return data[:position] + bytes([value]) + data[position + 1 :]
 
 
+def build_batch(values, compression=Compression.NONE):
+    return encode_batch([Record(value, offset=offset) for offset, value in enumerate(values)], compression=compression)
+
+
+def shows_secret(data):
+    shown = json.dumps(explain_batches(BUNDLED, data).to_json())
+    return "hunt" in shown or b"hunt".hex() in shown
+
+
 def test_consecutive_batches_show_their_records(capsys):
     shown = explain(capsys, (BATCH * 2).hex())
     assert (list_values(shown), shown["fault"], shown["rest"]) == (["hello"] * 2, None, None)
@@ -47,7 +63,7 @@ def test_a_segment_with_every_format_is_covered_completely(capsys):
     assert "".join(row["raw"] for row in shown["rows"]) == SEGMENT.read_bytes().hex()
 
 
-def test_a_wrong_checksum_is_the_fault_of_every_format(capsys):
+def test_an_invalid_checksum_is_an_error_in_every_format(capsys):
     for batch in iter_batches(SEGMENT.read_bytes(), legacy=True):
         damaged = replace_byte(batch.raw, batch.CRC_AT, batch.raw[batch.CRC_AT] ^ 1)
         shown = explain(capsys, (damaged + BATCH).hex())
@@ -57,17 +73,17 @@ def test_a_wrong_checksum_is_the_fault_of_every_format(capsys):
 
 @pytest.mark.parametrize("before", [b"", BATCH], ids=["first", "last"])
 @pytest.mark.parametrize("size", [23, 60, len(BATCH) - 1])
-def test_a_truncated_batch_is_the_fault(before, size, capsys):
+def test_a_truncated_batch_is_an_error(before, size, capsys):
     shown = explain(capsys, (before + BATCH[:size]).hex())
     assert shown["fault"]["reason"] == f"a batch of {len(BATCH)} bytes, but only {size} are left"
     assert shown["rest"]["offset"] == len(before)
 
 
-def test_a_length_that_was_never_filled_in_is_the_fault(capsys):
+def test_a_length_that_was_never_filled_in_is_an_error(capsys):
     assert explain(capsys, replace_byte(BATCH, 11, 0).hex())["fault"]["path"] == "length"
 
 
-def test_an_invalid_compressed_record_is_the_fault(capsys):
+def test_an_invalid_compressed_record_is_an_error(capsys):
     batch = encode_batch([Record(bytes(30))], compression=Compression.GZIP)
     shown = explain(capsys, sealed(replace_byte(batch, RECORDS_AT - 1, 2)).hex())
     assert (shown["fault"]["path"], shown["fault"]["offset"]) == ("records", RECORDS_AT)
@@ -96,6 +112,87 @@ def test_metadata_keeps_its_secrets_however_it_is_damaged(compression, capsys):
         shown = json.dumps(explain(capsys, data.hex()))
         assert "hunter2" not in shown
         assert b"hunter2".hex() not in shown
+
+
+@pytest.mark.parametrize("before", [b"", BATCH, build_batch([NO_OP_VALUE])], ids=["first", "ordinary", "metadata"])
+@pytest.mark.parametrize(
+    "batch",
+    [
+        build_batch([PASSWORD_VALUE]),
+        build_batch([CREDENTIAL_VALUE]),
+        build_batch([PASSWORD_VALUE], Compression.LZ4),
+        legacy_message(PASSWORD_VALUE),
+    ],
+    ids=["password", "credential", "lz4", "format 1"],
+)
+def test_no_changed_byte_reveals_a_secret(batch, before):
+    assert b"hunt" in batch
+    for position, original in enumerate(batch):
+        for changed in {0, 1, 2, 9, 0x7F, 0xFF, original ^ 1, (original + 2) % 256}:
+            assert not shows_secret(before + replace_byte(batch, position, changed)), (position, changed)
+
+
+def test_an_invalid_checksum_hides_only_the_records_of_its_batch(capsys):
+    damaged = BATCH.replace(b"hello", b"jello")
+    data = (BATCH + damaged + BATCH).hex()
+    assert list_values(explain(capsys, data)) == ["hello", "[hidden]", "hello"]
+    assert list_values(explain(capsys, "--show-secrets", data)) == ["hello", "jello", "hello"]
+
+
+@pytest.mark.parametrize("compression", [Compression.NONE, Compression.LZ4])
+@pytest.mark.parametrize("before", [[], [NO_OP_VALUE], [b"hello"] * 3], ids=["first", "metadata", "ordinary"])
+@pytest.mark.parametrize(
+    "value",
+    [
+        pytest.param(b"\x01\xe8\x07" + PASSWORD_VALUE[2:], id="unknown type"),
+        pytest.param(b"\x01\x02\x09" + PASSWORD_VALUE[3:], id="unknown version of a type without secrets"),
+        pytest.param(PASSWORD_VALUE + b"\x00", id="additional field"),
+        pytest.param(b"\x00" + PASSWORD_VALUE[1:], id="earlier frame version"),
+        pytest.param(b"\x02" + PASSWORD_VALUE[1:], id="later frame version"),
+    ],
+)
+def test_a_record_of_another_release_keeps_its_secret(value, before, compression):
+    assert not shows_secret(build_batch([*before, value], compression))
+
+
+def test_a_secret_after_the_sample_is_hidden():
+    assert not shows_secret(build_batch([*[b"hello"] * 1000, PASSWORD_VALUE]))
+
+
+@pytest.mark.parametrize("start", [500, 7000], ids=["a type with secrets", "a value that decodes"])
+def test_a_binary_topic_hides_only_the_values_that_are_framed_as_metadata(start):
+    values = [number.to_bytes(8, "little") for number in range(start, start + 1000)]
+    explanation = explain_batches(BUNDLED, build_batch(values))
+    value_rows = [row for row in explanation.rows if row.name == "value"]
+    assert [row.hidden for row in value_rows] == [value[0] == 1 for value in values]
+    assert {row.note for row in value_rows} == {"", "may be a metadata record"}
+    assert not any(row.inside for row in value_rows)
+
+
+@pytest.mark.parametrize(
+    ("before", "note"), [([], "may be a metadata record"), ([NO_OP_VALUE], "ConfigRecord")], ids=["alone", "in a log"]
+)
+def test_an_invalid_metadata_record_is_only_a_note(before, note, capsys):
+    shown = explain(capsys, build_batch([*before, PASSWORD_VALUE[:-3]]).hex())
+    value_row = shown["rows"][-2]
+    assert (shown["fault"], value_row["value"]) == (None, "[hidden]")
+    assert note in value_row["note"]
+
+
+def test_memory_does_not_grow_with_the_decompressed_batches(monkeypatch):
+    monkeypatch.setattr(streams, "KEPT_BYTES", 0)
+    record_bytes = 100_000
+    batch = build_batch([b"\xff" * record_bytes], Compression.GZIP)
+
+    def measure_peak(count):
+        tracemalloc.start()
+        try:
+            assert explain_batches(BUNDLED, batch * count).fault is None
+            return tracemalloc.get_traced_memory()[1]
+        finally:
+            tracemalloc.stop()
+
+    assert measure_peak(100) - measure_peak(10) < 5 * record_bytes
 
 
 def test_no_recorded_frame_is_taken_for_a_batch():
