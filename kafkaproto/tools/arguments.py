@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import os
 import re
 import sys
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -19,6 +18,7 @@ from kafkaproto.tools.connection_options import (
     add_fallback,
     attach_values,
 )
+from kafkaproto.tools.output_errors import exit_if_output_is_full, flush_output
 
 FAILURE = 1
 """The exit code of Kafka's tools for everything that is not a success. For some tools this includes ``--help``."""
@@ -57,7 +57,7 @@ class _VersionAction(argparse.Action):
 
     def __call__(self, parser: argparse.ArgumentParser, *_: object) -> NoReturn:
         assert isinstance(parser, DiscreetParser)
-        with suppress(BrokenPipeError):
+        with exit_if_output_is_full(), suppress(BrokenPipeError):
             print(parser.version())
         flush_output()
         sys.exit(0)
@@ -197,15 +197,6 @@ def unrecognized(words: Sequence[str], options: Iterable[str], in_front: Collect
         near = dict.fromkeys(match for name in names for match in get_close_matches(name, others, n=1, cutoff=0.75))
         hint = f" (did you mean {' '.join(near)}?)" if near else ""
     return f"unrecognized arguments: {without_words(words)}{hint}"
-
-
-def flush_output() -> None:
-    """Flush, or discard the output if the pipe is closed, so that Python does not complain at exit."""
-    for stream in (sys.stdout, sys.stderr):
-        try:
-            stream.flush()
-        except BrokenPipeError:
-            os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
 
 
 def without_words(words: Sequence[str]) -> str:

@@ -6,13 +6,15 @@ trio and the client are imported lazily, so that help and usage errors are fast.
 from __future__ import annotations
 
 import argparse
+import codecs
 import io
 import sys
 from collections.abc import Awaitable, Callable
 from contextlib import redirect_stdout, suppress
 from typing import TYPE_CHECKING, Any, TextIO, cast
 
-from kafkaproto.tools.arguments import FAILURE, flush_output, one_line
+from kafkaproto.tools.arguments import FAILURE, one_line
+from kafkaproto.tools.output_errors import exit_if_output_is_full, flush_output
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig
@@ -34,11 +36,23 @@ def visible(text: str) -> str:
 
 
 def json_text(value: object, indent: int | None = None) -> str:
-    """JSON, restricted to ASCII only if it contains unprintable characters."""
+    """JSON, restricted to ASCII only if ``needs_json_escapes`` says so."""
     import json
 
     text = json.dumps(value, ensure_ascii=False, indent=indent)
-    return text if text.replace("\n", "").isprintable() else json.dumps(value, indent=indent)
+    return json.dumps(value, indent=indent) if needs_json_escapes(text) else text
+
+
+def needs_json_escapes(text: str) -> bool:
+    """Whether JSON text must be restricted to ASCII on stdout.
+
+    A terminal might obey unprintable characters. Readers of JSON expect UTF-8, and the escapes that Python writes for
+    what another encoding lacks are not JSON.
+    """
+    if not text.replace("\n", "").isprintable():
+        return True
+    encoding = getattr(sys.stdout, "encoding", None) or "utf-8"
+    return not text.isascii() and codecs.lookup(encoding).name != "utf-8"
 
 
 def print_error(tool: str, text: str) -> None:
@@ -110,6 +124,10 @@ class _Output(io.TextIOBase):
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
 
+    @property
+    def encoding(self) -> str:  # type: ignore[override]
+        return self._stream.encoding
+
     def write(self, text: str) -> int:
         with suppress(BrokenPipeError):
             # ``print`` writes the end of a line separately. Tabs are kept, since they stand between columns.
@@ -129,6 +147,7 @@ def _escape_unencodable_output() -> None:
         sys.stdout.reconfigure(errors="backslashreplace")
 
 
+@exit_if_output_is_full()
 def run_printing(command: Callable[[], int]) -> int:
     """Run one of our own programs. A closed pipe or an interrupt ends it with the shell's usual exit code."""
     _escape_unencodable_output()
@@ -148,6 +167,7 @@ def run_printing(command: Callable[[], int]) -> int:
     return code
 
 
+@exit_if_output_is_full()
 def run_tool(tool: str, command: Callable[[], Awaitable[int]], *, changes_cluster: bool = False) -> int:
     """Run a tool to its end, and return its exit code.
 

@@ -38,6 +38,7 @@ from kafkaproto.tools.inspect.dump_files import BATCH_SUFFIXES, TOOL, Omissions,
 from kafkaproto.tools.inspect.dump_output import JsonOutput, Output, TextOutput
 from kafkaproto.tools.inspect.dump_records import Renderer, with_static_configs
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
+from kafkaproto.tools.output_errors import is_output_error
 from kafkaproto.tools.runner import run_printing
 
 _TOPIC_DECODERS = {
@@ -102,9 +103,9 @@ def _dump_all(paths: Sequence[Path], options: argparse.Namespace) -> int:
         codec = SchemaSet.from_path(options.schemas) if options.schemas else with_static_configs()
         files = (file for path in paths for file in list_files(path, omissions))
         faults = [_dump(file, options, codec, output, omissions) for file in files]
-    except BrokenPipeError:
-        raise
     except (OSError, KafkaProtoError) as error:
+        if is_output_error(error):
+            raise
         report(str(error))
         return 1
     omissions.summarize()
@@ -121,9 +122,9 @@ def _dump(path: Path, options: argparse.Namespace, codec: SchemaSet, output: Out
             _dump_entries(path, output, omissions)
         else:
             omissions.skip_file(path)
-    except BrokenPipeError:
-        raise
     except (OSError, FileError) as error:
+        if is_output_error(error):
+            raise
         report(str(error))
         return True
     return False

@@ -12,6 +12,8 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import cache
 
+from kafkaproto.tools.runner import needs_json_escapes
+
 _BLOCK_CHARACTERS = 2**20
 _NOT_PRINTABLE_ASCII = re.compile(r"[^\n -~]+")
 _SCALARS = frozenset({type(None), bool, int, float, str})
@@ -38,8 +40,7 @@ def print_json(value: object) -> None:
 
 
 def _write_block(text: str) -> None:
-    """Text with a character that a terminal might obey is restricted to ASCII."""
-    if not text.replace("\n", "").isprintable():
+    if needs_json_escapes(text):
         text = _NOT_PRINTABLE_ASCII.sub(lambda found: json.dumps(found[0])[1:-1], text)
     sys.stdout.write(text)
 
