@@ -86,9 +86,13 @@ class MessageCodec:
         from kafkaproto.schema.bundled_index import MESSAGES, OVERLAYS
 
         # A similar name is another message, so the exact one in an overlay comes first.
-        for overlay, messages in OVERLAYS.items():
-            if name in messages and name not in MESSAGES:
-                return f"it is in an overlay: use --overlay {overlay}, or SchemaSet.bundled({overlay!r})"
+        for full_name in (name, f"{name}Request", f"{name}Record"):
+            if full_name in MESSAGES or full_name in self.definitions:
+                break
+            for overlay, messages in OVERLAYS.items():
+                if full_name in messages:
+                    subject = "it" if full_name == name else full_name
+                    return f"{subject} is in an overlay: use --overlay {overlay}, or SchemaSet.bundled({overlay!r})"
         close = difflib.get_close_matches(name, self.definitions, 1)
         return f"{close[0]} is meant?" if close else ""
 

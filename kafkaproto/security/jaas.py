@@ -60,7 +60,8 @@ def parse_jaas(text: str) -> LoginModule:
     The last of duplicate options wins. Raises ``ConfigError``, which never quotes the text.
     """
     tokens = _tokens(text)
-    module = _read_module(next(tokens, _END), tokens)
+    name, flag = next(tokens, _END), next(tokens, _END)
+    module = _read_module(name, flag, tokens)
     if next(tokens, _END) != _END:
         raise _error("must have a single login module")
     return module
@@ -73,11 +74,7 @@ def parse_jaas_file(text: str) -> dict[str, list[LoginModule]]:
     for name in tokens:
         if not name.text or next(tokens, _END).sign != "{":
             raise _error("must consist of sections such as KafkaClient { … }; comments start with //, not #", name)
-        modules = sections[name.text] = []
-        while (token := next(tokens, _END)).sign != "}":
-            modules.append(_read_module(token, tokens))
-        if next(tokens, _END).sign != ";":
-            raise _error("must have a semicolon after each section", token)
+        sections[name.text] = _read_section(name, tokens)
     return sections
 
 
@@ -109,8 +106,21 @@ def jaas_from_environment(sections: Collection[str], mechanism: str) -> str:
     return f"{chosen.module} required{options};"
 
 
-def _read_module(module: _Token, tokens: Iterator[_Token]) -> LoginModule:
-    flag = next(tokens, _END)
+def _read_section(name: _Token, tokens: Iterator[_Token]) -> list[LoginModule]:
+    """The login modules after the opening brace of a section."""
+    modules = []
+    while (token := next(tokens, _END)).sign != "}":
+        flag = next(tokens, _END)
+        starts_next_section = token.text is not None and flag.sign == "{"
+        if token == _END or starts_next_section:
+            raise _error("has a section that isn't closed with };", name)
+        modules.append(_read_module(token, flag, tokens))
+    if next(tokens, _END).sign != ";":
+        raise _error("must have a semicolon after each section", token)
+    return modules
+
+
+def _read_module(module: _Token, flag: _Token, tokens: Iterator[_Token]) -> LoginModule:
     if not module.text:
         raise _error("must begin with the name of a login module", module)
     if flag.text is None or flag.text.lower() not in _FLAGS:

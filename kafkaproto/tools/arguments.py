@@ -149,13 +149,25 @@ class DiscreetParser(argparse.ArgumentParser):
         super()._check_value(action, value)
 
     def _suggest_command(self, word: str, commands: Sequence[str]) -> None:
-        """Exit if the argument is a misspelled command. Its options would otherwise be reported as misplaced."""
+        """Exit if the command is misspelled. Its options would otherwise be reported as misplaced."""
         from difflib import get_close_matches
 
-        # Only an argument that is this close to a command is quoted, so it is no secret.
-        near = get_close_matches(word, commands, n=1, cutoff=0.75) if re.fullmatch(r"[\w-]+", word) else []
-        if near and not any(map(self._is_command, self._parsed)):
-            self.refuse(f"unknown command {word!r} (did you mean {near[0]}?)")
+        if any(map(self._is_command, self._parsed)):
+            return
+        for candidate in self._list_command_candidates(word):
+            # Only an argument that is this close to a command is quoted, so it is no secret.
+            near = get_close_matches(candidate, commands, n=1, cutoff=0.75)
+            if near:
+                self.refuse(f"unknown command {candidate!r} (did you mean {near[0]}?)")
+
+    def _list_command_candidates(self, word: str) -> list[str]:
+        """The arguments that may be meant as the command, where argparse took ``word`` for it."""
+        candidates = [word]
+        before = list(takewhile(lambda given: given != word, self._parsed))
+        # argparse takes the value of an option that it does not know for the command, which then comes later.
+        if before and before[-1].startswith("-"):
+            candidates += self._parsed[len(before) + 1 :]
+        return [candidate for candidate in candidates if re.fullmatch(r"\w[\w-]*", candidate)]
 
     def error(self, message: str) -> NoReturn:
         early = self._too_early()

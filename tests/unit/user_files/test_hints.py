@@ -13,6 +13,9 @@ from kafkaproto.tools.inspect.kafkaproto_command import main
     ("arguments", "message"),
     [
         ("kafka-cluster decomission-controller -C a:1 --id 9990", "(did you mean decommission-controller?)"),
+        ("kafka-cluster -C X decomission-controller --id 9990", "(did you mean decommission-controller?)"),
+        ("kafka-cluster -C a:1 --id 9990 decomission-controller", "(did you mean decommission-controller?)"),
+        ("kafka-cluster zzz --id decomission-controller", "invalid choice: 'zzz'"),
         ("kafka-features --bootstrap-server a:1 upgarde --feature a=1", "(did you mean upgrade?)"),
         ("explian --full 00", "(did you mean explain?)"),
         ("schemas shwo --json ConfigRecord", "(did you mean show?)"),
@@ -35,6 +38,16 @@ def test_a_message_of_an_overlay_names_the_overlay(overlay, name):
         SchemaSet.bundled().schema(name)
 
 
+def test_an_api_of_an_overlay_names_its_request_and_the_overlay(capsys):
+    assert main(["encode", "DecommissionController", "0", "{}"]) == 2
+    assert "DecommissionControllerRequest is in an overlay: use --overlay decommission" in capsys.readouterr().err
+
+
+def test_an_overlay_that_is_in_use_is_not_suggested():
+    with pytest.raises(UnknownMessageError, match=r"DecommissionControllerRe[a-z]+ is meant"):
+        SchemaSet.bundled("decommission").schema("DecommissionController")
+
+
 @pytest.mark.parametrize("line_break", ["\n", "\r\n"])
 @pytest.mark.parametrize(
     ("text", "message"),
@@ -43,6 +56,9 @@ def test_a_message_of_an_overlay_names_the_overlay(overlay, name):
         ("/* \n */ A {\n m required\n};", r"semicolon at the end of each login module \(line 3\)"),
         ('A {\n m required a="hunter2"\n n optional;\n};', r"semicolon at the end of each login module \(line 2\)"),
         ('A {\n m required a="hunter2"', r"semicolon \(line 2\)"),
+        ('\nA {\n m required a="hunter2";\n', r"section that isn't closed with }; \(line 2\)"),
+        ("A {};\nB {\n m required;\nC {\n m required;\n};", r"section that isn't closed with }; \(line 2\)"),
+        ("A {", r"section that isn't closed with }; \(line 1\)"),
         ("A {\n m required;\n}\nB {};", r"semicolon after each section \(line 3\)"),
         ("A {\n m required\n a hunter2;\n};", r"NAME=VALUE as its option 1.*\(line 3\)"),
         ('A {\n m required a="hunter2;\n};', r"quote.*\(line 2\)"),
