@@ -81,21 +81,25 @@ def decode_control_record(record: Record, codec: SchemaSet | None = None) -> Con
 
     As in Kafka, bytes after the message are ignored, since a later version may have more.
     """
-    codec = codec or SchemaSet.bundled()
+    return read_control_record(record, codec or SchemaSet.bundled())[0]
+
+
+def read_control_record(record: Record, codec: SchemaSet) -> tuple[ControlRecord, int]:
+    """The result of ``decode_control_record``, and the number of ignored bytes after the message."""
     key = decode_control_record_key(record.key or b"")
     which = CONTROL_MESSAGES.get(key.kind)
     if which is None:
-        return ControlRecord(key.type, key.kind, None, -1)
+        return ControlRecord(key.type, key.kind, None, -1), 0
     value = record.value or b""
     if which is EndTxnMarker:
         found = decode_versioned(codec, which, value)
-        return ControlRecord(key.type, key.kind, found.message, found.version)
+        return ControlRecord(key.type, key.kind, found.message, found.version), found.trailing
     # The first field of these messages is their version.
     version = int.from_bytes(value[:2], "big", signed=True)
     if len(value) < 2 or version not in which.schema().valid_versions:
         raise DecodeError(f"version {version}, not one of {which.schema().valid_versions}", ("version", 0))
-    message, _ = codec.decode_prefix(which, version, value)
-    return ControlRecord(key.type, key.kind, message, version)
+    message, consumed = codec.decode_prefix(which, version, value)
+    return ControlRecord(key.type, key.kind, message, version), len(value) - consumed
 
 
 def encode_control_record(

@@ -191,6 +191,7 @@ def _dump_batches(
         omissions.skip_bytes(path, file_size - file.position, f"from byte {file.position} on (--max-bytes)")
     if broken and not is_partial and segment_base_offset(path) is not None:
         _report_recovery(path)
+    omissions.skip_bytes(path, renderer.trailing_bytes, "after the messages in records")
     omissions.skip_tags(path, renderer.unknown_tags)
     report_hidden(TOOL, renderer.hidden)
     return bool(broken)

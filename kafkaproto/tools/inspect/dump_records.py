@@ -23,7 +23,7 @@ from kafkaproto.protocol.prefixes import (
 )
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from kafkaproto.records.batch import CONTROL, MAGIC, RecordBatch
-from kafkaproto.records.entries import decode_control_record
+from kafkaproto.records.entries import read_control_record
 from kafkaproto.records.record import Record
 from kafkaproto.schema.names import snake_case
 from kafkaproto.secrets import may_hold_secrets
@@ -95,6 +95,8 @@ class Renderer:
         """How many values were hidden so far."""
         self.unknown_tags = 0
         """How many unknown tagged fields were skipped so far."""
+        self.trailing_bytes = 0
+        """How many bytes after the messages of control and coordinator records were skipped so far."""
 
     def render(self, batch: RecordBatch, number: int, record: Record, *, contents: bool) -> RenderedRecord:
         """Render one record, with key and value only if ``contents`` is set.
@@ -120,13 +122,14 @@ class Renderer:
     def _control(self, record: Record, sequence: int) -> RenderedRecord:
         codec = self._codec or SchemaSet.bundled()
         try:
-            found = decode_control_record(record, codec)
+            found, trailing_bytes = read_control_record(record, codec)
         except KafkaProtoError as error:
             return RenderedRecord(record, sequence, control=f"Error: {error}", error=str(error))
         if found.message is None:
             text = f"controlType: {found.kind.name}({found.type})"
             return RenderedRecord(record, sequence, control=text, data={"type": found.kind.name, "id": found.type})
         value = codec.to_json(found.message, found.version)
+        self.trailing_bytes += trailing_bytes
         self.unknown_tags += count_unknown_tags(found.message)
         if isinstance(found.message, EndTxnMarker):
             text = f"endTxnMarker: {found.kind.name} coordinatorEpoch: {found.message.coordinator_epoch}"
@@ -186,14 +189,15 @@ class Renderer:
         from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record
 
         try:
-            forms = decode_coordinator_record(schemas, topic, record, self._hide_and_count)
+            decoded = decode_coordinator_record(schemas, topic, record, self._hide_and_count)
         except KafkaProtoError as error:
             text = f"Error at offset {record.offset}, skipping. {error}"
             return RenderedRecord(record, sequence, key=text, error=str(error))
-        if forms is None:
+        if decoded is None:
             text = f"Unknown record type {coordinator_key_type(record.key or b'')} at offset {record.offset}, skipping."
             return RenderedRecord(record, sequence, key=text, data={"key": text, "value": None})
-        key, value = forms
+        key, value = decoded.key, decoded.value
+        self.trailing_bytes += decoded.trailing_bytes
         payload = "<DELETE>" if value is None else _json(value)
         return RenderedRecord(record, sequence, key=_json(key), payload=payload, data={"key": key, "value": value})
 

@@ -6,11 +6,20 @@ import struct
 import pytest
 
 from kafkaproto import UnknownTag
-from kafkaproto.messages import RegisterBrokerRecord, TopicRecord
+from kafkaproto.messages import (
+    ConsumerProtocolSubscription,
+    GroupMetadataKey,
+    GroupMetadataValue,
+    RegisterBrokerRecord,
+    SnapshotFooterRecord,
+    TopicRecord,
+)
+from kafkaproto.messages.group_metadata_value import MemberMetadata
 from kafkaproto.messages.register_broker_record import BrokerEndpoint
-from kafkaproto.protocol.prefixes import encode_metadata_record
+from kafkaproto.protocol.prefixes import encode_coordinator_key, encode_metadata_record, encode_versioned
 from kafkaproto.records import Compression, Record, encode_batch
 from kafkaproto.records.compression import compress
+from kafkaproto.records.entries import encode_control_record
 from kafkaproto.records.segment import segment_name
 from kafkaproto.tools.inspect import dump_log
 from tests.property.random_messages import BUNDLED
@@ -113,6 +122,29 @@ def test_an_empty_directory_is_reported(dump):
 def test_bytes_beyond_the_limit_are_counted(dump):
     exit_code, _, err = dump({segment_name(0): BATCH * 2}, "--max-bytes", str(len(BATCH) + 5), segment_name(0))
     assert (exit_code, f"skipped {len(BATCH)} bytes from byte {len(BATCH)} on" in err) == (0, True)
+
+
+def test_a_negative_limit_skips_the_file_with_its_released_exit_code(dump):
+    exit_code, _, err = dump({"0.log": BATCH}, "--max-bytes", "-5", "0.log")
+    assert (exit_code, err) == (0, f"dump-log: 0.log: skipped {len(BATCH)} bytes from byte 0 on (--max-bytes)\n")
+
+
+@pytest.mark.parametrize("place", ["key", "value", "subscription"])
+def test_bytes_after_the_messages_of_a_coordinator_record_are_counted(place, dump):
+    extra = {"key": b"", "value": b"", "subscription": b"", place: b"new"}
+    subscription = encode_versioned(BUNDLED, ConsumerProtocolSubscription(), 0) + extra["subscription"]
+    group = GroupMetadataValue(protocol_type="consumer", members=[MemberMetadata(subscription=subscription)])
+    key = encode_coordinator_key(BUNDLED, GroupMetadataKey(group="g")) + extra["key"]
+    value = encode_versioned(BUNDLED, group, 3) + extra["value"]
+    exit_code, _, err = dump({"0.log": encode_batch([Record(value, key=key)]) * 2}, "--offsets-decoder", "0.log")
+    assert (exit_code, err) == (0, "dump-log: 0.log: skipped 6 bytes after the messages in records\n")
+
+
+def test_bytes_after_the_message_of_a_control_record_are_counted(dump):
+    footer = encode_control_record(SnapshotFooterRecord())
+    batch = encode_batch([Record(footer.value + b"new", key=footer.key)], control=True)
+    exit_code, _, err = dump({"0.log": batch}, "--deep-iteration", "0.log")
+    assert (exit_code, err) == (0, "dump-log: 0.log: skipped 3 bytes after the messages in records\n")
 
 
 def test_a_limit_beyond_the_end_does_not_hide_a_truncated_batch(dump):
