@@ -8,7 +8,7 @@ from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.contents.expand import build_batch_reader
 from kafkaproto.contents.metadata_detection import is_metadata_log, may_be_secret_metadata
 from kafkaproto.explanation.rows import Explanation
-from kafkaproto.explanation.streams import gather_until_error, summarize_rows
+from kafkaproto.explanation.streams import find_rows_end, gather_until_error
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.records.batch import (
     ATTRIBUTES_AT,
@@ -64,7 +64,7 @@ def explain_batches(schemas: SchemaSet, data: bytes) -> Explanation:
     topic = METADATA_TOPIC if is_metadata else None
     reader = build_batch_reader(schemas, topic, secret=is_metadata, screen=screen)
     rows, error = gather_until_error(lambda: reader.iter_rows(data))
-    hidden_from = _find_hidden_start(data, summarize_rows(rows).end)
+    hidden_from = _find_hidden_start(data, find_rows_end(rows))
     return Explanation("record batches", data, rows, error or reader.noted_error, hidden_from)
 
 

@@ -11,7 +11,7 @@ from enum import Enum
 from typing import Any
 
 from kafkaproto.errors import DecodeError
-from kafkaproto.explanation.streams import RowStream, summarize_rows
+from kafkaproto.explanation.streams import RowStream, find_rows_end, summarize_rows
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.secrets import HIDDEN
 from kafkaproto.uuids import uuid_to_text
@@ -231,7 +231,7 @@ class Explanation(_ExplanationFields):
     @property
     def end(self) -> int:
         """The offset after the last row."""
-        return summarize_rows(self.stream).end
+        return find_rows_end(self.stream)
 
     @property
     def rest(self) -> bytes:

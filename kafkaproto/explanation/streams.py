@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import chain
 from typing import TYPE_CHECKING, overload
 
 from kafkaproto.errors import DecodeError
@@ -18,8 +19,11 @@ if TYPE_CHECKING:
 Producer = Callable[[], Iterable["Row"]]
 """Produces the same rows at each call."""
 
-KEPT_BYTES = 8 * 2**20
-"""The approximate memory that one sequence of rows may keep, including the rows nested in it."""
+KEPT_BYTES = 32 * 2**20
+"""The approximate memory that one sequence of rows may keep, including the rows nested in it.
+
+A stream is decoded three times for the text view. This limit spares a batch of up to 20,000 small records from that.
+"""
 
 
 @dataclass(slots=True)
@@ -42,9 +46,9 @@ class Summary:
 class RowStream(Sequence["Row"]):
     """Rows that are produced again for each iteration. Only indexing holds all of them in memory."""
 
-    def __init__(self, produce: Producer) -> None:
+    def __init__(self, produce: Producer, summary: Summary | None = None) -> None:
         self._produce = produce
-        self._summary: Summary | None = None
+        self._summary = summary
         self._indexed: tuple[Row, ...] | None = None
 
     def __iter__(self) -> Iterator[Row]:
@@ -94,16 +98,29 @@ def summarize_rows(rows: Iterable[Row]) -> Summary:
     return summary
 
 
+def find_rows_end(rows: Sequence[Row]) -> int:
+    """The offset after the last row, in constant time once a stream has been iterated."""
+    if isinstance(rows, RowStream):
+        return rows.summary.end
+    return rows[-1].end if rows else 0
+
+
 def gather_rows(produce: Producer) -> Sequence[Row]:
     """The rows as a tuple if they fit into ``KEPT_BYTES``, otherwise as a ``RowStream``."""
+    rows, is_complete = _take_fitting_rows(iter(produce()))
+    return tuple(rows) if is_complete else RowStream(produce)
+
+
+def _take_fitting_rows(source: Iterator[Row]) -> tuple[list[Row], bool]:
+    """The rows up to the first that exceeds ``KEPT_BYTES``, and whether none does."""
     rows: list[Row] = []
     kept_bytes = 0
-    for row in produce():
+    for row in source:
+        rows.append(row)
         kept_bytes += row.estimate_memory()
         if kept_bytes > KEPT_BYTES:
-            return RowStream(produce)
-        rows.append(row)
-    return tuple(rows)
+            return rows, False
+    return rows, True
 
 
 def gather_until_error(produce: Producer) -> tuple[Sequence[Row], DecodeError | None]:
@@ -118,7 +135,10 @@ def gather_until_error(produce: Producer) -> tuple[Sequence[Row], DecodeError | 
             # The traceback would keep the producer's data alive.
             found = error.with_traceback(None)
 
-    rows = gather_rows(produce_until_error)
-    if isinstance(rows, RowStream):
-        summarize_rows(rows)  # reaches the error, if there is one
-    return rows, found
+    source = produce_until_error()
+    rows, is_complete = _take_fitting_rows(source)
+    if is_complete:
+        return tuple(rows), found
+    # The error is known only at the end, so this pass continues instead of starting again.
+    summary = summarize_rows(chain(rows, source))
+    return RowStream(produce_until_error, summary), found

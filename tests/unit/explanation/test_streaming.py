@@ -93,6 +93,32 @@ def test_rows_are_nested_tuples_at_any_size(monkeypatch):
     assert (len(stream), stream[0]) == (len(explanation.rows), explanation.rows[0])
 
 
+@pytest.mark.parametrize("kept_bytes", [0, streams.KEPT_BYTES], ids=["streamed", "kept"])
+def test_the_end_and_the_rest_do_not_visit_every_row(kept_bytes, monkeypatch):
+    monkeypatch.setattr(streams, "KEPT_BYTES", kept_bytes)
+    explanation = kafkaproto.explain("MetadataRequest", 1, (100).to_bytes(4) + b"\0\1a" * 100 + b"rest")
+    assert explanation.end == 304
+    visited = []
+    monkeypatch.setattr(streams.Summary, "add", lambda _, row: visited.append(row))
+    assert (explanation.end, explanation.rest, explanation.open_rest) == (304, b"rest", b"rest")
+    assert visited == []
+
+
+def test_one_pass_finds_the_error_and_the_summary_of_a_stream(monkeypatch):
+    rows = kafkaproto.explain_request(build_produce_frame(1)).rows
+    monkeypatch.setattr(streams, "KEPT_BYTES", 1000)
+    passes = []
+
+    def produce():
+        passes.append(1)
+        yield from rows
+        raise kafkaproto.DecodeError("invalid")
+
+    stream, error = streams.gather_until_error(produce)
+    assert isinstance(stream, RowStream)
+    assert (len(stream), error.reason, len(passes)) == (len(rows), "invalid", 1)
+
+
 def test_one_long_value_does_not_widen_every_line_of_a_long_table(monkeypatch):
     monkeypatch.setattr(text, "_PADDING_CHARACTERS", 1000)
     frame = build_produce_frame(100)
