@@ -33,7 +33,7 @@ TARGETS = tuple(
         ("from_json of 10,000 partitions", "json.loads", 3, 1),
         ("dump-log of 10 MB", "DumpLogSegments", 0.6, 0.3),
         ("dump-log of 100 MB", "DumpLogSegments", 1.5, 0.8),
-        ("explain of a 50 MB capture", "tshark", 2, 1),
+        ("explain of a 50 MB capture", "tshark", 1, None),
         ("tap, 1 MB Fetch responses", "a direct connection", 1.5, 1.2),
     )
 )

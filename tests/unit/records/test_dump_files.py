@@ -159,7 +159,7 @@ def test_an_index_entry_after_zeros_is_an_error(dump, zeros):
     assert (exit_code, f"at byte {8 + zeros}: an entry after" in err) == (1, True)
 
 
-def test_a_wrong_checksum_in_a_compressed_legacy_message_is_an_error(dump):
+def test_an_invalid_checksum_in_a_compressed_legacy_message_is_an_error(dump):
     inner = legacy_message(b"value").replace(b"value", b"vague")
     wrapper = legacy_message(compress(Compression.GZIP, inner), compression=Compression.GZIP)
     exit_code, _, err = dump({segment_name(0): wrapper}, "--deep-iteration", segment_name(0))
