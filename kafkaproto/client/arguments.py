@@ -8,6 +8,8 @@ passes every value on unchanged, and looks at the types only after the call has 
 from __future__ import annotations
 
 import inspect
+import sys
+import traceback
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial, wraps
@@ -34,6 +36,8 @@ def require_type(name: str, value: object, expected: Any) -> None:
 
 def check_arguments(method: F) -> F:
     """Decorate a call, so that it rejects arguments which don't match their annotations."""
+    # An argument of the constructor may still make it fail.
+    diagnosed_method = diagnose_arguments(method)
 
     @wraps(method)
     async def call(*args: object, **kwargs: object) -> object:
@@ -46,7 +50,7 @@ def check_arguments(method: F) -> F:
             if name != "self" and isinstance(value, Iterable) and not isinstance(value, Collection):
                 bound.arguments[name] = list(value)
         _reject(find_named_mismatches(method, bound.arguments))
-        return await method(*bound.args, **bound.kwargs)
+        return await diagnosed_method(*bound.args, **bound.kwargs)
 
     return cast("F", call)
 
@@ -84,10 +88,19 @@ def diagnose_failure(find_suspects: Callable[[Exception], Iterable[Mismatch]]) -
     try:
         yield
     except (AttributeError, TypeError) as error:
-        suspects = [] if isinstance(error, ArgumentTypeError) else list(find_suspects(error))
+        if isinstance(error, ArgumentTypeError) or _is_from_callers_code(error):
+            raise
+        suspects = list(find_suspects(error))
         if not suspects:
             raise
         raise ArgumentTypeError("; ".join(map(str, suspects[:_SUSPECTS_MAX]))) from error
+
+
+def _is_from_callers_code(error: Exception) -> bool:
+    """Whether the error was raised in a callback or another object of the caller, and so is not about an argument."""
+    *_, (innermost_frame, _) = traceback.walk_tb(error.__traceback__)
+    package = innermost_frame.f_globals.get("__name__", "").partition(".")[0]
+    return package not in ("kafkaproto", "trio") and package not in sys.stdlib_module_names
 
 
 def is_keyed_by_names(value: object) -> TypeGuard[Mapping[str, Any]]:

@@ -7,12 +7,12 @@ client certificate, and on a secured listener it can only tell whether something
 from __future__ import annotations
 
 import ssl
-from dataclasses import replace
 from enum import Enum
 
 import trio
 
 from kafkaproto.client.cluster_description import is_broker, try_description
+from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.connect import open_connection
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import ClientError, NodeUnreachableError
@@ -40,7 +40,7 @@ async def probe_endpoint(
     pool: ConnectionPool, address: Address, *, uses_tls: bool, node_id: int, cluster_id: str | None
 ) -> Occupant:
     """Probe an address at which controller ``node_id`` of that cluster once listened."""
-    anonymous = replace(pool.config, login=None, tls=_make_anonymous_context() if uses_tls else None)
+    anonymous = amend_config(pool.config, login=None, tls=_make_anonymous_context() if uses_tls else None)
     deadline = trio.current_time() + PROBE_S
     accepted = False
 

@@ -21,6 +21,7 @@ from kafkaproto.client import (
     NewTopic,
     Resource,
     blocking,
+    decommission,
 )
 from kafkaproto.client import asyncio as for_asyncio
 from kafkaproto.uuids import uuid_to_text
@@ -209,3 +210,33 @@ def test_the_name_of_a_broker_must_be_an_id():
         pytest.raises(ConfigError, match="resource: the name of a broker is its id"),
     ):
         admin.describe_configs(Resource(ConfigResourceType.BROKER, "one"))
+
+
+def test_an_error_in_a_callback_is_not_blamed_on_an_argument():
+    config = ClientConfig(client_id=None)
+    with (
+        running(register="9990=4.0") as mock,
+        blocking.AdminClient(bootstrap_controllers=mock.bootstrap, config=config) as admin,
+        pytest.raises(AttributeError, match="no attribute 'missing'"),
+    ):
+        admin.decommission_controller(9990, reregister=True, dry_run=1, on_progress=lambda line: None.missing)
+
+
+async def test_a_topic_call_names_an_invalid_argument_of_the_constructor():
+    with pytest.raises(TypeError, match="config: expected ClientConfig"):
+        async with AdminClient(bootstrap_servers=NOWHERE, config="client.properties") as admin:
+            await admin.create_topics("orders")
+
+
+def test_reregistering_works_with_a_subclass_of_the_config(monkeypatch):
+    class OwnConfig(ClientConfig):
+        pass
+
+    monkeypatch.setattr(decommission, "SILENCE_S", 0)
+    monkeypatch.setattr(decommission, "READ_BACK_S", 0)
+    with (
+        running(register="9990=4.0") as mock,
+        blocking.AdminClient(bootstrap_controllers=mock.bootstrap, config=OwnConfig()) as admin,
+    ):
+        admin.decommission_controller(9990, reregister=True)
+        assert 9990 not in mock.registrations
