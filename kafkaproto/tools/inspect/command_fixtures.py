@@ -47,19 +47,21 @@ def _export(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
             reason = f"validVersions is {schema.valid_versions}, and an export covers at most {_MAX_VERSIONS} versions"
             raise InputError(f"{schema.file}: {reason}")
     files = list(build_files(schemas, selected, lambda reason: print_error(TOOL, f"skipped {reason}")))
-    try:
-        # All paths are checked first, so that a rejected export changes nothing.
-        for file in files:
-            _check_replaceable(directory / file.path, FORMAT)
-        for file in files:
-            path = directory / file.path
-            path.parent.mkdir(parents=True, exist_ok=True)
-            # As bytes, since Windows would otherwise change the line ends.
-            path.write_bytes(file.text.encode("ascii"))
-    except OSError as error:
-        raise InputError(f"--out: cannot write {error.filename or directory}: {error.strerror}") from None
     valid_count = sum(file.valid_count for file in files)
     invalid_count = sum(file.invalid_count for file in files)
+    if not valid_count:
+        raise InputError("every selected message was skipped, so nothing was written")
+    try:
+        # All paths are checked first, so that a rejected export writes no file.
+        for file in files:
+            _check_replaceable(directory / file.path, FORMAT)
+        for subdirectory in sorted({(directory / file.path).parent for file in files}):
+            subdirectory.mkdir(parents=True, exist_ok=True)
+        for file in files:
+            # As bytes, since Windows would otherwise change the line ends.
+            (directory / file.path).write_bytes(file.text.encode("ascii"))
+    except OSError as error:
+        raise InputError(f"--out: cannot write {error.filename or directory}: {error.strerror}") from None
     print(f"{directory}: {len(files)} files, with {valid_count} valid and {invalid_count} invalid generated vectors")
     return 0
 

@@ -222,7 +222,7 @@ def test_a_request_without_an_api_key_is_reported(tmp_path):
     definition = {"type": "request", "validVersions": "0", "flexibleVersions": "none", "fields": []}
     write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
     code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
-    assert code == 0
+    assert (code, (tmp_path / "out").exists()) == (1, False)
     assert stderr.startswith("kafkaproto: skipped ProbeRequest: overlay/ProbeRequest.json has no apiKey")
 
 
@@ -243,11 +243,12 @@ def test_a_tagged_struct_with_only_unknown_tags_has_a_vector(generated):
     assert value["replicaState"] == {"replicaId": -1, "replicaEpoch": "-1"}
 
 
-def test_records_have_a_vector_whose_length_needs_two_bytes(generated):
+@pytest.mark.parametrize("length", [126, 127])
+def test_records_have_vectors_on_both_sides_of_a_two_byte_length(generated, length):
     vectors = generated["requests/ProduceRequest.json"]["valid"]
-    (body,) = [vector["body"] for vector in vectors if (vector["version"], vector["name"]) == (9, "length-127")]
+    (body,) = [vector["body"] for vector in vectors if (vector["version"], vector["name"]) == (9, f"length-{length}")]
     request = BUNDLED.decode("ProduceRequest", 9, bytes.fromhex(body))
-    assert len(request.topic_data[0].partition_data[0].records) == 127
+    assert len(request.topic_data[0].partition_data[0].records) == length
 
 
 def test_a_file_in_place_of_the_directory_is_an_error_that_names_it(tmp_path):
