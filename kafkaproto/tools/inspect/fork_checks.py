@@ -92,7 +92,7 @@ class ForkChecks:
         active = cluster.node(quorum.leader_id)
         if active is None:
             raise ClientError(f"the active controller {quorum.leader_id} is not listed by DescribeCluster")
-        probe = ForkProbe(reader, await connect_to_controller(reader, active))
+        probe = ForkProbe(reader, active)
         if unauthorized is not None:
             try:
                 await connect_to_controller(reader, active, unauthorized)

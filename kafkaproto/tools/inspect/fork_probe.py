@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import random
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 import trio
 
 from kafkaproto.client.address_book import CONTROLLER
-from kafkaproto.client.connection import Connection
+from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.features import FeatureUpdate
 from kafkaproto.client.registrations import RegistrationReader, Registrations
 from kafkaproto.client.views import Node, NodeApiVersions
@@ -23,9 +23,14 @@ from kafkaproto.messages import (
     UpdateFeaturesRequest,
     UpdateFeaturesResponse,
 )
+from kafkaproto.messages.base import Message
 from kafkaproto.messages.controller_registration_request import Feature, Listener
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.uuids import random_uuid
+
+R = TypeVar("R", bound=Message)
 
 _CONNECT_TIMEOUT_S = 10.0
 _STALE_LISTENER = Listener(name="CONTROLLER", host="stale-controller.invalid", port=9093)
@@ -46,7 +51,7 @@ class ForkProbe:
     A request is never retried, and never goes to a later leader: either would change what its response means.
     """
 
-    def __init__(self, reader: RegistrationReader, active: Connection) -> None:
+    def __init__(self, reader: RegistrationReader, active: Node) -> None:
         self.reader = reader
         self._active = active
         self._log = Registrations()
@@ -58,13 +63,13 @@ class ForkProbe:
 
     async def read_versions(self) -> NodeApiVersions:
         """Ask the active controller for its APIs and features."""
-        return await self._active.handshake()
+        return await (await self._connect_to_active()).handshake()
 
     async def remove(self, controller_id: int, connection: Connection | None = None) -> Removal:
         """Send API key 94 on the connection, or else to the active controller."""
         before = dict((await self.read_log()).controllers)
         request = UnregisterControllerRequest(controller_id=controller_id)
-        response = await (connection or self._active).request(request, UnregisterControllerResponse)
+        response = await self._send(request, UnregisterControllerResponse, connection)
         # A controller responds after the commit, so the log now has whatever the request wrote.
         after = (await self.read_log()).controllers
         # Each record is a new object, so identity also reveals a record that repeats the old one.
@@ -84,17 +89,29 @@ class ForkProbe:
             listeners=[_STALE_LISTENER],
             features=features,
         )
-        response = await self._active.request(request, ControllerRegistrationResponse)
+        response = await self._send(request, ControllerRegistrationResponse)
         return response.error_code
 
     async def upgrade(self, update: FeatureUpdate, *, validate_only: bool) -> tuple[int, str]:
         """Raise a feature's level. Returns the error code and the server's message."""
         key = FeatureUpdateKey(feature=update.feature, max_version_level=update.level, upgrade_type=UpgradeType.UPGRADE)
         request = UpdateFeaturesRequest(feature_updates=[key], validate_only=validate_only)
-        response = await self._active.request(request, UpdateFeaturesResponse)
+        response = await self._send(request, UpdateFeaturesResponse)
         # Before 4.0, the error is that of the feature's result.
         errors = [(result.error_code, result.error_message or "") for result in response.results if result.error_code]
         return errors[0] if errors else (response.error_code, response.error_message or "")
+
+    async def _send(self, request: Message, response_class: type[R], connection: Connection | None = None) -> R:
+        """Send a request once. Raises ``ClientError`` if it has no verdict."""
+        connection = connection or await self._connect_to_active()
+        response = await connection.request(request, response_class)
+        if ErrorCode.REQUEST_TIMED_OUT in errors_of(response):
+            check(request.NAME.removesuffix("Request"), ErrorCode.REQUEST_TIMED_OUT, None, connection)
+        return response
+
+    async def _connect_to_active(self) -> Connection:
+        # The reader shares the pooled connection, and a retry of its own may have closed it.
+        return await connect_to_controller(self.reader, self._active)
 
 
 async def connect_to_controller(

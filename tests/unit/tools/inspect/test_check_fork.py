@@ -146,6 +146,22 @@ def test_an_election_or_a_lost_response_is_no_failure_of_the_server(disturbance,
     assert len(list_checks(results, "interrupted")) == 1
 
 
+@pytest.mark.parametrize("api", ["Fetch", "DescribeQuorum"])
+def test_a_lost_read_is_retried_and_does_not_interrupt(api):
+    with running(**FORK) as mock:
+        fault = mock.fault(api, drop="after", skip=4)
+        code, _ = check_fork(mock)
+    assert (code, fault.hits) == (0, 1)
+
+
+@pytest.mark.parametrize("api", ["UpdateFeatures", "ControllerRegistration", "UnregisterController"])
+def test_a_timeout_interrupts_the_run(api):
+    with running(**FORK) as mock:
+        mock.fault(api, error="REQUEST_TIMED_OUT")
+        code, results = check_fork(mock)
+    assert (code, list_checks(results, "FAILED"), len(list_checks(results, "interrupted"))) == (1, [], 1)
+
+
 def test_an_unexpected_error_of_update_features_fails():
     with running(**FORK) as mock:
         mock.fault("UpdateFeatures", error="CLUSTER_AUTHORIZATION_FAILED")
