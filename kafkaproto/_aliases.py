@@ -64,6 +64,7 @@ MODULES = {
 }
 
 NAMES = {
+    "kafkaproto.tools.arguments": {"flush_output": "kafkaproto.tools.output_errors:flush_output"},
     "kafkaproto.captures.capture": {"Dialogue": "CapturedConnection"},
     "kafkaproto.captures.formatter": {"Teller": "ExchangeFormatter"},
     "kafkaproto.captures.packets": {

@@ -18,7 +18,6 @@ from kafkaproto.tools.connection_options import (
     add_fallback,
     attach_values,
 )
-from kafkaproto.tools.output_errors import exit_if_output_is_full, flush_output
 
 FAILURE = 1
 """The exit code of Kafka's tools for everything that is not a success. For some tools this includes ``--help``."""
@@ -56,6 +55,9 @@ class _VersionAction(argparse.Action):
         super().__init__(option_strings, dest=argparse.SUPPRESS, nargs=0, help="show the version and exit")
 
     def __call__(self, parser: argparse.ArgumentParser, *_: object) -> NoReturn:
+        # Imported only on the way out, to keep start-up fast.
+        from kafkaproto.tools.output_errors import exit_if_output_is_full, flush_output
+
         assert isinstance(parser, DiscreetParser)
         with exit_if_output_is_full(), suppress(BrokenPipeError):
             print(parser.version())
@@ -91,6 +93,8 @@ class DiscreetParser(argparse.ArgumentParser):
 
     def print_help(self, file: Any = None) -> None:
         """Tolerate a closed pipe."""
+        from kafkaproto.tools.output_errors import flush_output
+
         super().print_help(file)
         flush_output()
 

@@ -6,9 +6,12 @@ import errno
 import os
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import TextIO
+from typing import TextIO, TypeGuard
+
+OUTPUT_FAILED = 120
+"""Python's own exit code if it can't flush stdout. Code 1 would be a verdict, such as a blocked upgrade."""
 
 _NO_SPACE = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
 """Only writing raises these, so they need no file name to be attributed to the output."""
@@ -21,10 +24,11 @@ def is_output_error(error: BaseException) -> bool:
 
 @contextmanager
 def exit_if_output_is_full() -> Iterator[None]:
-    """Exit with code 1 and a one-line error if there is no space for the output."""
+    """Exit with `OUTPUT_FAILED` and a one-line error if there is no space for the output."""
     try:
         yield
-    except OSError as error:
+    except (OSError, ExceptionGroup) as raised:
+        error = _unwrap(raised)
         if not _is_out_of_space(error):
             raise
         try:
@@ -32,7 +36,9 @@ def exit_if_output_is_full() -> Iterator[None]:
         except OSError:
             _discard(sys.stdout)
         program = Path(sys.argv[0]).name
-        sys.exit(f"{program}: cannot write the output: {error.strerror}")
+        with suppress(OSError):
+            print(f"{program}: cannot write the output: {error.strerror}", file=sys.stderr)
+        sys.exit(OUTPUT_FAILED)
 
 
 @exit_if_output_is_full()
@@ -45,7 +51,14 @@ def flush_output() -> None:
             _discard(stream)
 
 
-def _is_out_of_space(error: BaseException) -> bool:
+def _unwrap(error: Exception) -> Exception:
+    """The first error in a group, such as trio raises for the tasks of ``tap``."""
+    while isinstance(error, ExceptionGroup):
+        error = error.exceptions[0]
+    return error
+
+
+def _is_out_of_space(error: BaseException) -> TypeGuard[OSError]:
     return isinstance(error, OSError) and error.errno in _NO_SPACE and error.filename is None
 
 

@@ -103,10 +103,11 @@ async def _run(
                 connect=partial(connect_to_node, config),
             )
             try:
-                output.ready(await tap.listen(listen, node))
+                address = await tap.listen(listen, node)
             except OSError as error:
                 failure = error
             else:
+                output.ready(address)
                 await anext(aiter(signals))
             nursery.cancel_scope.cancel()
     if failure is not None:

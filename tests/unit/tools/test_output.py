@@ -54,6 +54,7 @@ def test_the_json_of_kafkas_tools_is_valid_in_any_encoding():
         "explain --file 0.log",
         "dump-log --print-data-log 0.log 0.log",
         "kafka-storage random-uuid",
+        "tap --listen 127.0.0.1:0 --to 127.0.0.1:1",
         "--version",
     ],
 )
@@ -66,4 +67,4 @@ def test_a_full_disk_is_a_one_line_error(command, unbuffered, tmp_path):
             [program, *command.split()], stdout=stdout, stderr=subprocess.PIPE, text=True, cwd=tmp_path,
             env=environment, timeout=60, check=False,
         )  # fmt: skip
-    assert (done.returncode, done.stderr) == (1, "kafkaproto: cannot write the output: No space left on device\n")
+    assert (done.returncode, done.stderr) == (120, "kafkaproto: cannot write the output: No space left on device\n")
