@@ -31,11 +31,45 @@ class RoutePair(NamedTuple):
 
     parts: dict[Route, list[Part]]
     is_late: bool
-    """Whether it has new bytes for positions that were already taken, so that they cannot be compared."""
+    """Whether it has new bytes for positions that were already taken, and no retransmission to compare them with."""
 
     def may_be_copy_of(self, other: RoutePair) -> bool:
         differences = map(_have_different_bytes, self.parts.values(), other.parts.values())
         return self.is_late == other.is_late and not any(differences)
+
+
+class RouteWindow(NamedTuple):
+    """The segments of a route that were not yet taken, and the position up to which its bytes were compared before."""
+
+    parts: list[Part]
+    reached: float
+
+    @property
+    def spans(self) -> list[tuple[int, int]]:
+        """The start and end of each segment."""
+        return [(start, start + segment.size) for start, segment in self.parts]
+
+    def is_late(self, taken: float, same_direction: Iterable[RouteWindow]) -> bool:
+        """Whether it has new bytes before the position ``taken`` that no other route retransmits.
+
+        A packet that was dropped between two capture points is new at the second when it is retransmitted at the first.
+        """
+        clipped = ((max(start, self.reached), min(end, taken)) for start, end in self.spans)
+        overtaken = [(start, end) for start, end in clipped if start < end]
+        if not overtaken:
+            return False
+        first = min(start for start, _ in overtaken)
+        last = max(end for _, end in overtaken)
+        retransmitting = (other for other in same_direction if other.retransmits(first, last))
+        return all(_have_different_bytes(self.parts, other.parts) for other in retransmitting)
+
+    def retransmits(self, first: float, last: float) -> bool:
+        """Whether it had already passed the range between these positions, and has all of it again."""
+        covered = first
+        for start, end in sorted(self.spans):
+            if start <= covered:
+                covered = max(covered, end)
+        return last <= min(covered, self.reached)
 
 
 def group_copies(pairs: Iterable[RoutePair]) -> list[list[RoutePair]]:

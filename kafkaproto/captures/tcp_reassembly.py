@@ -19,6 +19,7 @@ from kafkaproto.captures.route_comparison import (
     Part,
     Route,
     RoutePair,
+    RouteWindow,
     find_route,
     group_copies,
     is_consistent,
@@ -185,18 +186,18 @@ class Connection:
 def _list_pairs(connection: Connection) -> Iterator[RoutePair]:
     """The routes of a connection in pairs, each starting with the same direction. Updates ``connection.reached``."""
     parts: dict[Route, list[Part]] = {route: [] for route in connection.routes}
-    late: set[Route] = set()
     for stream in connection.streams.values():
         for part in stream.parts:
             parts[find_route(part[1])].append(part)
-    for route, sender in connection.routes.items():
-        taken = connection.streams[sender].taken
+    late: set[Route] = set()
+    for sender, stream in connection.streams.items():
+        routes = [route for route in connection.routes if connection.routes[route] == sender]
         # Only the first pair has no entry, and all that was taken came from it.
-        reached = connection.reached.get(route, taken)
-        spans = [(start, start + segment.size) for start, segment in parts[route]]
-        if any(max(start, reached) < min(end, taken) for start, end in spans):
-            late.add(route)
-        connection.reached[route] = max([reached, *(end for _, end in spans)])
+        windows = {route: RouteWindow(parts[route], connection.reached.get(route, stream.taken)) for route in routes}
+        for route, window in windows.items():
+            if window.is_late(stream.taken, windows.values()):
+                late.add(route)
+            connection.reached[route] = max([window.reached, *(end for _, end in window.spans)])
     first_sender = next(iter(connection.streams))
     for route, sender in connection.routes.items():
         if sender == first_sender:

@@ -1,6 +1,7 @@
 """Connections are read in tunnels, and listed once on however many routes they were captured."""
 
 import json
+import math
 
 import pytest
 
@@ -31,6 +32,8 @@ FRAMES = talk(3)
 PAIRS = list(zip(FRAMES[::2], FRAMES[1::2], strict=True))
 SERVICE, MASQUERADED = Address("10.96.0.1", 9094), Address("192.0.2.1", 1025)
 VXLAN = "VXLAN 42 between 192.0.2.1 and 192.0.2.2"
+PAUSE = [builders.tcp(CLIENT_6, SERVER_6, 1, 0, SYN)] * 30
+"""Other traffic, after which all earlier bytes were read if a window has 5,000 bytes."""
 
 
 def read(packets):
@@ -206,11 +209,43 @@ def test_a_route_that_differs_after_its_bytes_were_read_is_separated(late, monke
     start = interleave(*(packets[:7] for packets in routes.values()))
     late_rest = routes.pop(late)[7:]
     (early,) = routes.values()
-    pause = [builders.tcp(CLIENT_6, SERVER_6, 1, 0, SYN)] * 30
-    found = read(start + early[7:-2] + pause + late_rest)
+    found = read(start + early[7:-2] + PAUSE + late_rest)
     assert pairs(found) == PAIRS + changed[1:]
     assert [listed.client for listed, _ in found.exchanges[-2:]] == [late] * 2
     assert "connection 1: some requests may belong to a connection with equal sequence numbers" in found.notes
+
+
+@pytest.mark.parametrize("most", [9, 1400], ids=["segmented differently", "segmented equally"])
+@pytest.mark.parametrize("index", [2, 3], ids=["request", "response"])
+def test_a_packet_dropped_between_capture_points_does_not_separate_copies(index, most, monkeypatch):
+    monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
+    client_side, server_side = connection(FRAMES), connection(FRAMES, MASQUERADED)
+    is_request = index % 2 == 0
+    upstream, downstream = (client_side, server_side) if is_request else (server_side, client_side)
+    dropped = 3 + 2 * index
+    start = interleave(client_side[:dropped], server_side[:dropped])
+    resegmented = connection(FRAMES[: index + 1], CLIENT if is_request else MASQUERADED, most=most)
+    segment_count = math.ceil(len(FRAMES[index]) / most)
+    retransmission = resegmented[-3 - segment_count : -3]
+    rest = interleave(upstream[dropped + 1 :], downstream[dropped + 1 :])
+    found = read([*start, upstream[dropped], *PAUSE, *retransmission, downstream[dropped], *rest])
+    assert list_by_client(found) == {CLIENT: PAIRS}
+    assert found.notes == [f"connection 1: also captured as {MASQUERADED} to {SERVER}"]
+
+
+@pytest.mark.parametrize("retransmitted", [3, 7], ids=["an earlier request", "the same position"])
+@pytest.mark.parametrize("late", [CLIENT, MASQUERADED])
+def test_a_retransmission_of_other_bytes_does_not_hide_a_late_request(late, retransmitted, monkeypatch):
+    monkeypatch.setattr(capture_module, "WINDOW_BYTES", 5_000)
+    frames, changed = change_frame(2)
+    routes = {client: connection(frames if client == late else FRAMES, client) for client in (CLIENT, MASQUERADED)}
+    start = interleave(*(packets[:7] for packets in routes.values()))
+    late_rest = routes.pop(late)[7:]
+    (early,) = routes.values()
+    found = read([*start, *early[7:-2], *PAUSE, early[retransmitted], *late_rest])
+    # A route that is moved to a new connection lists its retransmitted request again, without a response.
+    answered = [(request, response) for request, response in pairs(found) if response is not None]
+    assert answered == PAIRS + changed[1:]
 
 
 @pytest.mark.parametrize("skipped", [0, 3], ids=["with handshake", "without"])
