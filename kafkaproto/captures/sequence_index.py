@@ -13,7 +13,7 @@ from kafkaproto.captures.packets import Segment
 _IN_FLIGHT_BYTES = 2**20
 """How far apart two numbers may be to count as close."""
 
-_COUNTED_BELOW = 2**24
+COUNTED_BELOW = 2**24
 """Programs that write captures, such as ``tap``, start all connections at small numbers."""
 
 _GENERATION_SIZE = 2**15
@@ -45,7 +45,7 @@ class SequenceIndex(Generic[T]):
 
     def add(self, segment: Segment, owner: T) -> None:
         start, acknowledgement = segment.sequence, segment.acknowledgement
-        if start < _COUNTED_BELOW and acknowledgement < _COUNTED_BELOW:
+        if start < COUNTED_BELOW and acknowledgement < COUNTED_BELOW:
             return
         end = (start + segment.size) % 2**32
         recent = self._recent
@@ -55,10 +55,10 @@ class SequenceIndex(Generic[T]):
 
     def find(self, segment: Segment, *, has_handshake: bool) -> Match[T] | None:
         start, acknowledgement = segment.sequence, segment.acknowledgement
-        if min(start, acknowledgement) < _COUNTED_BELOW and not has_handshake:
+        if min(start, acknowledgement) < COUNTED_BELOW and not has_handshake:
             # The larger number may have started small too, and grown with the traffic.
             return None
-        if max(start, acknowledgement) < _COUNTED_BELOW or _is_close(start, acknowledgement):
+        if max(start, acknowledgement) < COUNTED_BELOW or _is_close(start, acknowledgement):
             # Such numbers are not random, or do not show the direction.
             return None
         matches = (self._match(position, start, acknowledgement) for position in (start, acknowledgement))

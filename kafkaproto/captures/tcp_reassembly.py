@@ -25,7 +25,7 @@ from kafkaproto.captures.route_comparison import (
     is_consistent,
     reverse_route,
 )
-from kafkaproto.captures.sequence_index import SequenceIndex, measure_distance
+from kafkaproto.captures.sequence_index import COUNTED_BELOW, SequenceIndex, measure_distance
 from kafkaproto.protocol.addresses import Address
 
 
@@ -221,11 +221,15 @@ class _Direction:
 def _starts_new_connection(earlier: _Direction, syn: Segment) -> bool:
     """Whether a SYN reuses the addresses of an earlier connection, rather than repeating its handshake."""
     connection, begin = earlier.connection, earlier.stream.begin
+    if not any(stream.is_used for stream in connection.streams.values()):
+        # A refused SYN may be retried with the same number, and the connection that follows is open.
+        return connection.is_closed
+    has_other_number = begin != syn.sequence + 1
+    if not has_other_number and syn.sequence >= COUNTED_BELOW:
+        # A large number is random, so it repeats only in a retransmission, which may arrive after the end.
+        return False
     if connection.is_closed:
         return True
-    if not any(stream.is_used for stream in connection.streams.values()):
-        return False
-    has_other_number = begin != syn.sequence + 1
     if syn.flags & ACK:
         # The server's first SYN may follow data, with TCP Fast Open.
         return begin is not None and has_other_number

@@ -109,12 +109,17 @@ def flatten(sequences):
 
 
 @pytest.mark.usefixtures("windows")
-def test_consecutive_connections_are_all_listed_whatever_their_ports_and_numbers():
+def test_consecutive_connections_are_all_listed_unless_they_repeat_a_port_and_large_numbers():
     for source, seed in sources(60):
         sent, packets = [random_pairs(source) for _ in range(6)], []
+        latest_numbers = {}
         for exchanges in sent:
             client = CLIENT._replace(port=source.choice([1000, 2000]))
-            packets += connection(flatten(exchanges), client, SERVER, source.choice(EQUAL_NUMBERS))
+            # On the same port, equal large numbers are a retransmission.
+            previous = latest_numbers.get(client)
+            choices = [numbers for numbers in EQUAL_NUMBERS if numbers == (0, 0) or numbers != previous]
+            latest_numbers[client] = source.choice(choices)
+            packets += connection(flatten(exchanges), client, SERVER, latest_numbers[client])
         found = read_capture(BUNDLED, captured(packets))
         assert (pairs(found), len(found.dialogues), found.notes) == (flatten(sent), len(sent), []), seed
 
