@@ -22,7 +22,7 @@ from kafkaproto.client.errors import (
     OutcomeUnknownError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.registrations import RegistrationReader, Registrations
+from kafkaproto.client.registrations import RegistrationReader, Registrations, get_feature_ranges
 from kafkaproto.client.views import Decommission, NodeApiVersions
 from kafkaproto.messages import (
     ControllerRegistrationRequest,
@@ -48,7 +48,7 @@ _MAX_LEVEL = 2**15 - 1
 
 def open_registration(old: RegisterControllerRecord, cluster_features: set[str]) -> RegisterControllerRecord:
     """The replacement for ``old``, with open ranges for the features that we or the cluster know."""
-    ranges = _ranges(old)
+    ranges = get_feature_ranges(old)
     for name in sorted({METADATA_VERSION, *release_facts(RELEASES[-1]).features, *cluster_features}):
         ranges[name] = (1 if name == METADATA_VERSION else 0, _MAX_LEVEL)
     ranges.pop(DECOMMISSION_MARKER, None)
@@ -104,7 +104,7 @@ class Decommissioner:
         features = {*leader.supported_features, *state.finalized}
         for voter in quorum.voters:
             if voter.replica_id in state.controllers:
-                features.update(_ranges(state.controllers[voter.replica_id]))
+                features.update(get_feature_ranges(state.controllers[voter.replica_id]))
         new = open_registration(old, features)
         has_key_94 = ApiKey.UNREGISTER_CONTROLLER in leader.apis
         api, record = await self._replace(old, new, state, has_key_94=has_key_94, dry_run=dry_run)
@@ -133,12 +133,12 @@ class Decommissioner:
             return "UnregisterController" if has_key_94 else "ControllerRegistration", new
         if has_key_94 and await self._try_key_94(target):
             stored = await self._read_back(target, state)
-            if stored is None or DECOMMISSION_MARKER in _ranges(stored):
+            if stored is None or DECOMMISSION_MARKER in get_feature_ranges(stored):
                 return None if stored == old else "UnregisterController", stored
         else:
             await self._reader.request(_registration_request(new), ControllerRegistrationResponse)
             stored = await self._read_back(target, state)
-            if stored is None or _ranges(stored) == _ranges(new):
+            if stored is None or get_feature_ranges(stored) == get_feature_ranges(new):
                 return "ControllerRegistration", stored
         raise ClientError("it registered again after the change, so it is running; stop it and retry")
 
@@ -168,10 +168,6 @@ async def _get_versions(connection: Connection, deadline: float) -> NodeApiVersi
     return connection.versions
 
 
-def _ranges(record: RegisterControllerRecord) -> dict[str, tuple[int, int]]:
-    return {feature.name: (feature.min_supported_version, feature.max_supported_version) for feature in record.features}
-
-
 def _maxima(record: RegisterControllerRecord) -> Mapping[str, int]:
     return {feature.name: feature.max_supported_version for feature in record.features}
 
@@ -187,6 +183,6 @@ def _registration_request(record: RegisterControllerRecord) -> ControllerRegistr
         ],
         features=[
             Feature(name=name, min_supported_version=low, max_supported_version=high)
-            for name, (low, high) in _ranges(record).items()
+            for name, (low, high) in get_feature_ranges(record).items()
         ],
     )

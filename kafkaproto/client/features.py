@@ -59,7 +59,7 @@ class FeaturesAdmin(ClusterAdmin):
 
         async def attempt(deadline: float) -> bool:
             quorum = await self._read_quorum(deadline)
-            return any(voter.directory_id.int for voter in quorum.voters)
+            return quorum.is_dynamic
 
         return await self._call(attempt)
 

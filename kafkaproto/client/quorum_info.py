@@ -59,6 +59,11 @@ class QuorumInfo:
     observers: tuple[Replica, ...]
     endpoints: Mapping[int, tuple[RaftEndpoint, ...]]
 
+    @property
+    def is_dynamic(self) -> bool:
+        """Whether kraft.version 1 is in effect. The voters of a static quorum have no directory ids."""
+        return any(voter.directory_id.int for voter in self.voters)
+
     def listeners(self) -> dict[str, list[Address]]:
         """The voters' addresses by listener name, the leader first. Security protocols are not available."""
         found: dict[str, list[Address]] = {}

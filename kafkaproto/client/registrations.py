@@ -37,6 +37,14 @@ _PREFIXES = tuple(bytes([METADATA_FRAME_VERSION, cast("int", record.schema().api
 _BROKER_PREFIX = _PREFIXES[_RECORDS.index(RegisterBrokerRecord)]
 
 
+def get_feature_ranges(registration: RegisterControllerRecord) -> dict[str, tuple[int, int]]:
+    """The lowest and highest level of each feature that a controller has registered."""
+    return {
+        feature.name: (feature.min_supported_version, feature.max_supported_version)
+        for feature in registration.features
+    }
+
+
 @dataclass(slots=True)
 class Registrations:
     """What the committed records before ``end_offset`` contain. ``epoch`` is that of the last batch."""

@@ -16,7 +16,7 @@ from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import ClientError, ProtocolError, UnsupportedByServerError, error_name
 from kafkaproto.client.features import FeatureUpdate
 from kafkaproto.client.quorum_info import QuorumInfo
-from kafkaproto.client.registrations import RegistrationReader
+from kafkaproto.client.registrations import RegistrationReader, get_feature_ranges
 from kafkaproto.client.views import Node
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.protocol.api_keys import ApiKey
@@ -173,9 +173,10 @@ class ForkChecks:
     async def _check_authorization(self) -> str:
         if self._unauthorized is None:
             raise _UncheckableError("it needs --unauthorized-config")
-        (active,) = (node for node in self._controllers if node.id == self._active_id)
-        connections = [await connect_to_controller(self._probe.reader, active, self._unauthorized)]
-        connections += filter(None, [await self._connect_to_standby(self._unauthorized)])
+        connections = [await connect_to_controller(self._probe.reader, self._probe.active, self._unauthorized)]
+        standby = await self._connect_to_standby(self._unauthorized)
+        if standby is not None:
+            connections.append(standby)
         expected = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
         details = [
             await self._expect_rejection(expected, [self._test_id, self._active_id], connection)
@@ -225,13 +226,12 @@ class ForkChecks:
             self._upgrade_obstacle = self._upgrade_obstacle or f"{_describe(update)} was rejected with: {message}"
         return None
 
-    async def _register(self) -> RegisterControllerRecord:
+    async def _register(self) -> None:
         error_code = await self._probe.register(self._test_id, self._stale_ranges)
         _expect_code(error_code, ErrorCode.NONE, f"registering {self._test_id}")
         registration = (await self._probe.read_log()).controllers.get(self._test_id)
-        if registration is None or _get_ranges(registration) != self._stale_ranges:
+        if registration is None or get_feature_ranges(registration) != self._stale_ranges:
             raise _MismatchError(f"controller {self._test_id} registered, but the log does not have its ranges")
-        return registration
 
     async def _check_upgrade_is_blocked(self) -> str:
         upgrade = self._require_upgrade()
@@ -289,7 +289,8 @@ class ForkChecks:
     async def _check_voter(self) -> str:
         quorum = await self._probe.reader.describe_metadata_quorum()
         registrations = dict((await self._probe.read_log()).controllers)
-        voter_ids = {voter.replica_id for voter in quorum.voters} & registrations.keys() - {self._active_id}
+        follower_ids = {voter.replica_id for voter in quorum.voters} - {self._active_id}
+        voter_ids = follower_ids & registrations.keys()
         if not voter_ids:
             raise _UncheckableError("no other voter is registered")
         voter_id = min(voter_ids)
@@ -299,8 +300,7 @@ class ForkChecks:
         # An earlier run may have marked it, and a repeat writes nothing.
         if not _is_marked(registrations[voter_id]):
             _check_success(removal)
-        is_static = not any(voter.directory_id.int for voter in quorum.voters)
-        if self._marks and is_static:
+        if self._marks and not quorum.is_dynamic:
             raise _MismatchError(f"{voter_id} was accepted, although it is in controller.quorum.voters")
         reference = "the fork's published change" if self._marks else "Kafka 4.4"
         return f"{voter_id} was accepted, as in {reference}; later Kafka releases reject voters"
@@ -322,7 +322,7 @@ def _check_success(removal: Removal) -> None:
 
 
 def _is_marked(registration: RegisterControllerRecord) -> bool:
-    return DECOMMISSION_MARKER in _get_ranges(registration)
+    return DECOMMISSION_MARKER in get_feature_ranges(registration)
 
 
 def _check_rejections(expected: ErrorCode, removals: list[Removal]) -> str:
@@ -339,8 +339,8 @@ def _check_marked_registration(
     stale: RegisterControllerRecord, marked: RegisterControllerRecord, supported_ranges: Mapping[str, tuple[int, int]]
 ) -> str:
     """Describe the encoding of a marked registration. Raises ``_MismatchError`` if it is neither A nor A+G."""
-    stale_ranges = _get_ranges(stale)
-    marked_ranges = _get_ranges(marked)
+    stale_ranges = get_feature_ranges(stale)
+    marked_ranges = get_feature_ranges(marked)
     if marked_ranges.pop(DECOMMISSION_MARKER, None) != (1, 1):
         raise _MismatchError(f"the registration was written without {DECOMMISSION_MARKER} 1-1")
     # A running controller registers again if the incarnation id differs from its own, and that removes the marker.
@@ -357,13 +357,6 @@ def _check_marked_registration(
                 f"the marked record has neither its old nor open ranges: {feature} is {lowest}-{highest}"
             )
     return "the registration is marked, with open ranges (encoding A+G)"
-
-
-def _get_ranges(registration: RegisterControllerRecord) -> dict[str, tuple[int, int]]:
-    return {
-        feature.name: (feature.min_supported_version, feature.max_supported_version)
-        for feature in registration.features
-    }
 
 
 def _expect_code(error_code: int, expected: ErrorCode, action: str) -> None:

@@ -53,7 +53,7 @@ class ForkProbe:
 
     def __init__(self, reader: RegistrationReader, active: Node) -> None:
         self.reader = reader
-        self._active = active
+        self.active = active
         self._log = Registrations()
 
     async def read_log(self) -> Registrations:
@@ -111,7 +111,7 @@ class ForkProbe:
 
     async def _connect_to_active(self) -> Connection:
         # The reader shares the pooled connection, and a retry of its own may have closed it.
-        return await connect_to_controller(self.reader, self._active)
+        return await connect_to_controller(self.reader, self.active)
 
 
 async def connect_to_controller(
