@@ -6,11 +6,15 @@ import argparse
 import difflib
 from collections.abc import Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from kafkaproto.schema.model import MessageKind, MessageSchema
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
 from kafkaproto.tools.runner import print_error
+
+if TYPE_CHECKING:
+    from kafkaproto.fixtures.files import FixtureFile
 
 _EXAMPLES = """\
   kafkaproto fixtures --out testdata                           every request, response and metadata record
@@ -38,7 +42,7 @@ def add_fixtures(parser: argparse.ArgumentParser) -> None:
 
 
 def _export(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
-    from kafkaproto.fixtures.files import FORMAT, build_files
+    from kafkaproto.fixtures.files import build_files
 
     directory = _parse_directory(arguments.out)
     selected = _select_messages(arguments.words, schemas)
@@ -51,6 +55,14 @@ def _export(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     invalid_count = sum(file.invalid_count for file in files)
     if not valid_count:
         raise InputError("every selected message was skipped, so nothing was written")
+    _write_files(directory, files)
+    print(f"{directory}: {len(files)} files, with {valid_count} valid and {invalid_count} invalid generated vectors")
+    return 0
+
+
+def _write_files(directory: Path, files: Sequence[FixtureFile]) -> None:
+    from kafkaproto.fixtures.files import FORMAT
+
     try:
         # All paths are checked first, so that a rejected export writes no file.
         for file in files:
@@ -62,8 +74,6 @@ def _export(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
             (directory / file.path).write_bytes(file.text.encode("ascii"))
     except OSError as error:
         raise InputError(f"--out: cannot write {error.filename or directory}: {error.strerror}") from None
-    print(f"{directory}: {len(files)} files, with {valid_count} valid and {invalid_count} invalid generated vectors")
-    return 0
 
 
 def _parse_directory(text: str) -> Path:
