@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import sys
 from importlib import import_module
+from operator import attrgetter
 from types import CodeType, ModuleType
 from typing import TYPE_CHECKING, Any
 
@@ -23,6 +24,17 @@ def install(package: str, modules: dict[str, str], names: dict[str, dict[str, st
     _modules.update(modules)
     _names.update(names)
     _add_aliases(sys.modules[package])
+
+
+def alias_attribute(path: str) -> Any:
+    """Return a property that reads and writes another attribute. ``path`` may have dots, as in ``state.racks``."""
+    owner_path, _, name = path.rpartition(".")
+
+    def set_value(instance: object, value: object) -> None:
+        owner = attrgetter(owner_path)(instance) if owner_path else instance
+        setattr(owner, name, value)
+
+    return property(attrgetter(path), set_value, doc=f"An alias of ``{path}``.")
 
 
 def _add_aliases(module: ModuleType) -> None:

@@ -7,7 +7,8 @@ import sys
 from pathlib import Path
 
 from kafkaproto.errors import SchemaError
-from mockcontroller.real_kafka.tools import KafkaUnavailable, parse_version
+from mockcontroller.real_kafka.distribution import parse_version
+from mockcontroller.real_kafka.errors import KafkaUnavailable
 from scripts.import_release.errors import ImportReleaseError
 from scripts.import_release.release import Import
 

@@ -11,7 +11,8 @@ import subprocess
 from pathlib import Path
 from typing import TypedDict
 
-from mockcontroller.real_kafka.tools import KafkaDistribution, find_java, java_environment
+from mockcontroller.real_kafka.distribution import KafkaDistribution
+from mockcontroller.real_kafka.java import find_java, java_environment
 from scripts.import_release.errors import ImportReleaseError
 
 _PROGRAM = Path(__file__).with_name("ReleaseFacts.java")

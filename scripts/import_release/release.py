@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from mockcontroller.real_kafka.tools import KafkaDistribution, parse_version
+from mockcontroller.real_kafka.distribution import KafkaDistribution, parse_version
 from scripts.import_release import changes, definitions, facts
 from scripts.import_release.definitions import Abouts, Definition
 from scripts.import_release.facts import ReleaseFacts

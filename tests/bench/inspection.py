@@ -19,7 +19,9 @@ from kafkaproto.messages import CreateTopicsRequest, MetadataResponse
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.metadata_response import MetadataResponsePartition, MetadataResponseTopic
 from kafkaproto.records import iter_batches, restamp
-from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable, main_class
+from mockcontroller.real_kafka.errors import KafkaUnavailable
+from mockcontroller.real_kafka.main_classes import main_class
+from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench import loading, programs, traffic
 from tests.bench.rows import Row
 from tests.bench.targets import Target

@@ -6,7 +6,9 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
-from mockcontroller.real_kafka.tools import KafkaDistribution, KafkaUnavailable, find_java
+from mockcontroller.real_kafka.distribution import KafkaDistribution
+from mockcontroller.real_kafka.errors import KafkaUnavailable
+from mockcontroller.real_kafka.java import find_java
 
 _HERE = Path(__file__).parent
 _TIMEOUT_S = 300

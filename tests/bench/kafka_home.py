@@ -7,7 +7,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from mockcontroller.real_kafka.tools import KafkaDistribution
+from mockcontroller.real_kafka.distribution import KafkaDistribution
 from tests.bench import outdated_cluster
 
 SIZES, BROKERS, ROUNDS = (20_000, 200_000), 100, 3

@@ -10,7 +10,8 @@ from contextlib import ExitStack, contextmanager
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from mockcontroller import running
-from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable
+from mockcontroller.real_kafka.errors import KafkaUnavailable
+from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.real_brokers import PART, VERSION
 from tests.bench.rows import Row
 from tests.bench.targets import Target

@@ -13,9 +13,12 @@ from pathlib import Path
 
 from mockcontroller.real_kafka.archive_writer import ArchiveWriter
 from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
+from mockcontroller.real_kafka.errors import KafkaUnavailable
+from mockcontroller.real_kafka.java import java_environment
+from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.process import CLUSTER_ID, free_port
 from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
-from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable, java_environment, main_class
+from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.rows import Row
 from tests.bench.targets import Target
 

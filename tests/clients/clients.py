@@ -14,7 +14,8 @@ from functools import cache
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-from mockcontroller.real_kafka.tools import KafkaTools, main_class
+from mockcontroller.real_kafka.main_classes import main_class
+from mockcontroller.real_kafka.tools import KafkaTools
 
 PROGRAMS = Path(__file__).with_name("programs")
 

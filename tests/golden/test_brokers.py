@@ -68,7 +68,7 @@ class _Broker:
     async def lose(self, broker_id: int) -> None:
         """That broker is not heard of any more, until its session is over."""
         raft = self.controller.state.raft
-        del raft.brokers[broker_id]
+        del raft.broker_state.endpoints[broker_id]
         raft.dead.add(broker_id)
         await self.controller.append(PendingBatch.data(NoOpRecord()))
         await trio.sleep(_SESSION_S)
@@ -86,7 +86,7 @@ class _Broker:
 async def _broker(*others: int) -> AsyncIterator[_Broker]:
     """``others`` are brokers too, of which nothing but their registration is needed."""
     raft = Raft()
-    raft.brokers = {one: (Endpoint("PLAINTEXT", "127.0.0.1", 9092),) for one in (1, *others)}
+    raft.broker_state.endpoints = {one: (Endpoint("PLAINTEXT", "127.0.0.1", 9092),) for one in (1, *others)}
     config = NodeConfig.of(node_id=1, cluster_id=_CLUSTER_ID)
     controller = Controller(config, clock=lambda: 1_800_000_000.0, random=random.Random(1), raft=raft)
     async with trio.open_nursery() as nursery:

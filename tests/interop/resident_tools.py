@@ -5,7 +5,8 @@ from base64 import b64decode, b64encode
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from mockcontroller.real_kafka.tools import java_environment, main_class
+from mockcontroller.real_kafka.java import java_environment
+from mockcontroller.real_kafka.main_classes import main_class
 
 
 @contextmanager

@@ -6,7 +6,8 @@ import javaproperties
 import pytest
 
 from kafkaproto.tools.kafka import kafka_cluster
-from mockcontroller.real_kafka.tools import java_environment, main_class
+from mockcontroller.real_kafka.java import java_environment
+from mockcontroller.real_kafka.main_classes import main_class
 from tests.stores import STORES, use_key_store, use_trust_store
 
 from . import secured

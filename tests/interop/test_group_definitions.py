@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from kafkaproto.config.builtin import definitions
-from mockcontroller.real_kafka.tools import java_environment
+from mockcontroller.real_kafka.java import java_environment
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.differential.config_steps import GROUP, METRICS, pool_of
 

@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.schema.text import load_object
-from mockcontroller.real_kafka.tools import KafkaDistribution, KafkaUnavailable
+from mockcontroller.real_kafka.distribution import KafkaDistribution
+from mockcontroller.real_kafka.errors import KafkaUnavailable
 from scripts.import_release import definitions, facts
 from scripts.import_release.__main__ import main
 from scripts.import_release.jars import definition_texts

@@ -17,7 +17,8 @@ from kafkaproto.layout.nodes import Layout
 from kafkaproto.layout.resolve import resolve
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from mockcontroller.real_kafka.tools import KafkaDistribution, KafkaUnavailable
+from mockcontroller.real_kafka.distribution import KafkaDistribution
+from mockcontroller.real_kafka.errors import KafkaUnavailable
 from tests.unit.tools.inspect.command_runs import failure
 
 pytestmark = pytest.mark.interop

@@ -10,7 +10,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-from mockcontroller.real_kafka.tools import main_class
+from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader

@@ -8,7 +8,7 @@ import time
 from kafkaproto.messages import AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse
 from kafkaproto.messages.alter_partition_reassignments_request import ReassignablePartition, ReassignableTopic
 from kafkaproto.uuids import uuid_to_text
-from mockcontroller.real_kafka.tools import parse_version
+from mockcontroller.real_kafka.distribution import parse_version
 
 from .node import VERSIONS, VOTERS
 from .outages import list_topics

@@ -23,34 +23,34 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.forwarding import build_forwarded_request
 from mockcontroller.decisions.configs.changes import KNOWN_TYPES, NewValues, Result, is_known_type
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
-from mockcontroller.exchange.api_error import ApiError, Refusal
+from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
 
-_TWICE: Refusal = (ErrorCode.INVALID_REQUEST, "duplicate resource in the request")
+_TWICE: Rejection = (ErrorCode.INVALID_REQUEST, "duplicate resource in the request")
 
 
 def check_and_forward(
     node: NodeState,
     context: RequestContext,
-    check: Callable[[Resource, Any], Refusal | None],
+    check: Callable[[Resource, Any], Rejection | None],
     respond: Callable[[Iterable[Result]], Message],
 ) -> ControllerResult | ForwardedRequest:
     """Forward the resources for which ``check`` returns nothing. ``respond`` builds the whole response."""
     requested: list[Any] = context.request.body.resources  # type: ignore[attr-defined]
     resources = [Resource(entry.resource_type, entry.resource_name) for entry in requested]
     counts = Counter(resources)
-    answered: dict[int, Refusal] = {}
+    answered: dict[int, Rejection] = {}
     for place, (resource, entry) in enumerate(zip(resources, requested, strict=True)):
         try:
             found = _TWICE if counts[resource] > 1 else check(resource, entry)
         except ApiError as error:
-            found = error.refusal
+            found = error.rejection
         if found is not None:
             answered[place] = found
 
-    def answer(forwarded: Mapping[Resource, Refusal]) -> Message:
+    def answer(forwarded: Mapping[Resource, Rejection]) -> Message:
         found = [answered.get(place) or forwarded[resource] for place, resource in enumerate(resources)]
         return respond((entry, int(code), text) for entry, (code, text) in zip(resources, found, strict=True))
 
@@ -59,7 +59,7 @@ def check_and_forward(
         return answer({key: (row_result.error_code, row_result.error_message) for key, row_result in rows.items()})
 
     if len(answered) == len(resources):
-        return ControllerResult.refuses(answer({}))
+        return ControllerResult.reject(answer({}))
     request: Any = copy(context.request.body)
     request.resources = [entry for place, entry in enumerate(requested) if place not in answered]
     return ForwardedRequest(build_forwarded_request(context, request), wrap, to_leader=True)

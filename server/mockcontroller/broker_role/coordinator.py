@@ -1,4 +1,4 @@
-"""The mock's coordinator, for groups without members. Their offsets are in ``Raft.group_offsets``."""
+"""The mock's coordinator, for groups without members. Their offsets are in ``BrokerState.group_offsets``."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def describe_missing_groups(
         if not node.committed.features.get(feature, 0):
             code = int(ErrorCode.UNSUPPORTED_VERSION)
         elif not code:
-            reason = "is a classic group" if group_id in node.raft.group_offsets else "does not exist"
+            reason = "is a classic group" if group_id in node.raft.broker_state.group_offsets else "does not exist"
             code, message = int(ErrorCode.GROUP_ID_NOT_FOUND), f"group {group_id} {reason}"
         return response_type.STRUCTS["DescribedGroup"](group_id=group_id, error_code=code, error_message=message)
 

@@ -77,7 +77,7 @@ class MetadataCache:
 
     def __init__(self, node: NodeState, context: RequestContext) -> None:
         self._node = node
-        registered, ours = node.committed.brokers, node.raft.brokers.get(node.node_id, ())
+        registered, ours = node.committed.brokers, node.raft.broker_state.endpoints.get(node.node_id, ())
         listener = next((listener for listener in ours if listener.name == context.client.listener), None)
         endpoints = {broker_id: _endpoint(broker, listener) for broker_id, broker in registered.items()}
         self.brokers = {broker_id: endpoint for broker_id, endpoint in endpoints.items() if endpoint is not None}

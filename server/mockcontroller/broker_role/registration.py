@@ -47,16 +47,16 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
     real = list_real_brokers(node)
     if own and real:
         return [data_batch(node, *_handed_over(node, own, real))]
-    for broker_id, endpoints in node.raft.brokers.items() if not real else ():
+    for broker_id, endpoints in node.raft.broker_state.endpoints.items() if not real else ():
         records = list(_joining(node, broker_id, endpoints))
         if records:
             return [data_batch(node, *records)]
     # A node that was killed is fenced when its session is over, as any broker is.
-    stopped = own - node.raft.brokers.keys() - node.raft.dead
+    stopped = own - node.raft.broker_state.endpoints.keys() - node.raft.dead
     # Without background changes these are nodes of a fork that have yet to start, and they keep their partitions.
     for broker_id in sorted(stopped) if node.raft.background_changes else ():
         return [data_batch(node, *handle_broker_fenced(node, broker_id), _unregistered(node, broker_id))]
-    replicating = (own & node.raft.brokers.keys()) - node.raft.lagging_brokers
+    replicating = (own & node.raft.broker_state.endpoints.keys()) - node.raft.broker_state.lagging
     running = frozenset(broker_id for broker_id in replicating if brokers[broker_id].active)
     records = list(_expand_isrs(node, running))
     return [data_batch(node, *records)] if records else []
@@ -99,13 +99,13 @@ def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -
 
 def _is_outdated(node: NodeState, broker: BrokerRegistration, endpoints: tuple[Endpoint, ...]) -> bool:
     """Whether the node has restarted with other endpoints, another rack or another release since it registered."""
-    current = endpoints, node.raft.racks.get(broker.broker_id), _list_features(node, broker.broker_id)
+    current = endpoints, node.raft.broker_state.racks.get(broker.broker_id), _list_features(node, broker.broker_id)
     return (broker.endpoints, broker.rack, broker.features) != current
 
 
 def _list_features(node: NodeState, broker_id: int) -> tuple[FeatureRange, ...]:
     """The ranges of the broker's own release. ``node`` is the leader, which may run another."""
-    facts = node.raft.broker_releases.get(broker_id, node.facts)
+    facts = node.raft.broker_state.releases.get(broker_id, node.facts)
     return _list_release_features(facts.release)
 
 
@@ -124,7 +124,7 @@ def _registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ..
         incarnation_id,
         endpoints,
         _list_features(node, broker_id),
-        rack=node.raft.racks.get(broker_id),
+        rack=node.raft.broker_state.racks.get(broker_id),
         log_dirs=(incarnation_id,),
     )
 

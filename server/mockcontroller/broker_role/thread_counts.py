@@ -36,7 +36,7 @@ def check_thread_counts(node: NodeState, resource: Resource, changes: NewValues)
     after = NodeConfigs(broker, layers[own], layers[ALL_BROKERS], {})
     pools = [(name, name) for name in _THREAD_COUNTS if name in broker.keys]
     # Each listener has its own network threads.
-    listeners = node.raft.brokers.get(node.node_id, ())
+    listeners = node.raft.broker_state.endpoints.get(node.node_id, ())
     pools += [(build_config_prefix(listener.name) + _NETWORK_THREADS, _NETWORK_THREADS) for listener in listeners]
     for specific, name in pools:
         old, new = (int(configs.in_force(specific) or configs.in_force(name) or 0) for configs in (before, after))

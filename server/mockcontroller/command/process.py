@@ -84,7 +84,8 @@ class Process:
 
         import trio
 
-        from mockcontroller.node.cluster import ListenError, RealBrokerError
+        from mockcontroller.node.cluster import RealBrokerError
+        from mockcontroller.node.ports import ListenError
 
         served = self._made(plan)
         exit_code: int | None = None

@@ -79,8 +79,10 @@ def build_parser() -> argparse.ArgumentParser:
 def main(argv: Sequence[str] | None = None) -> int:
     """Run the command, and return its exit code. Raises SystemExit for --help and invalid options."""
     from kafkaproto.tools.runner import print_error
+    from mockcontroller.real_kafka.errors import KafkaUnavailable
+    from mockcontroller.real_kafka.main_classes import main_class
     from mockcontroller.real_kafka.process import NodeFailedError
-    from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable, main_class
+    from mockcontroller.real_kafka.tools import KafkaTools
 
     words = list(sys.argv[1:] if argv is None else argv)
     parser = build_parser()
@@ -107,8 +109,8 @@ def _node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> Joini
     from kafkaproto.config.providers import ResolvedProperties
     from kafkaproto.config.static import read_properties
     from kafkaproto.records.state_files import META_PROPERTIES_FILE, read_meta_properties
+    from mockcontroller.real_kafka.distribution import parse_version
     from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
-    from mockcontroller.real_kafka.tools import parse_version
 
     parse_version(options.version)
     if options.role not in NODES:

@@ -23,7 +23,8 @@ from kafkaproto.text_files import decode_text, parse_json
 from mockcontroller.control.auth import Guard
 from mockcontroller.control.json_stream import JsonStreamResponse
 from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
-from mockcontroller.node.cluster import ClusterStateError, ListenError, RealBrokerError, listen_for
+from mockcontroller.node.cluster import ClusterStateError, RealBrokerError
+from mockcontroller.node.ports import ListenError, listen_for
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 from mockcontroller.options.table import OptionError
 from mockcontroller.storage.errors import DirectoryError

@@ -41,7 +41,8 @@ from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.embedded.upgrade_view import UpgradeView
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.faults.typed import FaultOptions
-from mockcontroller.options.faults import PARAMETERS, api_keys
+from mockcontroller.options.api_names import api_keys
+from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.table import OptionError, name_keywords
 from mockcontroller.options.typed import AnyOptions
 

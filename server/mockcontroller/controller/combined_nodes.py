@@ -48,7 +48,7 @@ class CombinedNodes:
         self._is_broker = own is not None and self._state.is_own(own)
         if was_broker and not self._is_broker:
             self.hang_up()
-            groups = self._state.raft.group_offsets
+            groups = self._state.raft.broker_state.group_offsets
             if groups and list_real_brokers(self._state):
                 logger.warning(
                     "a real broker has joined, so the offsets of %d group(s) are discarded; commit them again",
@@ -62,14 +62,14 @@ class CombinedNodes:
 
 async def unregister_brokers(raft: Raft) -> None:
     """Unregister all local brokers before they stop, since a stale registration blocks upgrades."""
-    raft.brokers.clear()
+    raft.broker_state.endpoints.clear()
     with trio.move_on_after(LEAVING_S):
         await reconcile(raft)
 
 
 def unregister_brokers_now(node: NodeState) -> None:
     """The same for cancelled nodes: only the log is written, for the next start."""
-    node.raft.brokers.clear()
+    node.raft.broker_state.endpoints.clear()
     while drafts := build_next_batch(node):
         for draft in drafts:
             node.pending.replay(node.raft.log.append(draft, epoch=node.raft.epoch, timestamp=node.now_ms))

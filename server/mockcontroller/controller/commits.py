@@ -144,14 +144,14 @@ class CommitPipeline:
         else:
             self.count_acknowledged()
             # Wake the real voters, whose fetches the majority needs.
-            raft.grew()
+            raft.wake_fetchers()
 
     def _advance(self, high_watermark: int) -> None:
         before = self._state.committed.end_offset
         for batch in self.log.between(before, high_watermark):
             self._state.committed.replay(batch)
         if self._state.committed.end_offset > before:
-            self._state.raft.committed(self._state.committed.end_offset)
+            self._state.raft.record_commit(self._state.committed.end_offset)
             self._task.committed()
         while self._waiting and self._waiting[0].end_offset <= self._state.committed.end_offset:
             self._waiting.popleft().committed()

@@ -114,7 +114,7 @@ class Controller:
             *(election.watch for election in create_periodic_elections(self._state, self._task, self._pipeline)),
         ]
         self._own_brokers: CombinedNodes | None = None
-        if self._state.raft.brokers:
+        if self._state.raft.broker_state.endpoints:
             # Imported only here, because most mocks are controllers alone.
             from mockcontroller.controller.combined_nodes import CombinedNodes
 
@@ -224,7 +224,7 @@ class Controller:
         self._pipeline.commit_by(committer, self._leadership.commit_failed)
 
     async def register_brokers(self, hang_up: Callable[[], None] = lambda: None) -> None:
-        """Return once the nodes of ``Raft.brokers`` are registered as brokers, unless a real one serves.
+        """Return once the nodes of ``BrokerState.endpoints`` are registered as brokers, unless a real one serves.
 
         Without a leader this returns at once. ``hang_up`` is called whenever this node stops being a broker.
         """

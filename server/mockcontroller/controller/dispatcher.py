@@ -49,7 +49,7 @@ class _Inner(Promise[Reply]):
         self.outer_of = outer_of
 
     def keep(self, value: Reply) -> None:
-        self._outer.keep(self.outer_of(value))
+        self._outer.set_result(self.outer_of(value))
 
 
 class RequestDispatcher:
@@ -62,7 +62,7 @@ class RequestDispatcher:
         """Resolve the promise with the response once it may be sent."""
         response = self.answer(context, promise)
         if isinstance(response, Reply):
-            promise.keep(response)
+            promise.set_result(response)
 
     def answer(self, context: RequestContext, promise: Promise[Reply] | None = None) -> Reply | Promise[Reply]:
         """The response, or a promise of it if it must wait. Never raises.
@@ -155,11 +155,11 @@ class RequestDispatcher:
                 if isinstance(response, Promise):
                     reply = await self._task.wait(response)
                     if not is_not_leader_response(reply):
-                        promise.keep(finished(reply))
+                        promise.set_result(finished(reply))
                         return
-                promise.keep(finished(await send_to_leader(self._state, found.context)))
+                promise.set_result(finished(await send_to_leader(self._state, found.context)))
             except Exception as error:
-                promise.keep(self._crashed(found.context, error))
+                promise.set_result(self._crashed(found.context, error))
 
         self._task.start_soon(wait)
         return promise
@@ -175,7 +175,7 @@ class RequestDispatcher:
 
         async def step() -> None:
             try:
-                found.keep(await later.step())
+                found.set_result(await later.step())
             except Exception as error:
                 found.fail(error)
             self._task.put(decide)
@@ -196,7 +196,7 @@ class RequestDispatcher:
             except Exception as error:
                 response = self._crashed(context, error)
             if isinstance(response, Reply):
-                kept.keep(response)
+                kept.set_result(response)
 
         self._task.start_soon(step)
         return kept
@@ -212,14 +212,16 @@ class RequestDispatcher:
         # Only the active node has commits to wait for.
         if outcome.waits and self._state.is_active:
             promise = promise or Promise()
-            self._pipeline.commit(partial(promise.keep, reply), partial(self._lost, outcome.lost, context, promise))
+            self._pipeline.commit(
+                partial(promise.set_result, reply), partial(self._lost, outcome.lost, context, promise)
+            )
             return promise
         if batches:
             self._pipeline.commit()
         return reply
 
     def _lost(self, body: Message | None, context: RequestContext, promise: Promise[Reply]) -> None:
-        promise.keep(self._not_controller(context) if body is None else Reply(body, context.request.api_version))
+        promise.set_result(self._not_controller(context) if body is None else Reply(body, context.request.api_version))
 
     def _not_controller(self, context: RequestContext) -> Reply:
         return self._error(context, *self._state.not_controller())

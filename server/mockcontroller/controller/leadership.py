@@ -180,12 +180,12 @@ class Leadership:
         if node.raft.leader is None or node.leads:
             self.want(promise)
         else:
-            promise.keep(None)
+            promise.set_result(None)
 
     def want(self, promise: Promise[None]) -> None:
         """Try to lead. The promise resolves once this node is active, or is known not to lead."""
         if self._state.is_active:
-            promise.keep(None)
+            promise.set_result(None)
             return
         self._waiting.append(promise)
         if not self._state.leads:
@@ -247,7 +247,7 @@ class Leadership:
         except Exception as error:
             promise.fail(error)
             return
-        self._pipeline.commit(lambda: promise.keep(base_offset), lambda: promise.fail(NotLeaderError()))
+        self._pipeline.commit(lambda: promise.set_result(base_offset), lambda: promise.fail(NotLeaderError()))
 
     def _resign_if_removed(self) -> None:
         if self._resigning or not self._state.is_active or self._is_voter():
@@ -293,7 +293,7 @@ class Leadership:
             self._pipeline.append([PendingBatch.data(messages.AbortTransactionRecord(reason="a new leader begins"))])
         if node.pending.features.metadata_version is None:
             self._pipeline.append(self._first_boot())
-        if node.node_id in node.pending.brokers and node.node_id not in node.raft.brokers:
+        if node.node_id in node.pending.brokers and node.node_id not in node.raft.broker_state.endpoints:
             # It may be the stale registration of a killed mock.
             from mockcontroller.broker_role.registration import build_next_batch
 
@@ -357,7 +357,7 @@ class Leadership:
     def _keep_promises(self) -> None:
         waiting, self._waiting = self._waiting, []
         for promise in waiting:
-            promise.keep(None)
+            promise.set_result(None)
 
     def _lose(self) -> None:
         self._state.is_active = False

@@ -38,7 +38,8 @@ class Promise(Generic[V]):
             await self._done.wait()
         return self.result
 
-    def keep(self, value: V) -> None:
+    def set_result(self, value: V) -> None:
+        """Resolve the promise, unless it is settled."""
         if not self.settled:
             self._value = value
             self._settle()
@@ -52,3 +53,6 @@ class Promise(Generic[V]):
         self.settled = True
         if self._done is not None:
             self._done.set()
+
+    # Released names.
+    keep = set_result

@@ -66,7 +66,7 @@ class QuorumElection:
                 # One of them is back, and its vote may be what was missing.
                 rounds_to_wait = waited = 0
             if heard.leader_id not in (NO_LEADER, *raft.members):
-                await self._task.do(partial(raft.hear_of, heard))
+                await self._task.do(partial(raft.adopt_leader, heard))
                 rounds_to_wait = waited = 0
             elif waited < rounds_to_wait:
                 waited += 1

@@ -56,9 +56,12 @@ class ControllerResult:
         return cls(body, (), False)
 
     @classmethod
-    def refuses(cls, body: Message) -> Self:
+    def reject(cls, body: Message) -> Self:
         """An error response, sent at once."""
         return cls(body, (), False)
+
+    # Released names.
+    refuses = reject
 
 
 class ForwardedRequest(NamedTuple):

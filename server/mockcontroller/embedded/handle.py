@@ -99,7 +99,7 @@ class _Handle:
 
     def _set_fault(self, api: str | int | None, words: FaultOptions) -> Fault:
         from mockcontroller.faults.fault import Fault
-        from mockcontroller.options.faults import split_parameters
+        from mockcontroller.options.fault_syntax import split_parameters
 
         given = split_parameters(api) if isinstance(api, str) else {"api": api}
         own = {} if self._watched_id is None else {"node": self._watched_id}
@@ -111,7 +111,8 @@ class _Handle:
         """A function that finds it, and one that builds the timeout message."""
         if callable(what):
             return what, lambda: "the condition did not become true"
-        from mockcontroller.options.faults import PARAMETERS, api_keys
+        from mockcontroller.options.api_names import api_keys
+        from mockcontroller.options.faults import PARAMETERS
         from mockcontroller.options.table import suggest_name
 
         keys = api_keys()

@@ -146,7 +146,7 @@ def cluster_shape(number: int, cluster: Cluster) -> ClusterShape:
 
 def fault_shape(fault: Fault) -> FaultShape:
     """A fault, and how often it triggered."""
-    shape: FaultShape = {"id": fault.id, "hits": fault.hits, "words": dict(fault.words)}
+    shape: FaultShape = {"id": fault.id, "hits": fault.hits, "words": dict(fault.parameters)}
     if fault.warning is not None:
         shape["warning"] = fault.warning
     if fault.failure is not None:

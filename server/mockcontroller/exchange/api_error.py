@@ -7,7 +7,8 @@ from kafkaproto.protocol.error_codes import ErrorCode
 TEXT_MAX = 8_000
 """The longest error message, in characters. Its UTF-8 always fits a protocol string."""
 
-Refusal = tuple[ErrorCode, str | None]
+Rejection = tuple[ErrorCode, str | None]
+"""An error code and its message, as a value."""
 
 
 class ApiError(Exception):
@@ -20,5 +21,14 @@ class ApiError(Exception):
         # A quoted value may itself be as long as a protocol string.
         if text is not None and len(text) > TEXT_MAX:
             text = text[:TEXT_MAX] + "…"
-        self.refusal: Refusal = (code, text)
+        self.code = code
+        self.text = text
         super().__init__(text)
+
+    @property
+    def rejection(self) -> Rejection:
+        """The error code and the message."""
+        return self.code, self.text
+
+    # Released names.
+    refusal = rejection

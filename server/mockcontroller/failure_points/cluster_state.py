@@ -89,7 +89,7 @@ def _is_settled(cluster: Cluster) -> bool:
     leader = nodes.get(cluster.active_id)
     if leader is None or not leader.controller.state.is_active:
         return not any(node.controller.state.may_lead for node in nodes.values())
-    if cluster.raft.brokers and build_next_batch(leader.controller.state):
+    if cluster.raft.broker_state.endpoints and build_next_batch(leader.controller.state):
         return False
     image = leader.controller.state.committed
     return cluster.raft.high_watermark == cluster.raft.log.end_offset and (
@@ -120,7 +120,7 @@ def capture_state(cluster: Cluster, base: Image | None = None, requests: Iterabl
 
 def _list_group_records(cluster: Cluster) -> Iterator[Record]:
     topics = cluster.state.committed.topics
-    for group_id, group in cluster.raft.group_offsets.items():
+    for group_id, group in cluster.raft.broker_state.group_offsets.items():
         yield Record("Group", (("groupId", json.dumps(group_id)),))
         for topic_id in filter(topics.__contains__, group):
             for index, (offset, _, metadata) in group[topic_id].items():

@@ -9,7 +9,9 @@ from typing import Any, NamedTuple
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.broker_apis import TRANSIENT_ERRORS
-from mockcontroller.options.faults import ACTIONS, api_keys, parse_fault, split_parameters
+from mockcontroller.options.api_names import api_keys
+from mockcontroller.options.fault_syntax import parse_fault, split_parameters
+from mockcontroller.options.faults import ACTIONS
 from mockcontroller.options.table import OptionError, suggest_name
 
 BROKER_ERRORS = "broker-errors"

@@ -88,7 +88,7 @@ class FaultActions:
         return apply_response_fault(reply, fault)
 
     async def _inject_error(self, fault: Fault, context: RequestContext) -> Reply:
-        code, message = ErrorCode[fault["error"]], fault.words.get("message", _MESSAGE)
+        code, message = ErrorCode[fault["error"]], fault.parameters.get("message", _MESSAGE)
         if (context.request.api_key, code) == (ApiKey.API_VERSIONS, ErrorCode.UNSUPPORTED_VERSION):
             # KIP-511 requires version 0 and the supported range, which the handler knows.
             return await self._respond(replace(context, unsupported_version=True))

@@ -8,10 +8,13 @@ from typing import Any, Self
 
 import trio
 
+from kafkaproto._compat import alias_attribute
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.faults.patterns import TopicLookup, add_topic_names, find_batch, find_no_topic, matches
 from mockcontroller.metadata.image import Image
-from mockcontroller.options.faults import PARAMETERS, api_keys, format_fault, parse_fault
+from mockcontroller.options.api_names import api_keys
+from mockcontroller.options.fault_syntax import format_fault, parse_fault
+from mockcontroller.options.faults import PARAMETERS
 
 _ids = count(1)
 
@@ -26,7 +29,7 @@ class Fault:
         """Made by `parse`."""
         self.id = next(_ids)
         """Unique within the process."""
-        self.words = words
+        self.parameters = words
         """The parameters that were given, parsed."""
         self.hits = 0
         """How often it has triggered."""
@@ -58,10 +61,10 @@ class Fault:
 
     def __getitem__(self, word: str) -> Any:
         """The value of a parameter, or its default."""
-        return self.words.get(word, PARAMETERS[word].default)
+        return self.parameters.get(word, PARAMETERS[word].default)
 
     def __str__(self) -> str:
-        return format_fault(self.words)
+        return format_fault(self.parameters)
 
     def __repr__(self) -> str:
         return f"<Fault {self.id}: {self}, hits={self.hits}>"
@@ -102,7 +105,7 @@ class Fault:
 
     def matches(self, request: ReceivedRequest) -> bool:
         """Whether the parameters that select requests accept this one."""
-        wanted = self.words
+        wanted = self.parameters
         return (
             (self._api_key is None or request.api_key == self._api_key)
             and wanted.get("version", request.api_version) == request.api_version
@@ -121,3 +124,6 @@ class Fault:
 
     def _build_form(self, request: ReceivedRequest) -> Any:
         return add_topic_names(request.json, self.find_topic)
+
+    # Released names.
+    words = alias_attribute("parameters")

@@ -15,8 +15,8 @@ from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.broker_role.forwarding import FORWARDED
 from mockcontroller.exchange.requests import ANONYMOUS, PRE_AUTHENTICATION_APIS
 from mockcontroller.faults.routes import is_broker_client_id
+from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.api_versions import list_api_versions
-from mockcontroller.options.faults import api_keys
 from mockcontroller.options.table import OptionError
 
 if TYPE_CHECKING:

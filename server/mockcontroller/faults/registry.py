@@ -11,7 +11,7 @@ from typing import NamedTuple
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.faults.fault import Fault
 from mockcontroller.faults.routes import Route
-from mockcontroller.options.faults import check_nodes
+from mockcontroller.options.fault_syntax import check_nodes
 
 
 class Layer(NamedTuple):
@@ -66,7 +66,7 @@ class FaultRegistry(Mapping[int, Fault]):
 
     def add(self, fault: Fault) -> None:
         """Activate the fault. Raises `OptionError` if it names an unknown node."""
-        check_nodes(fault.words, self._node_ids)
+        check_nodes(fault.parameters, self._node_ids)
         self._prepare(fault)
 
         def end() -> None:

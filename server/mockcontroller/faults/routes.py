@@ -11,7 +11,7 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.releases import RELEASES, release_facts
-from mockcontroller.options.faults import api_keys
+from mockcontroller.options.api_names import api_keys
 
 if TYPE_CHECKING:
     from mockcontroller.faults.fault import Fault

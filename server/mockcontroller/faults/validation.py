@@ -6,7 +6,8 @@ from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from mockcontroller.options.faults import api_keys, check_nodes
+from mockcontroller.options.api_names import api_keys
+from mockcontroller.options.fault_syntax import check_nodes
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.overlay import load_overlay
 

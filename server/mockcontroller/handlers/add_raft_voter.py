@@ -92,7 +92,7 @@ def _decide(node: NodeState, request: AddRaftVoterRequest, found: ApiVersionsRes
     )
 
 
-def _known(node: NodeState, voter_id: int) -> changes.Refusal | None:
+def _known(node: NodeState, voter_id: int) -> changes.Rejection | None:
     voters = node.live_voters()
     if all(voter.voter_id != voter_id for voter in voters):
         return None
@@ -100,7 +100,7 @@ def _known(node: NodeState, voter_id: int) -> changes.Refusal | None:
 
 
 def _refuses(code: ErrorCode, text: str) -> ControllerResult:
-    return ControllerResult.refuses(_response(code, text))
+    return ControllerResult.reject(_response(code, text))
 
 
 def _response(code: ErrorCode, text: str) -> AddRaftVoterResponse:

@@ -43,4 +43,4 @@ def allocate_producer_ids(node: NodeState, context: RequestContext) -> Controlle
 
 
 def _error(code: ErrorCode) -> ControllerResult:
-    return ControllerResult.refuses(AllocateProducerIdsResponse(error_code=int(code)))
+    return ControllerResult.reject(AllocateProducerIdsResponse(error_code=int(code)))

@@ -68,10 +68,11 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerR
             _check(entry, again=identity in results)
             records += _records(node, entry)
         except ApiError as error:
-            result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
+            result.error_code = int(error.code)
+            result.error_message = error.text
         results[identity] = result
     if len(records) > RECORDS_MAX:
-        return ControllerResult.refuses(error_response(node.schema_set, context.request, *TOO_MANY_RECORDS))
+        return ControllerResult.reject(error_response(node.schema_set, context.request, *TOO_MANY_RECORDS))
     answer = AlterClientQuotasResponse(entries=list(results.values()))
     if not records or request.validate_only:
         return ControllerResult.nothing_to_write(answer)

@@ -47,7 +47,7 @@ def alter_partition(node: NodeState, context: RequestContext) -> ControllerResul
     request = context.request.body
     assert isinstance(request, AlterPartitionRequest)
     if current_broker(node, request.broker_id, request.broker_epoch) is None:
-        return ControllerResult.refuses(AlterPartitionResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
+        return ControllerResult.reject(AlterPartitionResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
     changes = PartitionChanges(node)
     answer = AlterPartitionResponse()
     records: list[Message] = []

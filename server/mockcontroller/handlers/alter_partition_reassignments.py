@@ -53,7 +53,7 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
         # Unlike the others, this error has an empty message.
         return ControllerResult.nothing_to_write(AlterPartitionReassignmentsResponse())
     if request.timeout_ms <= 0:
-        return ControllerResult.refuses(build_timeout_response(node.schema_set, context.request))
+        return ControllerResult.reject(build_timeout_response(node.schema_set, context.request))
     changes, placer = PartitionChanges(node), ReplicaPlacer(node)
     response = AlterPartitionReassignmentsResponse(
         error_message=None, allow_replication_factor_change=request.allow_replication_factor_change
@@ -75,7 +75,8 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
                 record = changes.change(found, change)
                 records += [] if record is None else [record]
             except ApiError as error:
-                result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
+                result.error_code = int(error.code)
+                result.error_message = error.text
             results.append(result)
         response.responses.append(ReassignableTopicResponse(name=topic.name, partitions=results))
     return (

@@ -58,7 +58,8 @@ def alter_user_scram_credentials(node: NodeState, context: RequestContext) -> Co
             _check(node, name, made.pop(name, None))
             made[name] = make()
         except ApiError as error:
-            result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
+            result.error_code = int(error.code)
+            result.error_message = error.text
     response, records = AlterUserScramCredentialsResponse(results=list(results.values())), made.values()
     return (
         ControllerResult.writes(response, data_batch(node, *records))

@@ -83,4 +83,4 @@ def _found(node: NodeState, broker_id: int, topic_id: uuid.UUID, index: int) -> 
 
 
 def _rejected(code: ErrorCode) -> ControllerResult:
-    return ControllerResult.refuses(AssignReplicasToDirsResponse(error_code=int(code)))
+    return ControllerResult.reject(AssignReplicasToDirsResponse(error_code=int(code)))

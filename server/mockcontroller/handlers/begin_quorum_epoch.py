@@ -39,10 +39,10 @@ def begin_quorum_epoch(node: NodeState, context: RequestContext) -> ControllerRe
         # The request doesn't have the leader's directory; none but a voter's can lead.
         for voter in node.live_voters():
             if voter.voter_id == leader.leader_id:
-                node.raft.met(voter.voter_id, voter.directory_id, [voter])
+                node.raft.record_voter_contact(voter.voter_id, voter.directory_id, [voter])
         rejection = check_new_epoch(node, leader.leader_epoch)
         if rejection is None and leader.leader_id not in (NO_LEADER, *node.raft.members):
-            node.raft.hear_of(LeaderAndEpoch(leader.leader_epoch, leader.leader_id, address))
+            node.raft.adopt_leader(LeaderAndEpoch(leader.leader_epoch, leader.leader_id, address))
         if rejection is None and leader.leader_id != node.leader_id:
             rejection = ErrorCode.INVALID_REQUEST
         return PartitionData(error_code=int(rejection or ErrorCode.NONE))

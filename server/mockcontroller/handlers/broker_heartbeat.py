@@ -83,7 +83,7 @@ def _find_event(node: NodeState, request: BrokerHeartbeatRequest) -> PartitionEv
 def _decide(node: NodeState, request: BrokerHeartbeatRequest, was_leader: bool) -> ControllerResult:
     broker = current_broker(node, request.broker_id, request.broker_epoch)
     if broker is None:
-        return ControllerResult.refuses(BrokerHeartbeatResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
+        return ControllerResult.reject(BrokerHeartbeatResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
     caught_up = request.current_metadata_offset >= node.pending.brokers.record_offset(broker.broker_id)
     control_state = _control_state(node, broker, request, caught_up, was_leader)
     records = [*_moves(node, broker, control_state), *_directories(node, broker, request)]

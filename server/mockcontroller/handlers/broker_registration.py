@@ -78,7 +78,7 @@ def broker_registration(node: NodeState, context: RequestContext) -> ControllerR
 def _register(node: NodeState, context: RequestContext, request: BrokerRegistrationRequest) -> ControllerResult:
     code = next(_faults(node, request), None)
     if code is not None:
-        return ControllerResult.refuses(_response(node, error_code=int(code)))
+        return ControllerResult.reject(_response(node, error_code=int(code)))
     registration = _registration(node, request, context.request.api_version)
     level = node.pending.features.metadata_version or 0
     event = _find_event(node, request)

@@ -102,4 +102,4 @@ def unrecordable_listener(listeners: Sequence[AnyListener]) -> AnyListener | Non
 
 
 def _error(code: ErrorCode, text: str) -> ControllerResult:
-    return ControllerResult.refuses(ControllerRegistrationResponse(error_code=int(code), error_message=text))
+    return ControllerResult.reject(ControllerRegistrationResponse(error_code=int(code), error_message=text))

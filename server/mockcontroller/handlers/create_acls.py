@@ -36,6 +36,7 @@ from mockcontroller.decisions import acl_codes
 from mockcontroller.decisions.acl_codes import normalize_code
 from mockcontroller.decisions.record_limit import RECORDS_MAX
 from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.exchange.api_error import Rejection
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
@@ -44,8 +45,6 @@ from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.security.authorizer import FIRST_RELEASE_WITH_HOST_RANGES
 from mockcontroller.security.hosts import parse_range
 from mockcontroller.state.node import NodeState
-
-Refusal = tuple[ErrorCode, str]
 
 
 def _refuses_unknown(request: CreateAclsRequest) -> str | None:
@@ -68,16 +67,14 @@ def create_acls(node: NodeState, context: RequestContext) -> ControllerResult:
     assert isinstance(request, CreateAclsRequest)
     disabled = acl_codes.security_disabled(node, context)
     if disabled is not None:
-        return ControllerResult.refuses(disabled)
+        return ControllerResult.reject(disabled)
     if any(_is_filter(creation) for creation in request.creations):
-        return ControllerResult.refuses(
-            error_response(node.schema_set, context.request, ErrorCode.UNKNOWN_SERVER_ERROR)
-        )
-    named: list[Refusal | None] = [_wrong_name(creation) for creation in request.creations]
+        return ControllerResult.reject(error_response(node.schema_set, context.request, ErrorCode.UNKNOWN_SERVER_ERROR))
+    named: list[Rejection | None] = [_wrong_name(creation) for creation in request.creations]
     elsewhere = _response([rejection or node.not_controller() for rejection in named])
     if not node.is_active:
-        return ControllerResult.refuses(elsewhere)
-    results: list[Refusal | None] = []
+        return ControllerResult.reject(elsewhere)
+    results: list[Rejection | None] = []
     new: dict[Acl, uuid.UUID] = {}
     for creation, rejection in zip(request.creations, named, strict=True):
         rejection = rejection or _rejection(node, creation)
@@ -87,13 +84,13 @@ def create_acls(node: NodeState, context: RequestContext) -> ControllerResult:
             new[acl] = _new_id(node)
     if len(new) > RECORDS_MAX:
         too_many = (ErrorCode.POLICY_VIOLATION, f"one request may create {RECORDS_MAX} ACLs, and these are {len(new)}")
-        return ControllerResult.refuses(_response([rejection or too_many for rejection in named]))
+        return ControllerResult.reject(_response([rejection or too_many for rejection in named]))
     body = _response(results)
     batches = (PendingBatch.data(*(acl.record(acl_id) for acl, acl_id in new.items())),) if new else ()
     return ControllerResult(body, batches, waits=None in results, lost=elsewhere)
 
 
-def _response(results: list[Refusal | None]) -> CreateAclsResponse:
+def _response(results: list[Rejection | None]) -> CreateAclsResponse:
     return CreateAclsResponse(
         results=[
             AclCreationResult(error_message="")
@@ -125,13 +122,13 @@ def _is_filter(creation: AclCreation) -> bool:
     )
 
 
-def _wrong_name(creation: AclCreation) -> Refusal | None:
+def _wrong_name(creation: AclCreation) -> Rejection | None:
     if creation.resource_type == AclResourceType.CLUSTER and creation.resource_name != CLUSTER_NAME:
         return _invalid(f"a CLUSTER resource must be named {CLUSTER_NAME}")
     return None if creation.resource_name else _invalid("the name of the resource is empty")
 
 
-def _rejection(node: NodeState, creation: AclCreation) -> Refusal | None:
+def _rejection(node: NodeState, creation: AclCreation) -> Rejection | None:
     if normalize_code(AclResourceType, creation.resource_type) == AclResourceType.UNKNOWN:
         return _invalid(f"invalid resource type {creation.resource_type}")
     if normalize_code(PatternType, creation.resource_pattern_type) == PatternType.UNKNOWN:
@@ -147,7 +144,7 @@ def _rejection(node: NodeState, creation: AclCreation) -> Refusal | None:
     return _wrong_host(node, creation.host)
 
 
-def _wrong_host(node: NodeState, host: str) -> Refusal | None:
+def _wrong_host(node: NodeState, host: str) -> Rejection | None:
     if not host:
         return _invalid("the host is empty")
     if not is_range(host):
@@ -163,5 +160,5 @@ def _wrong_host(node: NodeState, host: str) -> Refusal | None:
     return None
 
 
-def _invalid(text: str) -> Refusal:
+def _invalid(text: str) -> Rejection:
     return ErrorCode.INVALID_REQUEST, text

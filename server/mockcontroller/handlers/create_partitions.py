@@ -50,10 +50,11 @@ def create_partitions(node: NodeState, context: RequestContext) -> ControllerRes
         try:
             _check(node, context, topic.name, counts[topic.name])
             if request.timeout_ms <= 0:
-                return ControllerResult.refuses(_time_out(request))
+                return ControllerResult.reject(_time_out(request))
             records += _added(node, placer, topic)
         except ApiError as error:
-            result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
+            result.error_code = int(error.code)
+            result.error_message = error.text
         results.append(result)
     response = CreatePartitionsResponse(results=results)
     if not records or request.validate_only:

@@ -40,7 +40,7 @@ from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.configs.changes import build_clear_elr_records, check_values
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
 from mockcontroller.decisions.results import ControllerResult
-from mockcontroller.exchange.api_error import ApiError
+from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.describe_configs import Configured, TopicDefaults, find_topic_defaults
 from mockcontroller.handlers.registry import decides_itself
@@ -51,7 +51,6 @@ from mockcontroller.state.node import NodeState
 
 DEFAULT = -1
 Described = list[CreatableTopicConfigs]
-Refusal = tuple[ErrorCode, str | None]
 
 
 class NewTopic(NamedTuple):
@@ -74,7 +73,7 @@ def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     requested = [topic for topic in topics.values() if rejections[topic.name] is None]
     whole = _whole_rejection(node, request.timeout_ms, requested)
     if whole is not None:
-        return ControllerResult.refuses(_rejected_as_one(request, whole))
+        return ControllerResult.reject(_rejected_as_one(request, whole))
     placer = ReplicaPlacer(node)
     described = partial(_described, find_topic_defaults(node, node.pending.configs))
     results = [_rejected(name, *rejection) for name, rejection in rejections.items() if rejection is not None]
@@ -83,7 +82,7 @@ def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
         try:
             new = _new_topic(node, creatable, placer)
         except ApiError as error:
-            results.append(_rejected(creatable.name, *error.refusal))
+            results.append(_rejected(creatable.name, *error.rejection))
             continue
         records += _records(node, placer, creatable.name, new)
         results.append(_created(node, context, creatable.name, new, described))
@@ -98,7 +97,7 @@ def _find_duplicates(request: CreateTopicsRequest) -> set[str]:
     return {name for name, count in counts.items() if count > 1}
 
 
-def _whole_rejection(node: NodeState, timeout_ms: int, requested: Sequence[CreatableTopic]) -> Refusal | None:
+def _whole_rejection(node: NodeState, timeout_ms: int, requested: Sequence[CreatableTopic]) -> Rejection | None:
     """The error for all topics of the request, if there is one that could be created."""
     if not requested:
         return None
@@ -111,7 +110,7 @@ def _whole_rejection(node: NodeState, timeout_ms: int, requested: Sequence[Creat
     return None
 
 
-def _rejected_as_one(request: CreateTopicsRequest, rejection: Refusal) -> CreateTopicsResponse:
+def _rejected_as_one(request: CreateTopicsRequest, rejection: Rejection) -> CreateTopicsResponse:
     return CreateTopicsResponse(topics=[_rejected(topic.name, *rejection) for topic in request.topics])
 
 
@@ -124,7 +123,7 @@ def _partitions(node: NodeState, creatable: CreatableTopic) -> int:
 
 def _rejection_at_once(
     node: NodeState, context: RequestContext, name: str, duplicates: Container[str], *, any_topic: bool
-) -> Refusal | None:
+) -> Rejection | None:
     """The checks that precede the leadership check."""
     if name in duplicates:
         return ErrorCode.INVALID_REQUEST, "duplicate topic in the request"

@@ -44,10 +44,10 @@ def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
     assert isinstance(request, DeleteAclsRequest)
     disabled = acl_codes.security_disabled(node, context)
     if disabled is not None:
-        return ControllerResult.refuses(disabled)
+        return ControllerResult.reject(disabled)
     elsewhere = error_response(node.schema_set, context.request, *node.not_controller())
     if not node.is_active:
-        return ControllerResult.refuses(elsewhere)
+        return ControllerResult.reject(elsewhere)
     search = AclSearch(node.pending.acls)
     results = []
     gone: dict[uuid.UUID, None] = {}
@@ -62,7 +62,7 @@ def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
             # As a real controller counts: one more match is too many, though it may be one of those before.
             if len(gone) >= RECORDS_MAX:
                 text = f"one request may delete {RECORDS_MAX} ACLs, and more match"
-                return ControllerResult.refuses(
+                return ControllerResult.reject(
                     error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, text)
                 )
             gone[acl_id] = None

@@ -23,7 +23,7 @@ def delete_groups(node: NodeState, context: RequestContext) -> DeferredResult:
 
     def delete(group_id: str) -> DeletableGroupResult:
         code = check_key(node, context, group_id, AclOperation.DELETE)
-        if not code and node.raft.group_offsets.pop(group_id, None) is None:
+        if not code and node.raft.broker_state.group_offsets.pop(group_id, None) is None:
             code = int(ErrorCode.GROUP_ID_NOT_FOUND)
         return DeletableGroupResult(group_id=group_id, error_code=code)
 

@@ -29,13 +29,13 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.exchange.api_error import Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.state.node import NodeState
 
 FIRST_VERSION_WITH_IDS = 6
-Refusal = tuple[ErrorCode, str | None]
 
 
 class TopicReference(NamedTuple):
@@ -67,7 +67,7 @@ def delete_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     ]
     once = [target for target in alone if alone[target]]
     if once and request.timeout_ms <= 0:
-        return ControllerResult.refuses(_rejected_as_one(requested, (ErrorCode.REQUEST_TIMED_OUT, None)))
+        return ControllerResult.reject(_rejected_as_one(requested, (ErrorCode.REQUEST_TIMED_OUT, None)))
     gone = []
     for target in once:
         result = _checked(node, context, target, all_topics=all_topics)
@@ -76,16 +76,16 @@ def delete_topics(node: NodeState, context: RequestContext) -> ControllerResult:
             gone.append(result.topic_id)
     lost = _rejected_as_one(requested, node.not_controller())
     if gone and not node.is_active:
-        return ControllerResult.refuses(lost)
+        return ControllerResult.reject(lost)
     batches = (data_batch(node, *(RemoveTopicRecord(topic_id=target) for target in gone)),) if gone else ()
     return ControllerResult(DeleteTopicsResponse(responses=results), batches, waits=bool(gone), lost=lost)
 
 
-def _rejected_as_one(requested: Iterable[TopicReference], rejection: Refusal) -> DeleteTopicsResponse:
+def _rejected_as_one(requested: Iterable[TopicReference], rejection: Rejection) -> DeleteTopicsResponse:
     return DeleteTopicsResponse(responses=[_result(*target, rejection) for target in requested])
 
 
-def _fault(target: TopicReference) -> Refusal | None:
+def _fault(target: TopicReference) -> Rejection | None:
     if target.name is None and target.topic_id == ZERO_UUID:
         return ErrorCode.INVALID_REQUEST, "expected a topic name or id"
     if target.name is not None and target.topic_id != ZERO_UUID:
@@ -120,6 +120,6 @@ def _checked(
     return _result(name, topic_id)
 
 
-def _result(name: str | None, topic_id: uuid.UUID, rejection: Refusal | None = None) -> DeletableTopicResult:
+def _result(name: str | None, topic_id: uuid.UUID, rejection: Rejection | None = None) -> DeletableTopicResult:
     code, text = (ErrorCode.NONE, None) if rejection is None else rejection
     return DeletableTopicResult(name=name, topic_id=topic_id, error_code=int(code), error_message=text)

@@ -40,7 +40,7 @@ def describe_client_quotas(node: NodeState, context: RequestContext) -> ReadResu
     try:
         _check(request.components)
     except ApiError as error:
-        code, text = error.refusal
+        code, text = error.rejection
         return ReadResult(DescribeClientQuotasResponse(error_code=int(code), error_message=text, entries=None))
     found: dict[frozenset[tuple[str, str | None]], EntryData] = {}
     for quota in node.committed.quotas.values():

@@ -120,7 +120,8 @@ def _describe_resources(
             found = described[identity]
             result.configs = [entry for entry in found if entry.name in names] if names else found
         except ApiError as error:
-            result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
+            result.error_code = int(error.code)
+            result.error_message = error.text
         yield result
 
 
@@ -264,7 +265,7 @@ def _authorizer_configs(node: NodeState) -> dict[str, str]:
 
 
 def _role_configs(node: NodeState) -> dict[str, str]:
-    if node.node_id not in node.raft.brokers:
+    if node.node_id not in node.raft.broker_state.endpoints:
         return {"process.roles": "controller"}
     configs = {"process.roles": "broker,controller"}
     if {listener.kind for listener in node.listeners} == {"broker"}:
@@ -278,7 +279,7 @@ def _listener_configs(node: NodeState) -> dict[str, str]:
     controller_endpoints = _list_controller_endpoints(node)
     names = [endpoint.name for endpoint in controller_endpoints] or [node.config.listener_name]
     configs = {"controller.listener.names": ",".join(names)}
-    endpoints = [*controller_endpoints, *node.raft.brokers.get(node.node_id, ())]
+    endpoints = [*controller_endpoints, *node.raft.broker_state.endpoints.get(node.node_id, ())]
     if not endpoints:
         return configs
     addresses = {endpoint.name: Address(endpoint.host, endpoint.port) for endpoint in endpoints}

@@ -33,7 +33,7 @@ def describe_groups(node: NodeState, context: RequestContext) -> DeferredResult:
         result = DescribedGroup(group_id=group_id, error_code=check_key(node, context, group_id, AclOperation.DESCRIBE))
         if result.error_code:
             return result
-        exists = group_id in node.raft.group_offsets
+        exists = group_id in node.raft.broker_state.group_offsets
         result.group_state = "Empty" if exists else "Dead"
         if not exists and context.request.api_version >= _GROUP_NOT_FOUND_VERSION:
             result.error_code = int(ErrorCode.GROUP_ID_NOT_FOUND)

@@ -28,7 +28,8 @@ def describe_producers(node: NodeState, context: RequestContext) -> DeferredResu
         try:
             check_name(Resource(ConfigResourceType.TOPIC, topic.name))
         except ApiError as error:
-            access.error_code, message = int(error.refusal[0]), error.refusal[1]
+            access.error_code = int(error.code)
+            message = error.text
         else:
             if access.error_code:
                 message = "the principal may not read this topic"

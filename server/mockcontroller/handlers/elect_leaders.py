@@ -45,9 +45,9 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
     request = context.request.body
     assert isinstance(request, ElectLeadersRequest)
     if request.timeout_ms <= 0 and request.topic_partitions != []:
-        return ControllerResult.refuses(build_timeout_response(node.schema_set, context.request))
+        return ControllerResult.reject(build_timeout_response(node.schema_set, context.request))
     if request.election_type not in range(len(ELECTIONS)):
-        return ControllerResult.refuses(ElectLeadersResponse(error_code=int(ErrorCode.INVALID_REQUEST)))
+        return ControllerResult.reject(ElectLeadersResponse(error_code=int(ErrorCode.INVALID_REQUEST)))
     election = ELECTIONS[request.election_type]
     topics = node.pending.topics
     if request.topic_partitions is None:
@@ -65,7 +65,8 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
             try:
                 records.append(_elected(node, changes, election, topic.topic, index))
             except ApiError as error:
-                result.error_code, result.error_message = int(error.refusal[0]), error.refusal[1]
+                result.error_code = int(error.code)
+                result.error_message = error.text
             if request.topic_partitions is not None or result.error_code != ErrorCode.ELECTION_NOT_NEEDED:
                 topic.partition_result.append(result)
         return records if batch else None

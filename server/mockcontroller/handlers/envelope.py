@@ -40,7 +40,7 @@ def envelope(node: NodeState, context: RequestContext) -> ControllerResult | For
         principal, host = _principal(node, outer.request_principal), _host(outer.client_host_address)
         request = _request(node, outer.request_data)
     except ApiError as error:
-        return ControllerResult.refuses(EnvelopeResponse(error_code=int(error.refusal[0])))
+        return ControllerResult.reject(EnvelopeResponse(error_code=int(error.code)))
 
     def wrap(body: Message, version: int) -> Message:
         if ErrorCode.NOT_CONTROLLER in errors_of(body):

@@ -75,7 +75,7 @@ def fetch(node: NodeState, context: RequestContext) -> ControllerResult | Deferr
     requested = [(topic.topic_id, [partition.partition for partition in topic.partitions]) for topic in request.topics]
     rejection = check_metadata_partition(node, request.cluster_id, requested)
     if rejection is not None:
-        return ControllerResult.refuses(FetchResponse(error_code=int(rejection)))
+        return ControllerResult.reject(FetchResponse(error_code=int(rejection)))
     version = context.request.api_version
     wanted = request.topics[0].partitions[0]
     found = _find(node, version, request, wanted)
@@ -130,7 +130,7 @@ def _find(
         return _respond(node, version, diverging_epoch=EpochEndOffset(epoch=common.epoch, end_offset=common.offset))
     replica_id = max(request.replica_id, request.replica_state.replica_id)
     if replica_id >= 0:
-        raft.fetched(replica_id, wanted.replica_directory_id, offset, node.live_voters(), node.now_ms)
+        raft.record_fetch(replica_id, wanted.replica_directory_id, offset, node.live_voters(), node.now_ms)
     most_bytes = min(request.max_bytes, MOST_BYTES)
     records = raft.log.read(offset, raft.acknowledged_end, most_bytes, node.schema_set)
     if not isinstance(records, bytes):

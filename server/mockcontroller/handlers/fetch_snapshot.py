@@ -47,7 +47,7 @@ def fetch_snapshot(node: NodeState, context: RequestContext) -> ControllerResult
     requested = request.topics[0].partitions[0]
     if check_leader(node, requested.current_leader_epoch) is not None:
         return _refuses(ErrorCode.UNKNOWN_SERVER_ERROR)
-    node.raft.met(request.replica_id, requested.replica_directory_id, node.live_voters())
+    node.raft.record_voter_contact(request.replica_id, requested.replica_directory_id, node.live_voters())
     wanted = WantedId(requested.snapshot_id.end_offset, requested.snapshot_id.epoch)
     replication = node.raft.replication
     read = partial(
@@ -77,4 +77,4 @@ def fetch_snapshot(node: NodeState, context: RequestContext) -> ControllerResult
 
 
 def _refuses(code: ErrorCode) -> ControllerResult:
-    return ControllerResult.refuses(FetchSnapshotResponse(error_code=int(code)))
+    return ControllerResult.reject(FetchSnapshotResponse(error_code=int(code)))

@@ -60,7 +60,7 @@ def _coordinator(node: NodeState, context: RequestContext, view: MetadataCache, 
     leader = find_coordinator_id(node, key, key_type)
     if leader not in view.alive:
         if node.committed.topics.find(TOPICS[key_type]) is None:
-            node.raft.on_missing_internal_topic(key_type, key)
+            node.raft.broker_state.on_missing_internal_topic(key_type, key)
         return _build_error(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, "no broker coordinates this key yet")
     host, port = view.alive[leader].host, view.alive[leader].port
     return Coordinator(key=key, node_id=leader, host=host, port=port)

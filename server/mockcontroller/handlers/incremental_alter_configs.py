@@ -28,7 +28,7 @@ from mockcontroller.broker_role.config_validation import check_broker, check_nam
 from mockcontroller.decisions.configs.changes import NewValues, Result, build_result, decide
 from mockcontroller.decisions.configs.loggers import alter_loggers
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
-from mockcontroller.exchange.api_error import ApiError, Refusal
+from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.metadata.configs import Resource
@@ -47,7 +47,7 @@ def incremental_alter_configs(node: NodeState, context: RequestContext) -> Contr
         _check_operations(resources[place], configs)
         return _values(node, resources[place], configs)
 
-    def loggers(place: int) -> Refusal | None:
+    def loggers(place: int) -> Rejection | None:
         changes = request.resources[place].configs
         return alter_loggers(node, context, resources[place], changes, dry_run=request.validate_only)
 
@@ -61,7 +61,7 @@ def check_and_forward(node: NodeState, context: RequestContext) -> ControllerRes
     request = context.request.body
     assert isinstance(request, IncrementalAlterConfigsRequest)
 
-    def check(resource: Resource, requested: AlterConfigsResource) -> Refusal | None:
+    def check(resource: Resource, requested: AlterConfigsResource) -> Rejection | None:
         check_names(
             resource, requested.configs, deletes=lambda change: change.config_operation == ConfigOperation.DELETE
         )

@@ -26,7 +26,7 @@ def list_groups(node: NodeState, context: RequestContext) -> DeferredResult:
     if is_since(node.config.release, TRIMS_STATE_FILTERS):
         states = {state.strip() for state in states}
     types = {name.lower() for name in request.types_filter or ["classic"]}
-    group_ids = list(node.raft.group_offsets) if "empty" in states and "classic" in types else []
+    group_ids = list(node.raft.broker_state.group_offsets) if "empty" in states and "classic" in types else []
     sees_all = node.permits(context, AclOperation.DESCRIBE, quietly=True)
 
     def describe(group_id: str) -> ListedGroup | None:

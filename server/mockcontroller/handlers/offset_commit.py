@@ -39,7 +39,7 @@ def offset_commit(node: NodeState, context: RequestContext) -> DeferredResult:
             index, metadata = partition.partition_index, partition.committed_metadata or ""
             code = denied or access.check_exists(index) or group_code
             if not code:
-                group = node.raft.group_offsets.setdefault(request.group_id, {})
+                group = node.raft.broker_state.group_offsets.setdefault(request.group_id, {})
                 offsets = group.setdefault(access.partitions[index].topic_id, {})
                 if len(metadata.encode("utf-16-le", "surrogatepass")) // 2 > _MAX_METADATA_LENGTH:
                     code = int(ErrorCode.OFFSET_METADATA_TOO_LARGE)
@@ -56,7 +56,7 @@ def _check_group(node: NodeState, request: OffsetCommitRequest, version: int) ->
         return int(ErrorCode.NOT_COORDINATOR)
     if request.generation_id_or_member_epoch < 0:
         return 0
-    if request.group_id in node.raft.group_offsets:
+    if request.group_id in node.raft.broker_state.group_offsets:
         return int(ErrorCode.UNKNOWN_MEMBER_ID)
     reports_missing = version >= _GROUP_NOT_FOUND_VERSION and is_since(node.config.release, COMMIT_GROUP_NOT_FOUND)
     return int(ErrorCode.GROUP_ID_NOT_FOUND if reports_missing else ErrorCode.ILLEGAL_GENERATION)

@@ -23,7 +23,7 @@ def offset_delete(node: NodeState, context: RequestContext) -> ReadResult | Defe
     assert isinstance(request, OffsetDeleteRequest)
     if code := check_key(node, context, request.group_id, AclOperation.DELETE, if_empty=ErrorCode.INVALID_GROUP_ID):
         return ReadResult(OffsetDeleteResponse(error_code=code))
-    group = node.raft.group_offsets.get(request.group_id)
+    group = node.raft.broker_state.group_offsets.get(request.group_id)
     if group is None:
         return ReadResult(OffsetDeleteResponse(error_code=int(ErrorCode.GROUP_ID_NOT_FOUND)))
 

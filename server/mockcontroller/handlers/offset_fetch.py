@@ -56,7 +56,7 @@ def offset_fetch(node: NodeState, context: RequestContext) -> DeferredResult:
 
 def _read_topics(node: NodeState, context: RequestContext, group: Any, group_code: int) -> Iterator[object]:
     version, names = context.request.api_version, node.committed.topics
-    stored = node.raft.group_offsets.get(group.group_id, {})
+    stored = node.raft.broker_state.group_offsets.get(group.group_id, {})
     partition_type: Any = OffsetFetchResponsePartitions if version >= _BATCH_VERSION else OffsetFetchResponsePartition
     visible = (
         OffsetFetchRequestTopics(name=names[topic_id], topic_id=topic_id, partition_indexes=sorted(offsets))

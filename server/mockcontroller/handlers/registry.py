@@ -9,7 +9,7 @@ imports it, and a decorator registers the handler. This is ``unregister_broker.p
         assert isinstance(request, UnregisterBrokerRequest)
         broker = node.pending.brokers.get(request.broker_id)
         if broker is None:
-            return ControllerResult.refuses(UnregisterBrokerResponse(error_code=ErrorCode.BROKER_ID_NOT_REGISTERED))
+            return ControllerResult.reject(UnregisterBrokerResponse(error_code=ErrorCode.BROKER_ID_NOT_REGISTERED))
         record = UnregisterBrokerRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch)
         return ControllerResult.writes(UnregisterBrokerResponse(), data_batch(node, record))
 

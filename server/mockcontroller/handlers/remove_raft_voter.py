@@ -33,7 +33,7 @@ def remove_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
         changes.check_voters_committed(node),
     )
     if rejection is not None:
-        return ControllerResult.refuses(_response(*rejection))
+        return ControllerResult.reject(_response(*rejection))
     voters, key = node.live_voters(), (request.voter_id, request.voter_directory_id)
     left = [voter for voter in voters if (voter.voter_id, voter.directory_id) != key]
     if not left or len(left) == len(voters):
@@ -42,12 +42,12 @@ def remove_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
             if not left
             else f"the voters are {changes.format_voters(voters)}, and none has these ids"
         )
-        return ControllerResult.refuses(
+        return ControllerResult.reject(
             _response(ErrorCode.VOTER_NOT_FOUND, f"voter {request.voter_id} can't be removed: {why}")
         )
     rejection = changes.report_no_majority(node, left)
     if rejection is not None:
-        return ControllerResult.refuses(_response(*rejection))
+        return ControllerResult.reject(_response(*rejection))
     return ControllerResult(
         RemoveRaftVoterResponse(error_message=None),
         (changes.voters_batch(left),),

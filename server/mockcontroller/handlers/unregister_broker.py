@@ -41,7 +41,7 @@ def _unregister(node: NodeState, request: UnregisterBrokerRequest) -> Controller
     broker = node.pending.brokers.get(request.broker_id)
     if broker is None:
         text = f"broker {request.broker_id} is not registered"
-        return ControllerResult.refuses(
+        return ControllerResult.reject(
             UnregisterBrokerResponse(error_code=int(ErrorCode.BROKER_ID_NOT_REGISTERED), error_message=text)
         )
     record = UnregisterBrokerRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch)

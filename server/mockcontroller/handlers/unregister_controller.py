@@ -49,7 +49,7 @@ def unregister_controller(node: NodeState, context: RequestContext) -> Controlle
     request: Any = context.request.body
     rejection = _rejection(node, request.controller_id)
     if rejection is not None:
-        return ControllerResult.refuses(_response(node, *rejection))
+        return ControllerResult.reject(_response(node, *rejection))
     _warn_if_alive(node, request.controller_id)
     success = _response(node, ErrorCode.NONE, "")
     registration = node.pending.registrations[request.controller_id]

@@ -61,7 +61,7 @@ def update_features(node: NodeState, context: RequestContext) -> ControllerResul
     if not situation.is_since(ATOMIC_FEATURE_UPDATES):
         return _update_separately(node, situation, updates, dry_run=request.validate_only)
     if error := _check(node, situation, updates, dry_run=request.validate_only):
-        return ControllerResult.refuses(UpdateFeaturesResponse(error_code=_REJECTED, error_message=error))
+        return ControllerResult.reject(UpdateFeaturesResponse(error_code=_REJECTED, error_message=error))
     response = UpdateFeaturesResponse(error_message=None)
     if context.request.api_version <= RESULTS_LAST_VERSION:
         response.results = [

@@ -61,11 +61,11 @@ def update_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
         _range_without_finalized(node, request),
     )
     if rejection is not None:
-        return ControllerResult.refuses(_response(node, rejection[0]))
+        return ControllerResult.reject(_response(node, rejection[0]))
     static = node.pending.quorum.kraft_version == 0
     voters = [_updated(voter, request) if _is_meant(voter, request, static) else voter for voter in node.live_voters()]
     if not any(_is_meant(voter, request, static) for voter in voters):
-        return ControllerResult.refuses(_response(node, ErrorCode.VOTER_NOT_FOUND))
+        return ControllerResult.reject(_response(node, ErrorCode.VOTER_NOT_FOUND))
     done = _response(node, ErrorCode.NONE)
     batches = () if static else (changes.voters_batch(voters),)
     return ControllerResult(done, batches, waits=False)
@@ -83,19 +83,19 @@ def _updated(voter: Voter, request: UpdateRaftVoterRequest) -> Voter:
     )
 
 
-def _other_epoch(node: NodeState, epoch: int) -> changes.Refusal | None:
+def _other_epoch(node: NodeState, epoch: int) -> changes.Rejection | None:
     code = check_epoch(node, epoch)
     return None if code is None else (code, "")
 
 
-def _no_range(request: UpdateRaftVoterRequest) -> changes.Refusal | None:
+def _no_range(request: UpdateRaftVoterRequest) -> changes.Rejection | None:
     feature = request.kraft_version_feature
     return (
         None if 0 <= feature.min_supported_version <= feature.max_supported_version else (ErrorCode.INVALID_REQUEST, "")
     )
 
 
-def _range_without_finalized(node: NodeState, request: UpdateRaftVoterRequest) -> changes.Refusal | None:
+def _range_without_finalized(node: NodeState, request: UpdateRaftVoterRequest) -> changes.Rejection | None:
     feature, level = request.kraft_version_feature, node.pending.quorum.kraft_version
     if feature.min_supported_version <= level <= feature.max_supported_version:
         return None

@@ -32,12 +32,12 @@ def vote(node: NodeState, context: RequestContext) -> ControllerResult:
     """Whether the candidate has this node's vote."""
 
     def decide(candidate: Candidate) -> PartitionData:
-        node.raft.met(candidate.replica_id, candidate.replica_directory_id, node.live_voters())
+        node.raft.record_voter_contact(candidate.replica_id, candidate.replica_directory_id, node.live_voters())
         rejection = check_new_epoch(node, candidate.replica_epoch)
         if rejection is not None:
             return PartitionData(error_code=int(rejection))
         if not candidate.pre_vote:
-            node.raft.hear_of(LeaderAndEpoch(candidate.replica_epoch))
+            node.raft.adopt_leader(LeaderAndEpoch(candidate.replica_epoch))
         return PartitionData(vote_granted=_grants(node, candidate))
 
     return respond_as_voter(node, context, VoteResponse, decide)
@@ -49,6 +49,6 @@ def _grants(node: NodeState, candidate: Candidate) -> bool:
     if raft.leader_id != NO_LEADER or (candidate.last_offset_epoch, candidate.last_offset) < own:
         return False
     real = candidate.replica_id in node.voter_ids and candidate.replica_id in raft.real
-    if real and not raft.do_without_us(node.voter_ids):
+    if real and not raft.remote_voters_have_majority(node.voter_ids):
         return False
     return candidate.pre_vote or raft.vote((candidate.replica_id, candidate.replica_directory_id))

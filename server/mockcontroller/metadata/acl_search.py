@@ -10,11 +10,20 @@ from typing import NamedTuple
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from mockcontroller.metadata.acls import WILDCARD, Acl, AclPattern, Acls
 
+_WILDCARD_VALUES = (None, AclResourceType.ANY)
+"""The values of a filter that match everything. ANY has the same code in every field."""
+
+_Entry = tuple[uuid.UUID, Acl]
+"""An ACL with its id."""
+
+_Values = tuple[object, ...]
+"""The values of some fields of an ACL or a filter, in the filter's order."""
+
 
 class AclFilter(NamedTuple):
     """The filter of DescribeAcls and DeleteAcls. ``None`` and ANY match everything, and UNKNOWN matches nothing.
 
-    MATCH finds the patterns that are about the resource of that name: its own, prefixes of it, and ``*``.
+    The pattern type MATCH finds the patterns that apply to the named resource: its name, prefixes of it, and ``*``.
     """
 
     resource_type: int = AclResourceType.ANY
@@ -26,7 +35,10 @@ class AclFilter(NamedTuple):
     permission: int = AclPermission.ANY
 
     def exactly(self, prefix_lengths: Iterable[int]) -> Iterator[AclFilter]:
-        """Filters without MATCH that together find the same, each ACL once; prefixes have one of these lengths."""
+        """Yield filters without MATCH that together find the same ACLs, each ACL once.
+
+        ``prefix_lengths`` are the lengths of the prefixed patterns that exist.
+        """
         if self.pattern_type != PatternType.MATCH:
             yield self
             return
@@ -40,50 +52,90 @@ class AclFilter(NamedTuple):
                 yield self._replace(pattern_type=PatternType.PREFIXED, name=self.name[:length])
 
 
+class _Condition(NamedTuple):
+    """A filter without MATCH, reduced to the positions of the fields that it sets and their values."""
+
+    positions: tuple[int, ...]
+    values: _Values
+
+    @classmethod
+    def from_filter(cls, exact_filter: AclFilter) -> _Condition:
+        positions = tuple(index for index, value in enumerate(exact_filter) if value not in _WILDCARD_VALUES)
+        return cls(positions, tuple(exact_filter[index] for index in positions))
+
+    def select_values(self, acl: Acl) -> _Values:
+        """Return the ACL's values for the fields that this condition sets."""
+        fields = (*acl.pattern, acl.principal, acl.host, acl.operation, acl.permission)
+        return tuple(fields[index] for index in self.positions)
+
+    def matches(self, acl: Acl) -> bool:
+        return self.select_values(acl) == self.values
+
+
 class AclSearch:
     """Finds the ACLs that filters match, in time proportional to filters plus ACLs.
 
     A filter that names a resource searches only that resource's ACLs. The first filter that sets certain fields builds
-    a table by those fields, which later filters reuse.
+    an index by those fields, which later filters reuse.
     """
 
     def __init__(self, acls: Acls) -> None:
         self._acls = acls
-        self._tables: dict[object, dict[tuple[object, ...], list[tuple[uuid.UUID, Acl]]]] = {}
+        self._indexes: dict[tuple[tuple[int, ...], tuple[AclPattern, ...]], dict[_Values, list[_Entry]]] = {}
 
-    def matching(self, wanted: AclFilter) -> list[tuple[uuid.UUID, Acl]]:
-        """The ACLs with their ids, in id order."""
-        entries = (entry for exact in wanted.exactly(self._acls.prefix_lengths) for entry in self._find(exact))
-        return sorted(entries, key=lambda entry: entry[0].int)
+    def matching(self, wanted: AclFilter) -> list[_Entry]:
+        """Return the matching ACLs with their ids, in id order."""
+        entries: list[_Entry] = []
+        for exact_filter in wanted.exactly(self._acls.prefix_lengths):
+            entries += self._look_up(exact_filter)
+        return sorted(entries, key=_get_id_number)
 
     def scan(self, wanted: AclFilter) -> Iterator[list[Acl]]:
-        """The sorted matches of each pattern, possibly none, lazily and as of this call."""
+        """Return a lazy iterator with the sorted matches of each pattern, which may be none.
+
+        It sees the ACLs as of this call, so the caller may serve other requests between patterns.
+        """
         acls = self._acls.clone()
-        conditions = [
-            [(field, value) for field, value in enumerate(exact) if value not in _ANYTHING]
-            for exact in wanted.exactly(acls.prefix_lengths)
-        ]
+        conditions = [_Condition.from_filter(exact_filter) for exact_filter in wanted.exactly(acls.prefix_lengths)]
 
-        def matches(acl: Acl) -> bool:
-            fields = (*acl.pattern, *acl[1:])
-            return any(all(fields[field] == value for field, value in condition) for condition in conditions)
+        def is_match(acl: Acl) -> bool:
+            return any(condition.matches(acl) for condition in conditions)
 
-        return (
-            sorted(acl for _, acl in acls.with_pattern(pattern) if matches(acl)) for pattern in sorted(acls.patterns)
-        )
+        def list_matches(pattern: AclPattern) -> list[Acl]:
+            return sorted(acl for _, acl in acls.with_pattern(pattern) if is_match(acl))
 
-    def _find(self, exact: AclFilter) -> Sequence[tuple[uuid.UUID, Acl]]:
-        named = tuple(field for field, value in enumerate(exact) if value not in _ANYTHING)
-        patterns: tuple[AclPattern, ...] = ()
-        if exact.name is not None and exact.resource_type != AclResourceType.ANY:
-            patterns = tuple(AclPattern(exact.resource_type, exact.name, kind) for kind in PatternType)
-        if (named, patterns) not in self._tables:
-            table = self._tables[named, patterns] = {}
-            for acl_id, acl in chain(*map(self._acls.with_pattern, patterns)) if patterns else self._acls.items():
-                fields = (*acl.pattern, *acl[1:])
-                table.setdefault(tuple(fields[field] for field in named), []).append((acl_id, acl))
-        return self._tables[named, patterns].get(tuple(exact[field] for field in named), ())
+        return map(list_matches, sorted(acls.patterns))
+
+    def _look_up(self, exact_filter: AclFilter) -> Sequence[_Entry]:
+        condition = _Condition.from_filter(exact_filter)
+        patterns = _list_patterns_of_resource(exact_filter)
+        index_key = (condition.positions, patterns)
+        if index_key not in self._indexes:
+            self._indexes[index_key] = self._build_index(condition, patterns)
+        return self._indexes[index_key].get(condition.values, ())
+
+    def _build_index(self, condition: _Condition, patterns: Sequence[AclPattern]) -> dict[_Values, list[_Entry]]:
+        """Group the ACLs of these patterns, or all ACLs if there are none, by the fields that the condition sets."""
+        entries: Iterable[_Entry]
+        if patterns:
+            entries = chain.from_iterable(map(self._acls.with_pattern, patterns))
+        else:
+            entries = self._acls.items()
+        index: dict[_Values, list[_Entry]] = {}
+        for acl_id, acl in entries:
+            index.setdefault(condition.select_values(acl), []).append((acl_id, acl))
+        return index
 
 
-_ANYTHING = (None, AclResourceType.ANY)
-"""The wildcard values of a filter. ANY has the same code in every field."""
+def _list_patterns_of_resource(exact_filter: AclFilter) -> tuple[AclPattern, ...]:
+    """Return every possible pattern with the filter's resource type and name, or none if it leaves either open."""
+    if exact_filter.name is None or exact_filter.resource_type == AclResourceType.ANY:
+        return ()
+    return tuple(
+        AclPattern(exact_filter.resource_type, exact_filter.name, pattern_type) for pattern_type in PatternType
+    )
+
+
+def _get_id_number(entry: _Entry) -> int:
+    acl_id, _ = entry
+    return acl_id.int

@@ -9,7 +9,8 @@ import trio
 
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.faults.injector import FaultInjector
-from mockcontroller.node.cluster import Cluster, listen_for
+from mockcontroller.node.cluster import Cluster
+from mockcontroller.node.ports import listen_for
 from mockcontroller.node.real_broker_config import BrokerAddresses
 from mockcontroller.options.listener_config import loopback_of
 from mockcontroller.proxy.server import BrokerProxy

@@ -11,7 +11,7 @@ class Notifier:
     def __init__(self) -> None:
         self._waiting: list[Callable[[], None]] = []
 
-    def happened(self) -> None:
+    def notify(self) -> None:
         """Call each waiter once."""
         if self._waiting:
             waiting, self._waiting = self._waiting, []
@@ -21,3 +21,6 @@ class Notifier:
     def call_at_next(self, function: Callable[[], None]) -> None:
         """Call a non-blocking function at the next change."""
         self._waiting.append(function)
+
+    # Released names.
+    happened = notify

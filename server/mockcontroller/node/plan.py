@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from mockcontroller.faults.reach import FaultReach
     from mockcontroller.node.real_broker_config import RealBrokerConfig
     from mockcontroller.options.listener_config import ListenerConfig
-    from mockcontroller.storage.startup import StorageOptions
+    from mockcontroller.storage.options import StorageOptions
     from mockcontroller.storage.store import Store
 
 STORED = frozenset({"data_dir", "from_", "from_controller"})
@@ -170,7 +170,7 @@ def _read_properties(given: Mapping[str, Any], listeners: Sequence[ListenerConfi
 
 
 def _faults(given: Any) -> tuple[Mapping[str, Any], ...]:
-    from mockcontroller.options.faults import parse_fault
+    from mockcontroller.options.fault_syntax import parse_fault
 
     return tuple(map(parse_fault, [given] if isinstance(given, str | Mapping) else given))
 
@@ -234,8 +234,8 @@ def _open_store(given: Mapping[str, Any], of_the_node: Mapping[str, Any]) -> Sto
 def _storage_options(given: Mapping[str, Any]) -> StorageOptions:
     from pathlib import Path
 
+    from mockcontroller.storage.options import StorageOptions
     from mockcontroller.storage.snapshot_generator import SnapshotLimits
-    from mockcontroller.storage.startup import StorageOptions
 
     def value(name: str) -> Any:
         return given.get(name, default_of(name))

@@ -29,12 +29,12 @@ from mockcontroller.options.configs import MIN_INSYNC_REPLICAS
 from mockcontroller.options.node import ids_of
 from mockcontroller.options.node_settings import ENABLED_MECHANISMS, Settings
 from mockcontroller.options.table import OptionError
+from mockcontroller.real_kafka.distribution import parse_version
 from mockcontroller.real_kafka.quorum_member import (
     MANAGED_PROPERTIES,
     choose_heartbeat_interval_ms,
     size_internal_topics,
 )
-from mockcontroller.real_kafka.tools import parse_version
 from mockcontroller.security.listener_security import OAUTHBEARER, PLAIN, ListenerSecurity
 
 if TYPE_CHECKING:

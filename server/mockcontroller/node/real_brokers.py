@@ -15,10 +15,11 @@ from mockcontroller.node.broker_probe import has_applied
 from mockcontroller.node.cluster import Cluster, RealBrokerError
 from mockcontroller.node.internal_topics import InternalTopicRequester
 from mockcontroller.options.table import MAX_REAL_BROKERS
+from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.process import READY_TIMEOUT_S, running_nodes
 from mockcontroller.real_kafka.quorum_member import Quorum
 from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
-from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable
+from mockcontroller.real_kafka.tools import KafkaTools
 
 if TYPE_CHECKING:
     from mockcontroller.metadata.brokers import BrokerRegistration
@@ -147,7 +148,7 @@ class RealBrokers:
 
     async def _run(self) -> None:
         requester = InternalTopicRequester(self._cluster, self._config)
-        self._cluster.raft.on_missing_internal_topic = requester.request
+        self._cluster.raft.broker_state.on_missing_internal_topic = requester.request
         with self._watching:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(requester.run)

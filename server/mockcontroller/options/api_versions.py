@@ -9,7 +9,7 @@ from pathlib import Path
 from kafkaproto.protocol.releases import ReleaseFacts, is_since, release_facts
 from kafkaproto.schema.definitions import overlay_entries
 from kafkaproto.schema.model import MessageKind
-from mockcontroller.options.faults import api_keys
+from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.listener_config import ListenerKind
 from mockcontroller.options.table import OptionError, suggest_name
 

@@ -15,8 +15,8 @@ from kafkaproto.tools.runner import ToolError
 from mockcontroller.planner.inputs import Inputs
 from mockcontroller.planner.kafka_home import OPTION, start_validator
 from mockcontroller.planner.log_facts import describe_position
+from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.input_validator import InputValidator, Rejection
-from mockcontroller.real_kafka.tools import KafkaUnavailable
 from mockcontroller.storage.record_copy import RecordCopy
 from mockcontroller.storage.replay import Progress
 from mockcontroller.upgrade.facts import ClusterFacts, DynamicConfigs, Properties

@@ -6,8 +6,10 @@ from pathlib import Path
 
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, get_measured_version, is_since
 from kafkaproto.tools.runner import ToolError
+from mockcontroller.real_kafka.distribution import KafkaDistribution
+from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.input_validator import InputValidator
-from mockcontroller.real_kafka.tools import KafkaDistribution, KafkaUnavailable, find_java
+from mockcontroller.real_kafka.java import find_java
 
 OPTION = "--kafka-home"
 AUTO = "auto"

@@ -25,9 +25,11 @@ from javaproperties import dumps
 
 from mockcontroller.real_kafka import supervisor
 from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
+from mockcontroller.real_kafka.java import java_environment
+from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.process import CLUSTER_ID, NodeFailedError, free_port
 from mockcontroller.real_kafka.process_group import kill_group
-from mockcontroller.real_kafka.tools import KafkaTools, java_environment, main_class
+from mockcontroller.real_kafka.tools import KafkaTools
 
 TIMEOUT_S = 600.0
 """Of each JVM. It has a low priority, so it is slow on a busy machine."""

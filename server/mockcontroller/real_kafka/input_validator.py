@@ -20,7 +20,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple, Self
 
-from mockcontroller.real_kafka.tools import KafkaUnavailable, find_java, java_environment
+from mockcontroller.real_kafka.errors import KafkaUnavailable
+from mockcontroller.real_kafka.java import find_java, java_environment
 
 _PROGRAM = Path(__file__).with_name("InputValidator.java")
 _LENGTH = struct.Struct(">ci")

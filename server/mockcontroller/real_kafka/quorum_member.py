@@ -28,8 +28,8 @@ from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
 from kafkaproto.uuids import uuid_from_text
+from mockcontroller.real_kafka.distribution import parse_version
 from mockcontroller.real_kafka.process import NodeFailedError, RealNode, random_uuid
-from mockcontroller.real_kafka.tools import parse_version
 
 Role = Literal["broker", "controller"]
 

@@ -11,7 +11,7 @@ class FetchWaiters:
     def __init__(self) -> None:
         self._next: trio.Event | None = None
 
-    def happened(self) -> None:
+    def notify(self) -> None:
         """Wake all waiters."""
         if self._next is not None:
             self._next.set()
@@ -24,3 +24,6 @@ class FetchWaiters:
         happened = self._next
         with trio.move_on_after(seconds):
             await happened.wait()
+
+    # Released names.
+    happened = notify

@@ -28,4 +28,4 @@ class Replication:
     def begin_epoch(self) -> None:
         """A new leader hears of each node at its next fetch."""
         self.followers.clear()
-        self.growth.happened()
+        self.growth.notify()

@@ -109,7 +109,7 @@ class NodeState:
         """The broker sessions."""
         return BrokerSessions(
             self.config.values["broker_session_timeout_ms"] / 1000,
-            lambda broker: broker.broker_id in self.raft.brokers and self.is_own(broker),
+            lambda broker: broker.broker_id in self.raft.broker_state.endpoints and self.is_own(broker),
             lambda broker: not self.is_own(broker) and (broker.is_copied or not self.raft.background_changes),
         )
 

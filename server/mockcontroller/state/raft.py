@@ -17,16 +17,16 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
+from kafkaproto._compat import alias_attribute
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.uuids import random_uuid
 from mockcontroller.metadata.log import InMemoryLog, PendingBatch
+from mockcontroller.state.broker_state import BrokerState
 
 if TYPE_CHECKING:
-    from kafkaproto.protocol.releases import ReleaseFacts
     from mockcontroller.exchange.requests import Reply, RequestContext
     from mockcontroller.metadata.image import Image
     from mockcontroller.metadata.quorum import Voter
-    from mockcontroller.metadata.registrations import Endpoint
     from mockcontroller.replication.replication import Replication
     from mockcontroller.replication.snapshots import InitialImage
     from mockcontroller.state.node import NodeState
@@ -118,8 +118,9 @@ class Lag(NamedTuple):
 
 
 class Raft:
-    """``high_watermark`` is the offset after the last committed record, and ``epoch`` the last epoch that began.
+    """The consensus state that the local nodes of one quorum share, and the elections among them.
 
+    ``high_watermark`` is the offset after the last committed record, and ``epoch`` the last epoch that began.
     ``image`` is each member's initial image. ``snapshots`` is the snapshot directory, or the image from which a
     snapshot is written on demand.
     """
@@ -147,20 +148,12 @@ class Raft:
         """Up to where the leader itself acknowledges its log. Nodes that fetch are sent no more than that."""
         self.addresses: dict[int, tuple[str, int]] = {}
         """Each node's advertised address; for nodes that do not run, the registered one."""
-        self.brokers: dict[int, tuple[Endpoint, ...]] = {}
-        """The local nodes with the broker role, and their advertised endpoints."""
-        self.racks: dict[int, str | None] = {}
-        """The ``broker.rack`` of each of them."""
-        self.broker_releases: dict[int, ReleaseFacts] = {}
-        """The release of each of them. A broker without an entry has the leader's."""
-        self.group_offsets: dict[str, dict[uuid.UUID, dict[int, tuple[int, int, str]]]] = {}
-        """The offset, leader epoch and metadata committed at those brokers, by group, topic id and partition."""
+        self.broker_state = BrokerState()
+        """The state of the members' broker roles, which live and die with them."""
         self.dead: set[int] = set()
         """Nodes that neither lead nor acknowledge: killed ones, and absent voters that count as down."""
         self.lagging: dict[int, Lag] = {}
         """Local followers that fetch, but make no progress. They neither lead nor acknowledge."""
-        self.lagging_brokers: set[int] = set()
-        """Local brokers whose replicas do not catch up, so that they join no ISR."""
         self.background_changes = True
         """Whether periodic elections run, and brokers that never sent a heartbeat are fenced."""
         self.last_fetch_ms: dict[int, int] = {}
@@ -169,12 +162,10 @@ class Raft:
         self._replication: Replication | None = None
         self.real: set[int] = set()
         """Voters that run elsewhere, and acknowledge only what they fetch."""
-        self.keep_real: Callable[[Iterable[int]], None] = lambda _: None
-        """Called when they change, so that they are known after a restart."""
+        self.persist_real_voters: Callable[[Iterable[int]], None] = lambda _: None
+        """Called when the real voters change, so that they are known after a restart."""
         self.on_change: Callable[[], None] = lambda: None
         """Called when something was committed, or when another node leads, or none."""
-        self.on_missing_internal_topic: Callable[[int, str], None] = lambda key_type, key: None
-        """Called when a client looks for a coordinator whose topic does not exist."""
         self._voted_for = voted_for
         """The candidate elsewhere that has the vote in this epoch."""
         self._members: dict[int, Member] = {}
@@ -182,18 +173,19 @@ class Raft:
         self._lost_directories: set[uuid.UUID] = set()
 
     def fork(self, image: Image | None = None) -> Raft:
-        """A quorum of its own that begins with what is committed here. ``image`` is that, or what this one began with.
+        """Return an independent quorum that begins with the records that are committed here.
 
-        Real voters become simulated ones in the fork.
+        ``image`` is the committed image; the default is the initial one. Real voters become simulated in the fork.
         """
         image = image or self.image
         assert image is not None, "nothing has begun"
-        log, snapshots = self.log.fork(image.end_offset), self._snapshots
+        log = self.log.fork(image.end_offset)
+        snapshots = self._snapshots
         if log.start_offset > self.log.start_offset:
             from mockcontroller.replication.snapshots import InitialImage
 
             snapshots = InitialImage(image, log.start_epoch, self.log.last_timestamp)
-        made = Raft(
+        forked = Raft(
             log,
             epoch=self.epoch,
             high_watermark=image.end_offset,
@@ -203,13 +195,10 @@ class Raft:
             first_epoch=self.first_epoch,
             voted_for=self._voted_for,
         )
-        made.group_offsets = {
-            group_id: {topic_id: offsets.copy() for topic_id, offsets in group.items() if topic_id in image.topics}
-            for group_id, group in self.group_offsets.items()
-        }
-        made.dead |= self.dead
-        made.background_changes = self.background_changes
-        return made
+        forked.broker_state = self.broker_state.fork(image.topics)
+        forked.dead |= self.dead
+        forked.background_changes = self.background_changes
+        return forked
 
     @property
     def members(self) -> Mapping[int, Member]:
@@ -231,10 +220,10 @@ class Raft:
         if self._replication is not None:
             self._replication.snapshots.close()
 
-    def grew(self) -> None:
+    def wake_fetchers(self) -> None:
         """Wake the waiting fetches."""
         if self._replication is not None:
-            self._replication.growth.happened()
+            self._replication.growth.notify()
 
     @property
     def leader(self) -> Member | None:
@@ -282,14 +271,14 @@ class Raft:
         if self.leader_id == NO_LEADER:
             member.miss_leader()
 
-    def fetched(
+    def record_fetch(
         self, replica_id: int, directory_id: uuid.UUID, offset: int, voters: Iterable[Voter], now_ms: int
     ) -> None:
         """Record a remote node's fetch offset."""
         self.replication.followers.fetched(replica_id, directory_id, offset, self.log.end_offset, now_ms)
-        self.met(replica_id, directory_id, voters)
+        self.record_voter_contact(replica_id, directory_id, voters)
 
-    def met(self, replica_id: int, directory_id: uuid.UUID, voters: Iterable[Voter]) -> None:
+    def record_voter_contact(self, replica_id: int, directory_id: uuid.UUID, voters: Iterable[Voter]) -> None:
         """A node elsewhere sent a request of the quorum. If it is one of the voters, it is a real one from now on."""
         # A node on another directory than the voter's is another one.
         keys = {
@@ -300,7 +289,7 @@ class Raft:
             return
         if replica_id not in self.real:
             self.real.add(replica_id)
-            self.keep_real(self.real)
+            self.persist_real_voters(self.real)
         if self.leader is not None:
             self.leader.heard_of(replica_id)
 
@@ -308,10 +297,10 @@ class Raft:
         """A node joins the voters. It is a real one if it fetches, whatever a former voter of its id was."""
         if self.replication.followers.find(voter.voter_id, voter.directory_id) is not None:
             # It is real at once: it may end before it fetches as a voter.
-            self.met(voter.voter_id, voter.directory_id, [voter])
+            self.record_voter_contact(voter.voter_id, voter.directory_id, [voter])
         elif voter.voter_id in self.real:
             self.real.remove(voter.voter_id)
-            self.keep_real(self.real)
+            self.persist_real_voters(self.real)
 
     def acknowledged_by_majority(self, voters: Sequence[Voter]) -> int:
         """Up to where more than half of the voters have the log, if some of them are real."""
@@ -327,7 +316,7 @@ class Raft:
         ends = sorted(map(end_of, voters))
         return ends[(len(ends) - 1) // 2] if ends else self.acknowledged_end
 
-    def do_without_us(self, voter_ids: Sequence[int]) -> bool:
+    def remote_voters_have_majority(self, voter_ids: Sequence[int]) -> bool:
         """Whether the real voters are a majority.  If not, one of them that led could commit nothing."""
         return 2 * sum(voter_id in self.real for voter_id in voter_ids) > len(voter_ids)
 
@@ -358,7 +347,7 @@ class Raft:
         if self.leader_id == node_id:
             member.step_down()
             self.leader_id = NO_LEADER
-            self.grew()
+            self.wake_fetchers()
             self.on_change()
         leader = self.leader or member
         if self.leader_id == NO_LEADER:
@@ -366,7 +355,7 @@ class Raft:
                 other.miss_leader()
         elif not self.has_majority(leader.voter_ids):
             self.elect_next(leader, leader.node_id)
-        if self.brokers.pop(node_id, None) is not None and self.leader is not None:
+        if self.broker_state.endpoints.pop(node_id, None) is not None and self.leader is not None:
             self.leader.lost_broker()
 
     def begin_epoch(self, leader_id: int, epoch: int | None = None) -> None:
@@ -386,7 +375,7 @@ class Raft:
             self._replication.begin_epoch()
         self.on_change()
 
-    def hear_of(self, heard: LeaderAndEpoch) -> None:
+    def adopt_leader(self, heard: LeaderAndEpoch) -> None:
         """Adopt the leader that a remote node reports, unless its epoch is stale or already has a known leader."""
         known = self.leader_id if self.leader_id != NO_LEADER else heard.leader_id
         if heard.epoch < self.epoch or (heard.epoch == self.epoch and known == self.leader_id):
@@ -420,7 +409,7 @@ class Raft:
         self.leader_id = NO_LEADER
         for member in self._others(leader):
             member.follow(NO_LEADER, self.epoch)
-        self.grew()
+        self.wake_fetchers()
         self.on_change()
 
     def elect_next(self, asked: Member, former: int) -> None:
@@ -437,7 +426,7 @@ class Raft:
         at = voter_ids.index(former) + 1 if former in voter_ids else 0
         in_turn = (*voter_ids[at:], *voter_ids[:at])
         alive = [voter_id for voter_id in in_turn if self.acknowledges(voter_id) and voter_id not in self.real]
-        if not alive or (former in alive and len(alive) == 1 and self.do_without_us(voter_ids)):
+        if not alive or (former in alive and len(alive) == 1 and self.remote_voters_have_majority(voter_ids)):
             asked.look_for_leader()
             return
         elected = min(alive, key=lambda voter_id: (voter_id == former, voter_id not in self._members))
@@ -446,13 +435,13 @@ class Raft:
         else:
             self.begin_epoch(elected)
 
-    def committed(self, high_watermark: int) -> None:
+    def record_commit(self, high_watermark: int) -> None:
         """Take note that the leader's records are committed up to there, and let the followers replay them."""
         self.high_watermark = max(self.high_watermark, high_watermark)
         for other in self._others(self.leader):
             if other.node_id not in self.lagging:
                 other.advance(self.high_watermark)
-        self.grew()
+        self.wake_fetchers()
         self.on_change()
 
     def directory_id(self, node_id: int, random: Random) -> uuid.UUID:
@@ -463,3 +452,15 @@ class Raft:
 
     def _others(self, leader: Member | None) -> Iterator[Member]:
         return (member for member in list(self._members.values()) if member is not leader)
+
+    # Released names.
+    grew = wake_fetchers
+    fetched = record_fetch
+    met = record_voter_contact
+    do_without_us = remote_voters_have_majority
+    hear_of = adopt_leader
+    committed = record_commit
+    keep_real = alias_attribute("persist_real_voters")
+    brokers = alias_attribute("broker_state.endpoints")
+    racks = alias_attribute("broker_state.racks")
+    group_offsets = alias_attribute("broker_state.group_offsets")

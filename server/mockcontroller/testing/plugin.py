@@ -228,7 +228,8 @@ def kafka_tools() -> GetKafkaTools:
     known: dict[str, KafkaTools | str] = {}
 
     def get(version: str) -> KafkaTools:
-        from mockcontroller.real_kafka.tools import KafkaTools, KafkaUnavailable
+        from mockcontroller.real_kafka.errors import KafkaUnavailable
+        from mockcontroller.real_kafka.tools import KafkaTools
 
         if version not in known:
             try:

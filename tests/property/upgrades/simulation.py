@@ -114,8 +114,8 @@ class SimulatedCluster:
         node = self.nodes[node_id] = replace(node, release=release or node.release, voter_list=voter_list)
         config, listeners = self._build_config(node), list_listeners(node)
         if node.is_broker:
-            self.raft.brokers[node_id] = (endpoint_of(listeners[-1]),)
-            self.raft.broker_releases[node_id] = config.facts
+            self.raft.broker_state.endpoints[node_id] = (endpoint_of(listeners[-1]),)
+            self.raft.broker_state.releases[node_id] = config.facts
         controller = Controller(
             config,
             clock=read_clock,
@@ -138,7 +138,7 @@ class SimulatedCluster:
         directory_id = self.raft.directory_id(node_id, self._random)
         followers = self.raft.replication.followers
         followers.fetched(node_id, directory_id, state.committed.end_offset, self.raft.high_watermark, state.now_ms)
-        self.raft.lagging_brokers.discard(node_id)
+        self.raft.broker_state.lagging.discard(node_id)
         self.raft.kill(node_id)
         process.nursery.cancel_scope.cancel()
         await process.ended.wait()
@@ -162,11 +162,11 @@ class SimulatedCluster:
 
     @property
     def has_lag(self) -> bool:
-        return bool(self.raft.lagging or self.raft.lagging_brokers)
+        return bool(self.raft.lagging or self.raft.broker_state.lagging)
 
     async def end_lag(self) -> None:
         """Let all running nodes and replicas catch up."""
-        self.raft.lagging_brokers.clear()
+        self.raft.broker_state.lagging.clear()
         for node_id in list(self.raft.lagging):
             self.raft.stop_lagging(node_id)
         await self.settle()
@@ -199,12 +199,12 @@ class SimulatedCluster:
         for node_id in self._find(Condition.OUT_OF_SYNC):
             await self.stop(node_id)
             await self.settle()
-            self.raft.lagging_brokers.add(node_id)
+            self.raft.broker_state.lagging.add(node_id)
             await self.start(node_id)
             await self.settle()
             if not self._is_out_of_sync(node_id):
                 # Its stop cost the majority, so it was never fenced. The fault would strike later, without any sign.
-                self.raft.lagging_brokers.discard(node_id)
+                self.raft.broker_state.lagging.discard(node_id)
         for node_id in self._find(Condition.MARKED):
             config = self.leader.config
             marked = mark_decommissioned(self.image.registrations[node_id], config.behaviour.encoding, config.facts)

@@ -23,8 +23,8 @@ def test_each_broker_registers_its_own_release():
 
 async def test_a_broker_registers_again_only_after_its_release_has_changed():
     raft = Raft()
-    raft.brokers[7] = (Endpoint("PLAINTEXT", "broker.example", 9092),)
-    raft.broker_releases[7] = release_facts("4.0")
+    raft.broker_state.endpoints[7] = (Endpoint("PLAINTEXT", "broker.example", 9092),)
+    raft.broker_state.releases[7] = release_facts("4.0")
     async with running(raft=raft, metadata_version="4.0") as peer:
         state = peer.controller.state
         await peer.controller.register_brokers()
@@ -32,7 +32,7 @@ async def test_a_broker_registers_again_only_after_its_release_has_changed():
         await peer.controller.register_brokers()
         assert state.committed.brokers[7] == first
 
-        raft.broker_releases[7] = release_facts("4.2")
+        raft.broker_state.releases[7] = release_facts("4.2")
         await peer.controller.register_brokers()
         await trio.testing.wait_all_tasks_blocked()
         second = state.committed.brokers[7]
@@ -43,8 +43,8 @@ async def test_a_broker_registers_again_only_after_its_release_has_changed():
 
 async def test_a_lagging_broker_joins_no_isr():
     raft = Raft()
-    raft.brokers = dict.fromkeys((7, 8), (Endpoint("PLAINTEXT", "broker.example", 9092),))
-    raft.lagging_brokers.add(8)
+    raft.broker_state.endpoints = dict.fromkeys((7, 8), (Endpoint("PLAINTEXT", "broker.example", 9092),))
+    raft.broker_state.lagging.add(8)
     async with running(raft=raft) as peer:
         controller = peer.controller
         await controller.register_brokers()
@@ -55,6 +55,6 @@ async def test_a_lagging_broker_joins_no_isr():
         assert not controller.state.committed.brokers[8].fenced
         assert controller.state.committed.topics.find("t").partitions[0].isr == [7]
 
-        raft.lagging_brokers.clear()
+        raft.broker_state.lagging.clear()
         await controller.register_brokers()
         assert controller.state.committed.topics.find("t").partitions[0].isr == [7, 8]

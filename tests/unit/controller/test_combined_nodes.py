@@ -36,7 +36,7 @@ CLIENT: Mapping[str, Any] = {"kind": "broker", "listener": "PLAINTEXT"}
 async def running_broker(hang_up: Callable[[], None] = lambda: None, **options: Any) -> AsyncIterator[Peer]:
     """A node that is controller and broker."""
     raft = Raft()
-    raft.brokers[NODE] = (Endpoint("PLAINTEXT", "mock.example", 9092),)
+    raft.broker_state.endpoints[NODE] = (Endpoint("PLAINTEXT", "mock.example", 9092),)
     async with running(HERE, raft=raft, **options) as peer:
         await peer.controller.register_brokers(hang_up)
         yield peer

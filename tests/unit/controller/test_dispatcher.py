@@ -96,11 +96,11 @@ async def test_a_promise_is_settled_once() -> None:
         nursery.start_soon(promise.wait)
         await trio.testing.wait_all_tasks_blocked()
         assert not promise.settled
-        promise.keep(1)
+        promise.set_result(1)
         promise.fail(ValueError("too late"))
     assert (promise.settled, promise.result, await promise.wait()) == (True, 1, 1)
     failed: Promise[int] = Promise()
     failed.fail(ValueError("no"))
-    failed.keep(2)
+    failed.set_result(2)
     with pytest.raises(ValueError, match="no"):
         await failed.wait()

@@ -5,7 +5,8 @@ import pytest
 from mockcontroller import running
 from mockcontroller.embedded.handle import FaultNotTriggeredError
 from mockcontroller.node.plan import Plan
-from mockcontroller.options.faults import api_keys, parse_fault
+from mockcontroller.options.api_names import api_keys
+from mockcontroller.options.fault_syntax import parse_fault
 from mockcontroller.options.table import OptionError
 from tests.unit.control.harness import control_port
 

@@ -12,7 +12,8 @@ import pytest
 from kafkaproto.messages import FetchSnapshotRequest, FetchSnapshotResponse
 from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, SnapshotId, TopicSnapshot
 from kafkaproto.records.snapshot import SnapshotReader
-from mockcontroller.storage.startup import StorageOptions, open_store
+from mockcontroller.storage.options import StorageOptions
+from mockcontroller.storage.startup import open_store
 from tests.unit.controller.fetching import batches_of, fetch
 from tests.unit.controller.harness import HOST, Peer, running
 from tests.unit.storage.samples import PARTITION, cluster_directory

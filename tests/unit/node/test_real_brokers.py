@@ -10,8 +10,9 @@ import sys
 import pytest
 
 from mockcontroller import every_fault, running
-from mockcontroller.node.cluster import ListenError, RealBrokerError
+from mockcontroller.node.cluster import RealBrokerError
 from mockcontroller.node.plan import Plan
+from mockcontroller.node.ports import ListenError
 from mockcontroller.options.table import OptionError
 from mockcontroller.real_kafka.process import free_port, running_nodes
 from tests.unit.control.harness import control_port

@@ -12,7 +12,7 @@ from mockcontroller.embedded.request_history import ReceivedRequests
 from mockcontroller.faults.injector import FaultInjector
 from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import open_listeners
-from mockcontroller.node.cluster import listen_for
+from mockcontroller.node.ports import listen_for
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.proxy.frame_reader import FrameReader
 from mockcontroller.proxy.server import BrokerProxy

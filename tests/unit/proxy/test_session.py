@@ -12,7 +12,7 @@ from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.removed_versions import removed_schemas
 from mockcontroller.embedded.handle import FaultFailedError
-from mockcontroller.options.faults import api_keys
+from mockcontroller.options.api_names import api_keys
 from tests.unit.broker_role.requests import build_request
 from tests.unit.proxy.harness import BROKER_ID, CODEC, Peer, run_proxy
 

@@ -11,16 +11,11 @@ from pathlib import Path
 import pytest
 
 from mockcontroller.real_kafka import tools as kafka_tools
-from mockcontroller.real_kafka.tools import (
-    Completed,
-    KafkaDistribution,
-    KafkaTools,
-    KafkaUnavailable,
-    default_cache,
-    find_java,
-    java_environment,
-    main_class,
-)
+from mockcontroller.real_kafka.distribution import KafkaDistribution, default_cache
+from mockcontroller.real_kafka.errors import KafkaUnavailable
+from mockcontroller.real_kafka.java import find_java, java_environment
+from mockcontroller.real_kafka.main_classes import main_class
+from mockcontroller.real_kafka.tools import Completed, KafkaTools
 
 posix_only = pytest.mark.skipif(os.name != "posix", reason="the stand-ins are shell scripts")
 

@@ -19,7 +19,8 @@ from mockcontroller.options.table import OptionError
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import load
-from mockcontroller.storage.startup import StorageOptions, open_store
+from mockcontroller.storage.options import StorageOptions
+from mockcontroller.storage.startup import open_store
 from tests.unit.command.process import run
 from tests.unit.storage.samples import (
     CLUSTER_ID,

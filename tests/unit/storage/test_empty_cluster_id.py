@@ -11,7 +11,8 @@ from kafkaproto.tools.kafka import kafka_storage
 from mockcontroller import running
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
-from mockcontroller.storage.startup import StorageOptions, open_store
+from mockcontroller.storage.options import StorageOptions
+from mockcontroller.storage.startup import open_store
 from tests.unit.storage.samples import cluster_directory, directory_id, fingerprints
 
 META = MetaProperties("", 1, directory_id(1))

@@ -19,7 +19,8 @@ from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.snapshot import write_snapshot
 from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.loader import load
-from mockcontroller.storage.startup import StorageOptions, open_store
+from mockcontroller.storage.options import StorageOptions
+from mockcontroller.storage.startup import open_store
 from tests.unit.storage.samples import CLUSTER_ID, NOW_MS, PARTITION, cluster_directory, registered, write
 
 

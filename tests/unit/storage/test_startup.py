@@ -30,7 +30,8 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import load
 from mockcontroller.storage.lock import DirectoryLock
-from mockcontroller.storage.startup import StorageOptions, open_store
+from mockcontroller.storage.options import StorageOptions
+from mockcontroller.storage.startup import open_store
 from mockcontroller.storage.store import Store
 from tests.unit.storage.samples import (
     CLUSTER_ID,
@@ -462,7 +463,7 @@ def test_voters_that_are_real_are_known_after_a_restart(tmp_path: Path) -> None:
     MetadataDirectory.of(root).keep_real_voters({3, 2})
     with opened(root) as store:
         assert (store.config.node_id, store.config.voters, store.raft.real) == (1, (2, 3), {2, 3})
-        store.raft.keep_real({2})
+        store.raft.persist_real_voters({2})
     with opened(root) as store:
         assert store.raft.real == {2}
     for target in (None, tmp_path / "copy"):

@@ -40,7 +40,7 @@ from mockcontroller.decisions.release_changes import (
     REMOVED_TOPIC_CONFIGS,
 )
 from mockcontroller.decisions.results import ControllerResult
-from mockcontroller.exchange.api_error import ApiError, Refusal
+from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.acls import CLUSTER, AclPattern
 from mockcontroller.metadata.configs import Resource
@@ -70,7 +70,7 @@ class Decision(NamedTuple):
     is in ``merged``, and two otherwise.
     """
 
-    refusals: list[Refusal | None]
+    refusals: list[Rejection | None]
     batches: tuple[PendingBatch, ...] = ()
     merged: Collection[int] = ()
 
@@ -107,14 +107,14 @@ def decide(
     wanted: Callable[[int], NewValues],
     *,
     validate_only: bool,
-    loggers: Callable[[int], Refusal | None] | None = None,
+    loggers: Callable[[int], Rejection | None] | None = None,
 ) -> Decision:
     """``wanted`` gives the new values for the resource at that place of the request. It may raise ``ApiError``.
 
     ``loggers`` alters the levels of loggers at that place. It is ``None`` for the request that can't do so.
     """
     counts = Counter(resources)
-    rejections: list[Refusal | None] = []
+    rejections: list[Rejection | None] = []
     requested: list[int] = []
     for place, resource in enumerate(resources):
         if loggers is not None and resource.type == ConfigResourceType.BROKER_LOGGER:
@@ -134,7 +134,7 @@ def decide(
             _check_result(node, resource, found)
             records += found
         except ApiError as error:
-            rejections[place] = error.refusal
+            rejections[place] = error.rejection
     if len(records) > RECORDS_MAX:
         return Decision([TOO_MANY_RECORDS] * len(resources))
     batches = (
@@ -162,7 +162,7 @@ def is_known_type(node: NodeState, resource: Resource) -> bool:
     return resource.type in KNOWN_TYPES
 
 
-def _rejection_at_once(node: NodeState, context: RequestContext, resource: Resource, count: int) -> Refusal | None:
+def _rejection_at_once(node: NodeState, context: RequestContext, resource: Resource, count: int) -> Rejection | None:
     """Make the checks that come before the one whether the node is active."""
     if not is_known_type(node, resource):
         return ErrorCode.UNSUPPORTED_VERSION, f"there is no resource type {resource.type}"
@@ -176,7 +176,7 @@ def _rejection_at_once(node: NodeState, context: RequestContext, resource: Resou
 
 def check_permission(
     node: NodeState, context: RequestContext, resource: Resource, operation: AclOperation
-) -> Refusal | None:
+) -> Rejection | None:
     """The error (29, 30 or 31) if the client may not do the operation with the configs of the resource."""
     code, what, protected = _AUTHORIZED_BY.get(resource.type, _BY_CLUSTER)
     pattern = CLUSTER if protected == AclResourceType.CLUSTER else AclPattern(protected, resource.name)

@@ -21,7 +21,7 @@ from kafkaproto.messages.describe_configs_response import DescribeConfigsResourc
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.configs.changes import check_permission
-from mockcontroller.exchange.api_error import ApiError, Refusal
+from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
@@ -59,7 +59,7 @@ def describe_loggers(node: NodeState, resource: Resource) -> Iterator[DescribeCo
 
 def alter_loggers(
     node: NodeState, context: RequestContext, resource: Resource, changes: Sequence[AlterableConfig], *, dry_run: bool
-) -> Refusal | None:
+) -> Rejection | None:
     """Make all changes or none. Returns the error, if there is one."""
     rejection = check_permission(node, context, resource, AclOperation.ALTER_CONFIGS)
     if rejection is not None:
@@ -70,7 +70,7 @@ def alter_loggers(
         for change in changes:
             _check_change(change, found)
     except ApiError as error:
-        return error.refusal
+        return error.rejection
     if not dry_run:
         for change in changes:
             deleted = change.config_operation == ConfigOperation.DELETE

@@ -47,7 +47,7 @@ def respond_as_voter(
     rejection = check_metadata_partition(node, request.cluster_id, requested)
     if rejection is not None:
         response.error_code = int(rejection)
-        return ControllerResult.refuses(response)
+        return ControllerResult.reject(response)
     found = decide(request.topics[0].partitions[0])
     found.leader_id, found.leader_epoch = node.leader_id, node.epoch
     response.topics = [response.STRUCTS["TopicData"](topic_name=METADATA_TOPIC, partitions=[found])]

@@ -17,36 +17,37 @@ from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
 
-Refusal = tuple[ErrorCode, str]
+Rejection = tuple[ErrorCode, str]
+"""The error code and message with which a voter change is rejected."""
 
 
-def check_cluster_id(node: NodeState, cluster_id: str | None) -> Refusal | None:
+def check_cluster_id(node: NodeState, cluster_id: str | None) -> Rejection | None:
     """INCONSISTENT_CLUSTER_ID (104) if the client means another cluster. Null means any."""
     if cluster_id is None or cluster_id == node.cluster_id:
         return None
     return ErrorCode.INCONSISTENT_CLUSTER_ID, f"this cluster's id is {node.cluster_id}, not {cluster_id!r}"
 
 
-def check_leader(node: NodeState) -> Refusal | None:
+def check_leader(node: NodeState) -> Rejection | None:
     """6, with an empty text as on real nodes."""
     return None if node.leads else (ErrorCode.NOT_LEADER_OR_FOLLOWER, "")
 
 
-def check_voter_key(voter_id: int, directory_id: uuid.UUID) -> Refusal | None:
+def check_voter_key(voter_id: int, directory_id: uuid.UUID) -> Rejection | None:
     """INVALID_REQUEST (42) if no voter can have this id or this directory id."""
     if voter_id >= 0 and directory_id != ZERO_UUID:
         return None
     return ErrorCode.INVALID_REQUEST, "a voter is named by an id from 0 on and by the id of its metadata directory"
 
 
-def check_endpoint(node: NodeState, listeners: Iterable[AddListener | UpdateListener]) -> Refusal | None:
+def check_endpoint(node: NodeState, listeners: Iterable[AddListener | UpdateListener]) -> Rejection | None:
     """INVALID_REQUEST (42) if the voter can't be reached under the name of the leader's listener."""
     if endpoint_of(node, endpoints(listeners)) is not None:
         return None
     return ErrorCode.INVALID_REQUEST, f"the voter has no endpoint for the listener {node.config.listener_name}"
 
 
-def check_no_pending_change(node: NodeState) -> Refusal | None:
+def check_no_pending_change(node: NodeState) -> Rejection | None:
     """REQUEST_TIMED_OUT (7) while another change waits for its new voter.
 
     The same if the leader has not committed the start of its epoch.
@@ -58,7 +59,7 @@ def check_no_pending_change(node: NodeState) -> Refusal | None:
     return None
 
 
-def check_dynamic_quorum(node: NodeState) -> Refusal | None:
+def check_dynamic_quorum(node: NodeState) -> Rejection | None:
     """UNSUPPORTED_VERSION (35) at kraft.version 0, where the voters are configured and not recorded."""
     if node.pending.quorum.kraft_version > 0:
         return None
@@ -68,14 +69,14 @@ def check_dynamic_quorum(node: NodeState) -> Refusal | None:
     )
 
 
-def check_voters_committed(node: NodeState) -> Refusal | None:
+def check_voters_committed(node: NodeState) -> Rejection | None:
     """REQUEST_TIMED_OUT (7) if the last change isn't committed yet."""
     if node.pending.quorum.recorded_voters == node.committed.quorum.recorded_voters:
         return None
     return ErrorCode.REQUEST_TIMED_OUT, "an earlier change of the voters is not committed yet"
 
 
-def report_no_majority(node: NodeState, voters: Sequence[Voter]) -> Refusal | None:
+def report_no_majority(node: NodeState, voters: Sequence[Voter]) -> Rejection | None:
     """7: too many of the voters that these would be are dead.  A real leader tries until the client gives up."""
     if node.raft.has_majority([voter.voter_id for voter in voters]):
         return None
@@ -85,7 +86,7 @@ def report_no_majority(node: NodeState, voters: Sequence[Voter]) -> Refusal | No
     )
 
 
-def find_first_error(*refusals: Refusal | None) -> Refusal | None:
+def find_first_error(*refusals: Rejection | None) -> Rejection | None:
     """The first error, in the order of the checks. All checks were made, since they are cheap."""
     return next((rejection for rejection in refusals if rejection is not None), None)
 

@@ -1,0 +1,82 @@
+"""Connects the fault registry of a cluster to its nodes."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+from kafkaproto.uuids import uuid_from_text
+from mockcontroller.faults.fault import Fault
+from mockcontroller.faults.registry import FaultRegistry
+
+if TYPE_CHECKING:
+    from mockcontroller.node.cluster import Cluster
+
+logger = logging.getLogger("mockcontroller.faults")
+
+
+class ClusterFaults:
+    """Validates the faults of one cluster, and routes its requests through an injector while there are any.
+
+    ``on_trigger`` is called each time that a fault triggers.
+    """
+
+    def __init__(self, cluster: Cluster, *, on_trigger: Callable[[], None]) -> None:
+        self._cluster = cluster
+        plan = cluster.plan
+        node_ids = [node.node_id for node in plan.nodes]
+        if plan.real_brokers is not None:
+            node_ids += plan.real_brokers.node_ids
+        self.registry = FaultRegistry(node_ids, changed=self.route_requests, hit=on_trigger, prepare=self._prepare)
+
+    def restore_initial_faults(self) -> None:
+        """Replace the active faults with those of ``--fault``."""
+        self.registry.clear()
+        for parameters in self._cluster.plan.faults:
+            self.registry.add(Fault(parameters))
+
+    def route_requests(self) -> None:
+        """Route each node's requests through an injector if there are faults, and directly to its handler if not."""
+        cluster = self._cluster
+        for node in cluster.nodes.values():
+            if not self.registry:
+                node.server.answer_by(node.handler.answer)
+                continue
+            # Imported late, so that a cluster without active faults never loads the injector.
+            from mockcontroller.faults.injector import FaultInjector
+
+            injector = FaultInjector(
+                node.handler,
+                self.registry,
+                cluster,
+                envelope_reader=node.controller,
+                proxied_ids=cluster.plan.proxied_ids,
+            )
+            node.server.answer_by(injector.answer)
+
+    def take_failed(self) -> list[str]:
+        """Describe the required faults that failed since the last call, each with the reason."""
+        return [f"{fault} ({fault.failure})" for fault in self.registry.take_failed()]
+
+    def take_untriggered(self) -> list[str]:
+        """Remove the required faults that never triggered, and describe each with its warning, if it has one."""
+        descriptions = []
+        for fault in self.registry.take_unmet():
+            if fault.warning is None:
+                descriptions.append(str(fault))
+            else:
+                descriptions.append(f"{fault} ({fault.warning})")
+        return descriptions
+
+    def _prepare(self, fault: Fault) -> None:
+        """Validate a new fault against the cluster, and give it access to the metadata that it needs."""
+        cluster = self._cluster
+        cluster.plan.check_fault(fault.parameters)
+        fault.warning = cluster.plan.describe_fault_reach().find_warning(fault.parameters)
+        if fault.warning is not None:
+            logger.warning("the fault %s may not reach its requests: %s", fault, fault.warning)
+        fault.find_topic = lambda topic_id: cluster.state.committed.topics.get(uuid_from_text(topic_id))
+        # Before the nodes run there is no metadata to freeze. The fault then takes it at its first request.
+        if fault["lag"] and cluster.raft.members:
+            fault.image = cluster.state.committed.clone()

@@ -1,0 +1,84 @@
+"""Opens the listeners of a cluster's nodes, on consecutive or arbitrary free ports."""
+
+from __future__ import annotations
+
+import os
+import socket
+from collections.abc import Iterable, Sequence
+
+import trio
+
+from kafkaproto.protocol.addresses import PORT_MAX, Address
+from mockcontroller.listener.server import OpenListener, open_listeners
+from mockcontroller.options.listener_config import ListenerConfig
+
+_ANY_PORT = 0
+_PORTS_TRIED = 1000
+"""How many ports after its predecessor's port a node tries before it gives up."""
+
+
+class ListenError(OSError):
+    """An address cannot be bound."""
+
+    def __init__(self, address: Address, error: OSError) -> None:
+        super().__init__(f"can't listen on {address}: {_describe_bind_error(error)}")
+
+
+async def listen_for(node_ids: Sequence[int], configs: Iterable[ListenerConfig]) -> dict[int, tuple[OpenListener, ...]]:
+    """Open every listener for each node, and return them by node id, with the bound ports in their configs.
+
+    The first node gets the configured addresses, and each later node the next free ports. Where a port is 0, each
+    node gets any free port. Raises `ListenError` if a listener cannot be opened, after closing the others.
+    """
+    listeners: dict[int, tuple[OpenListener, ...]] = dict.fromkeys(node_ids, ())
+    try:
+        for config in configs:
+            first_port = config.listen.port
+            last_port = first_port
+            for node_id in node_ids:
+                listener = await _open_in_range(config, first_port, last_port)
+                listeners[node_id] += (listener,)
+                if config.listen.port != _ANY_PORT:
+                    first_port = listener.config.listen.port + 1
+                    last_port = min(first_port + _PORTS_TRIED, PORT_MAX)
+    except BaseException:
+        await close_listeners(listeners.values())
+        raise
+    return listeners
+
+
+async def close_listeners(listeners_of_nodes: Iterable[Iterable[OpenListener]]) -> None:
+    """Close the listeners of several nodes, even if the caller is cancelled."""
+    with trio.CancelScope(shield=True):
+        for listeners in listeners_of_nodes:
+            for listener in listeners:
+                await listener.aclose()
+
+
+async def _open_in_range(config: ListenerConfig, first_port: int, last_port: int) -> OpenListener:
+    """Open a listener on the first free port of an inclusive range."""
+    port = first_port
+    while True:
+        try:
+            sockets, bound_port = await open_listeners(config.listen._replace(port=port))
+        except OSError as error:
+            if port >= last_port:
+                raise ListenError(config.listen, error) from error
+            port += 1
+        else:
+            bound_address = config.listen._replace(port=bound_port)
+            return OpenListener(config._replace(listen=bound_address), sockets)
+
+
+def _describe_bind_error(error: OSError) -> str:
+    # Trio raises a general error. Its cause is the error of the only address, or a group with those of all addresses.
+    cause = error.__cause__
+    if isinstance(cause, ExceptionGroup):
+        os_errors = (exception for exception in cause.exceptions if isinstance(exception, OSError))
+        error = next(os_errors, error)
+    elif isinstance(cause, OSError):
+        error = cause
+    # The numbers of resolver errors are not errno values.
+    if error.errno and not isinstance(error, socket.gaierror):
+        return os.strerror(error.errno)
+    return error.strerror or str(error)

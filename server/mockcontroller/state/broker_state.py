@@ -1,0 +1,50 @@
+"""The state of a cluster's simulated brokers that is not in the metadata log."""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Callable, Container
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from kafkaproto.protocol.releases import ReleaseFacts
+    from mockcontroller.metadata.registrations import Endpoint
+
+CommittedOffset = tuple[int, int, str]
+"""An offset that a group committed, its leader epoch, and its metadata."""
+
+GroupOffsets = dict[uuid.UUID, dict[int, CommittedOffset]]
+"""The committed offsets of one group, by topic id and partition."""
+
+
+class BrokerState:
+    """The broker roles of the local nodes, and the group offsets that they share. All nodes have the same object."""
+
+    def __init__(self) -> None:
+        self.endpoints: dict[int, tuple[Endpoint, ...]] = {}
+        """The advertised endpoints of each running node that has the broker role."""
+        self.racks: dict[int, str | None] = {}
+        """The ``broker.rack`` of each broker."""
+        self.releases: dict[int, ReleaseFacts] = {}
+        """The release of each broker. A broker without an entry has the leader's release."""
+        self.lagging: set[int] = set()
+        """The brokers whose replicas do not catch up, so that they join no ISR."""
+        self.group_offsets: dict[str, GroupOffsets] = {}
+        """The committed offsets by group id."""
+        self.on_missing_internal_topic: Callable[[int, str], None] = lambda key_type, key: None
+        """Called when a client looks for a coordinator whose topic does not exist."""
+
+    def add(self, node_id: int, endpoints: tuple[Endpoint, ...], *, rack: str | None, release: ReleaseFacts) -> None:
+        """Record a node that starts with the broker role."""
+        self.endpoints[node_id] = endpoints
+        self.racks[node_id] = rack
+        self.releases[node_id] = release
+
+    def fork(self, topic_ids: Container[uuid.UUID]) -> BrokerState:
+        """Return the state for a forked cluster: a copy of the offsets in these topics, and no running broker."""
+        forked = BrokerState()
+        for group_id, offsets_by_topic in self.group_offsets.items():
+            forked.group_offsets[group_id] = {
+                topic_id: offsets.copy() for topic_id, offsets in offsets_by_topic.items() if topic_id in topic_ids
+            }
+        return forked

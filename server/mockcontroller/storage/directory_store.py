@@ -1,0 +1,156 @@
+"""Opens the store in a ``--data-dir``: continues the log that is there, or begins a new one.
+
+A directory that is rejected stays as it is, except for its lock file.
+"""
+
+from __future__ import annotations
+
+import logging
+from pathlib import Path
+
+from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.records.state_files import PARTITION_METADATA_FILE, MetaProperties, write_partition_metadata
+from kafkaproto.uuids import uuid_to_text
+from mockcontroller.metadata.features import FinalizedFeatures
+from mockcontroller.metadata.image import Image
+from mockcontroller.options.node import NodeConfig
+from mockcontroller.options.table import OptionError, flag
+from mockcontroller.state.raft import Raft
+from mockcontroller.storage.directory import MetadataDirectory
+from mockcontroller.storage.disk_log import DiskLog
+from mockcontroller.storage.effective_options import EffectiveOptions
+from mockcontroller.storage.errors import DirectoryError
+from mockcontroller.storage.loader import formatted_level
+from mockcontroller.storage.recovery import align, remove_leftovers
+from mockcontroller.storage.replay import LoadResult
+from mockcontroller.storage.store import Store
+from mockcontroller.storage.store_builder import (
+    StoreBuilder,
+    create_partition,
+    list_own_directory,
+    list_voter_directories,
+    log_load_result,
+)
+
+logger = logging.getLogger("mockcontroller.storage")
+
+
+def open_data_directory(builder: StoreBuilder, path: Path) -> Store:
+    """Lock a data directory, and return the store for its log."""
+    builder.acquire_lock(path, copying=False)
+    directory = MetadataDirectory.of(path)
+    _adopt_ids(builder, directory)
+    if directory.holds_records:
+        return _continue_log(builder, directory)
+    return _begin_log(builder, directory, path)
+
+
+def _begin_log(builder: StoreBuilder, directory: MetadataDirectory, path: Path) -> Store:
+    _adopt_formatted_version(builder, directory)
+    config = NodeConfig.of(**builder.node_options)
+    if directory.meta is not None:
+        config = config._replace(cluster_id=directory.meta.cluster_id)
+    config = builder.ensure_cluster_id(config)
+
+    meta = _ensure_meta(builder, directory, config)
+    partition = create_partition(path)
+    log = DiskLog(
+        partition,
+        start_offset=0,
+        end_offset=0,
+        kraft_version=int(config.dynamic),
+        static_voters=config.voters,
+        segment_bytes=builder.options.segment_bytes,
+        codec=builder.codec,
+    )
+    logger.info("new log in %s", partition)
+    raft = Raft(log, directories=list_own_directory(meta), snapshots=partition)
+    raft.persist_real_voters = directory.keep_real_voters
+    return Store(config, raft, limits=builder.options.snapshots, lock=builder.lock)
+
+
+def _continue_log(builder: StoreBuilder, directory: MetadataDirectory) -> Store:
+    checkpointed_epochs = directory.leader_epochs()
+    loaded = builder.load(directory)
+    has_finalized_features = loaded.image.features.epoch >= 0
+    if not has_finalized_features:
+        _adopt_formatted_version(builder, directory, loaded.image)
+    effective = EffectiveOptions.of(directory, loaded)
+    config = builder.ensure_cluster_id(effective.config(builder.node_options))
+    real_voters = directory.real_voters()
+    # With real voters this node need not be a voter: one of them may lead, and this node reports it.
+    if not real_voters:
+        effective.check_voter(config)
+    _check_directory_id(directory, loaded)
+
+    # All checks come before this line, and all changes to the directory after it.
+    meta = _ensure_meta(builder, directory, config)
+    start_offset = align(directory, loaded)
+    remove_leftovers(directory)
+    log_load_result(f"continuing {directory.partition}", loaded, directory)
+    ignored_flags = [flag(option) for option in effective.unheard(builder.node_options)]
+    if ignored_flags and effective.level is not None:
+        logger.info("%s: ignored, since it applies only to a new log", ", ".join(ignored_flags))
+    partition_metadata = directory.partition / PARTITION_METADATA_FILE
+    if not partition_metadata.exists():
+        write_partition_metadata(partition_metadata, METADATA_TOPIC_ID)
+
+    log = builder.open_disk_log(
+        directory.partition, config, loaded, start_offset=start_offset, checkpointed_epochs=checkpointed_epochs
+    )
+    store = builder.build(config, effective, loaded, log, meta)
+    store.raft.real |= set(real_voters)
+    return store
+
+
+def _adopt_ids(builder: StoreBuilder, directory: MetadataDirectory) -> None:
+    """Use the node id of ``meta.properties``, after checking that no option contradicts that file."""
+    meta = directory.meta
+    if meta is None:
+        return
+    if not meta.cluster_id:
+        raise DirectoryError(directory.meta_file, "cluster.id is empty, and a mock needs one; start a copy with --from")
+    for option, key, stored_value in (
+        ("node_id", "node.id", str(meta.node_id)),
+        ("cluster_id", "cluster.id", meta.cluster_id),
+    ):
+        requested = builder.node_options.get(option)
+        if requested is not None and str(requested).strip() != stored_value:
+            raise OptionError(f"{flag(option)} {requested}: {directory.meta_file} says {key}={stored_value}")
+    builder.node_options["node_id"] = meta.node_id
+
+
+def _adopt_formatted_version(builder: StoreBuilder, directory: MetadataDirectory, image: Image | None = None) -> None:
+    """Use the metadata.version that the directory was formatted with, since no node has finalized one in the log.
+
+    From 4.3 on, that version is in a snapshot before the log. A node writes it into the log at its first start, and
+    never reads that snapshot again. So it is removed from ``image`` here.
+    """
+    level = formatted_level(directory)
+    if image is not None and image.features.metadata_version is not None:
+        level = image.features.metadata_version
+        image.features = FinalizedFeatures()
+    if level is not None:
+        builder.node_options.setdefault("metadata_version", level)
+
+
+def _ensure_meta(builder: StoreBuilder, directory: MetadataDirectory, config: NodeConfig) -> MetaProperties:
+    """Return the contents of ``meta.properties``, which is written first if it or its directory id is missing."""
+    if directory.meta is not None and directory.meta.directory_id is not None:
+        return directory.meta
+    return builder.write_meta(directory.root, config)
+
+
+def _check_directory_id(directory: MetadataDirectory, loaded: LoadResult) -> None:
+    """Raise `DirectoryError` if the log has another directory id for this node."""
+    meta = directory.meta
+    assert meta is not None, "a log without meta.properties is rejected earlier"
+    recorded_id = list_voter_directories(loaded).get(meta.node_id)
+    if recorded_id is None or recorded_id == meta.directory_id:
+        return
+    stored = "no directory.id" if meta.directory_id is None else f"directory.id={uuid_to_text(meta.directory_id)}"
+    raise DirectoryError(
+        directory.meta_file,
+        f"has {stored}, but the voter {meta.node_id} in the log has {uuid_to_text(recorded_id)}: this "
+        "is a different directory of that node",
+    )
