@@ -1,12 +1,14 @@
-"""An admin client on trio, for what Kafka's command-line tools do. Names, limits and retries are Kafka's.
+"""An admin client for trio, with the operations of Kafka's command-line tools.
+
+Names, limits and retry rules follow Kafka's admin client.
 
     async with AdminClient(bootstrap_controllers=["127.0.0.1:9093"]) as admin:
         print((await admin.describe_cluster()).cluster_id)
         await admin.unregister_controller(9990)
 
-``Admin`` is the general interface, with only those calls that Kafka's own client has too. ``AdminClient`` also has
-``decommission_controller``. An argument of an invalid type raises ``TypeError``, a value that can't be encoded one of
-the codec's errors, and everything else a ``ClientError``.
+``Admin`` is the general interface, and declares only calls that Kafka's own client has too. ``AdminClient`` also has
+``decommission_controller``. An argument of an invalid type raises ``TypeError``, and a value that can't be encoded
+raises one of the codec's errors. Every other failure raises a ``ClientError``.
 """
 
 from __future__ import annotations
@@ -57,7 +59,7 @@ if TYPE_CHECKING:
     from kafkaproto.client.quotas import ClientQuota
     from kafkaproto.client.topic_views import NewTopic, PartitionDescription, TopicDescription
 
-# Released names of the same classes.
+# Earlier releases exported the credential classes under these names.
 Login = SaslCredentials
 PasswordLogin = PasswordCredentials
 TokenLogin = TokenCredentials
@@ -120,8 +122,8 @@ __all__ = [
     "parse_addresses",
 ]
 
-# These are imported lazily to keep the tools' start-up time low.
-_HOMES = {
+# The names that are imported on first use, by submodule. Importing them lazily keeps the tools' start-up time low.
+_LAZY_EXPORTS = {
     "acl_views": ("AclBinding", "AclBindingFilter"),
     "admin": ("Admin", "AdminClient"),
     "configs": ("ConfigChange", "ConfigEntry", "Resource", "Synonym"),
@@ -135,7 +137,7 @@ _HOMES = {
 if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> object:
-        for module, names in _HOMES.items():
+        for module, names in _LAZY_EXPORTS.items():
             if name in names:
                 return getattr(import_module(f"{__name__}.{module}"), name)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -15,10 +15,11 @@ E = TypeVar("E", bound=IntEnum)
 
 @dataclass(frozen=True, slots=True, init=False)
 class AclBinding:
-    """One ACL: it allows or denies a principal, such as ``User:alice``, one operation on some resources.
+    """An ACL, which allows or denies a principal one operation on the matching resources.
 
-    The literal ``resource_name`` ``*`` means all resources of the type. The cluster's name is ``kafka-cluster``.
-    An enum's member may be given by its name, such as ``"READ"``. The attribute is always the member.
+    A principal has the form ``User:alice``. The literal ``resource_name`` ``*`` matches all resources of the type, and
+    the name of the cluster resource is ``kafka-cluster``. An enum member may be passed by its name, such as
+    ``"READ"``; the attribute always holds the member.
     """
 
     resource_type: AclResourceType
@@ -40,15 +41,16 @@ class AclBinding:
         pattern_type: PatternType | str = PatternType.LITERAL,
     ) -> None:
         _set_fields(self, resource_name=resource_name, principal=principal, host=host)
-        _set_members(self, resource_type, operation, permission, pattern_type)
+        _set_enum_fields(self, resource_type, operation, permission, pattern_type)
 
 
 @dataclass(frozen=True, slots=True, init=False)
 class AclBindingFilter:
-    """Selects ACLs. A field with its default matches every ACL, and any other value only ACLs with exactly that value.
+    """A filter that selects ACLs.
 
-    The ``pattern_type`` MATCH selects all ACLs that apply to the named resource, also wildcard and prefixed ones.
-    Members of enums may be given by name, as for `AclBinding`.
+    A field that has its default matches every ACL. Any other value matches only ACLs with exactly that value. The
+    ``pattern_type`` MATCH selects all ACLs that apply to the named resource, including wildcard and prefixed ACLs.
+    Enum members may be passed by name, as for `AclBinding`.
     """
 
     resource_type: AclResourceType
@@ -70,15 +72,18 @@ class AclBindingFilter:
         pattern_type: PatternType | str = PatternType.ANY,
     ) -> None:
         _set_fields(self, resource_name=resource_name, principal=principal, host=host)
-        _set_members(self, resource_type, operation, permission, pattern_type)
+        _set_enum_fields(self, resource_type, operation, permission, pattern_type)
 
 
-def _set_members(
-    selector: object, resource_type: int | str, operation: int | str, permission: int | str, pattern_type: int | str
+def _set_enum_fields(
+    instance: object, resource_type: int | str, operation: int | str, permission: int | str, pattern_type: int | str
 ) -> None:
-    """Store members, so that a caller's ACL equals the server's, and finds its own result."""
+    """Store the values as enum members.
+
+    An ACL that the caller builds then equals the same ACL from the server, and works as a key into the results.
+    """
     _set_fields(
-        selector,
+        instance,
         resource_type=_parse_member("resource_type", resource_type, AclResourceType),
         operation=_parse_member("operation", operation, AclOperation),
         permission=_parse_member("permission", permission, AclPermission),
@@ -86,16 +91,21 @@ def _set_members(
     )
 
 
-def _set_fields(frozen: object, **values: object) -> None:
+def _set_fields(instance: object, **values: object) -> None:
+    """Initialize fields of a frozen dataclass."""
     for name, value in values.items():
-        object.__setattr__(frozen, name, value)
+        object.__setattr__(instance, name, value)
 
 
 def _parse_member(name: str, value: int | str, enum: type[E]) -> E:
+    """Convert a member, its name or its code to a member of ``enum``. ``name`` is the field that errors report."""
     # A plain number may come from a response, but a member of another enum is a mistake.
     if type(value) is not int:
         require_type(name, value, enum | str)
+
     try:
-        return enum[value.upper()] if isinstance(value, str) else enum(value)
+        if isinstance(value, str):
+            return enum[value.upper()]
+        return enum(value)
     except (KeyError, ValueError):
         raise ConfigError(name, f"expected one of {', '.join(enum.__members__)}, got {value!r}") from None

@@ -1,4 +1,7 @@
-"""The admin client with all its calls. The tools use only the part that each needs, so that they start sooner."""
+"""The complete admin client.
+
+Each command-line tool imports only the base class that it needs, which keeps its start-up time low.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +18,7 @@ from kafkaproto.client.views import ClusterDescription, Node, NodeApiVersions
 
 
 class Admin(Protocol):
-    """The calls about nodes that Kafka's own client has too. `AdminClient` says what each does."""
+    """The interface of the node calls that Kafka's own client also has. `AdminClient` documents each call."""
 
     async def describe_cluster(self, *, include_fenced_brokers: bool = False) -> ClusterDescription: ...
 
@@ -27,10 +30,12 @@ class Admin(Protocol):
 
 
 class AdminClient(QuorumAdmin, FeaturesAdmin, AclsAdmin, TopicsAdmin, ConfigsAdmin, QuotasAdmin, ScramAdmin):
-    """An admin client for trio. It is an async context manager, which closes all connections at its end.
+    """An admin client for trio.
+
+    The client is an async context manager, and closes all connections on exit. It takes these keyword arguments:
 
     * ``bootstrap_controllers`` or ``bootstrap_servers`` has ``host:port`` entries, which are tried in turn. Exactly one
-      of the two must be given. Raises ``ConfigError`` for an invalid address.
+      of the two must be given. An invalid address raises ``ConfigError``.
     * ``config`` is a ``ClientConfig``, or a mapping with Kafka's names of the settings.
     * ``connect`` opens a stream to an address. The default is TCP.
     * ``on_retry`` is called with each failure that is retried.

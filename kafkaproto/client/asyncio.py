@@ -38,30 +38,37 @@ class AdminClient(Asyncio):
 
             await admin.request(CreateTopicsRequest(topics=[...]), CreateTopicsResponse)
 
-        Without ``version``, it is sent in the highest common version that carries all its fields, or else in the
-        highest. Raises ``UnsupportedVersionError`` if the message lacks ``version``, and ``UnsupportedByServerError``
-        if the server does.
+        ``answer`` is the class of the response. Without ``version``, the request is sent in the highest common version
+        that carries all its fields, or else in the highest common version. Raises ``UnsupportedVersionError`` if the
+        message lacks ``version``, and ``UnsupportedByServerError`` if the server lacks it.
 
-        Raises ``AdminError`` for a top-level error code; the caller checks those of single topics and the like. Error
-        codes in ``final`` are not retried.
+        Raises ``AdminError`` for a top-level error code. The caller must check nested error codes, such as the code of
+        each topic. Error codes in ``final`` are not retried.
         """
         return await self._do(self._admin.request, message, answer, final=final, version=version)
 
     async def describe_cluster(self, *, include_fenced_brokers: bool = False) -> ClusterDescription:
-        """The cluster's id and its nodes: controllers if the client has bootstrap controllers, else brokers.
+        """Return the cluster's id and nodes.
 
-        Waits until there are nodes and, for controllers, until one is active. The errors are
-        CLUSTER_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION if a controller is asked and metadata.version is below
-        3.7-IV0, and MISMATCHED_ENDPOINT_TYPE if a broker is asked as a controller.
+        The nodes are controllers if the client has bootstrap controllers, and brokers otherwise. The call waits until
+        there are nodes and, for controllers, until one is active. The errors are CLUSTER_AUTHORIZATION_FAILED,
+        UNSUPPORTED_VERSION if a controller is asked and metadata.version is below 3.7-IV0, and
+        MISMATCHED_ENDPOINT_TYPE if a broker is asked as a controller.
         """
         return await self._do(self._admin.describe_cluster, include_fenced_brokers=include_fenced_brokers)
 
     async def api_versions(self, node: Node | int) -> NodeApiVersions:
-        """The supported APIs and features of a node, or of the node with this id. Not retried."""
+        """Return the APIs and features that a node supports.
+
+        ``node`` is a ``Node`` or a node id. The call is not retried.
+        """
         return await self._do(self._admin.api_versions, node)
 
     async def find_active_controller(self) -> Node:
-        """The active controller, with the address at which this client reaches it. Needs bootstrap controllers."""
+        """Return the active controller, with the address at which this client reaches it.
+
+        Requires bootstrap controllers.
+        """
         return await self._do(self._admin.find_active_controller)
 
     async def unregister_broker(self, broker_id: int) -> None:
@@ -88,16 +95,17 @@ class AdminClient(Asyncio):
     ) -> Decommission | None:
         """Exclude a controller from all feature decisions (KAFKA-20295), with API key 94.
 
-        The registration is deleted, or marked and still listed. The errors are INVALID_REQUEST for the active
-        controller and, on the fork, for static voters, CONTROLLER_ID_NOT_REGISTERED, and UNSUPPORTED_VERSION below
+        The registration is either deleted, or marked and still listed. The errors are INVALID_REQUEST for the active
+        controller and, on the fork, for static voters; CONTROLLER_ID_NOT_REGISTERED; and UNSUPPORTED_VERSION below
         metadata.version 3.7-IV0 (4.4-IV2 on stock 4.4). Raises ``UnsupportedByServerError`` if the cluster does not
         have the API. ``on_warning`` is called before the request if the target is a voter or is fetching.
 
         With ``reregister``, a cluster that cannot serve key 94 gets a registration with ranges that the node never had,
-        which Apache Kafka does not endorse. The client first checks that the controller is stopped and no voter
-        (``GuardError``), and returns what it checked and wrote; ``dry_run`` writes nothing. This takes about 15 s, and
-        needs bootstrap controllers and ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster. ``on_progress`` gets
-        a line for each check. ``assume_stopped`` overrides doubt, but never evidence that the controller is running.
+        which Apache Kafka does not endorse. The client first checks that the controller is stopped and is not a voter,
+        and raises ``GuardError`` otherwise. It returns the checks and the written record; ``dry_run`` writes nothing.
+        This takes about 15 s, and needs bootstrap controllers and ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the
+        cluster. ``on_progress`` gets a line for each check. ``assume_stopped`` overrides an inconclusive check, but
+        never evidence that the controller is running.
         """
         return await self._do(
             self._admin.decommission_controller,
@@ -110,7 +118,10 @@ class AdminClient(Asyncio):
         )
 
     async def describe_scram_credentials(self, user: str | None = None) -> Mapping[str, Mapping[str, int]]:
-        """The iteration counts by user and mechanism, for one user or all. Needs bootstrap servers."""
+        """Return the iteration count of each credential, by user and mechanism.
+
+        Without ``user``, all users are described. Requires bootstrap servers.
+        """
         return await self._do(self._admin.describe_scram_credentials, user)
 
     async def set_scram_credential(self, user: str, mechanism: str, password: str, *, iterations: int = 4096) -> None:
@@ -124,7 +135,11 @@ class AdminClient(Asyncio):
     async def describe_client_quotas(
         self, entity: Mapping[str, str | None], *, any_name: str | Collection[str] = ()
     ) -> Sequence[ClientQuota]:
-        """The quotas of ``entity``, combined with every name of the types in ``any_name``. Needs bootstrap servers."""
+        """Return the quotas of the entities that match.
+
+        An entity matches if it has the names in ``entity``, any name for each entity type in ``any_name``, and no
+        other entity type. Requires bootstrap servers.
+        """
         return await self._do(self._admin.describe_client_quotas, entity, any_name=any_name)
 
     async def alter_client_quotas(self, entity: Mapping[str, str | None], values: Mapping[str, float | None]) -> None:
@@ -132,10 +147,10 @@ class AdminClient(Asyncio):
         return await self._do(self._admin.alter_client_quotas, entity, values)
 
     async def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]:
-        """All configs of the resource, ordered by name. A string is the name of a topic.
+        """Return all configs of the resource, ordered by name.
 
-        Raises ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST or CLUSTER_AUTHORIZATION_FAILED, and
-        ``NotReadyError`` if no node of that id is listed.
+        A string is the name of a topic. Raises ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST or
+        CLUSTER_AUTHORIZATION_FAILED, and ``NotReadyError`` if no node of that id is listed.
         """
         return await self._do(self._admin.describe_configs, resource)
 
@@ -146,78 +161,84 @@ class AdminClient(Asyncio):
         *,
         validate_only: bool = False,
     ) -> None:
-        """Make these changes: all of them or none.
+        """Apply these changes to the resource's configs atomically.
 
         A string is the name of a topic. A mapping sets its values, and deletes the configs whose value is ``None``.
 
         Raises ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
-        UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. Its text never has the value of a sensitive or unknown
-        config, even if the server's text had it.
+        UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. The error message never contains the value of a
+        sensitive or unknown config, even if the server's message did.
         """
         return await self._do(self._admin.alter_configs, resource, changes, validate_only=validate_only)
 
     async def list_topics(self) -> Sequence[str]:
-        """Names of all topics, also of Kafka's internal ones.
+        """Return the names of all topics, including Kafka's internal topics.
 
         Raises ``UnsupportedByServerError`` if a controller is asked.
         """
         return await self._do(self._admin.list_topics)
 
     async def list_config_resources(self, resource_type: ConfigResourceType) -> Sequence[str]:
-        """Names of all resources of that type that have configs (KIP-1142).
+        """Return the names of all resources of this type that have configs (KIP-1142).
 
-        The type is groups, or subscriptions to client metrics.
-
-        Raises ``UnsupportedByServerError`` if a controller is asked, or a broker that is too old.
+        The type is GROUP or CLIENT_METRICS. Raises ``UnsupportedByServerError`` if a controller is asked, or a broker
+        that is too old.
         """
         return await self._do(self._admin.list_config_resources, resource_type)
 
     async def list_groups(self) -> Sequence[str]:
-        """Ids of all groups that a broker coordinates. Raises ``UnsupportedByServerError`` if a controller is asked."""
+        """Return the ids of all groups that any broker coordinates.
+
+        Raises ``UnsupportedByServerError`` if a controller is asked.
+        """
         return await self._do(self._admin.list_groups)
 
     async def create_topics(
         self, topics: NewTopic | str | Iterable[NewTopic | str], *, validate_only: bool = False
     ) -> Mapping[str, ClientError | None]:
-        """Create topics. Returns the error of each name, or ``None`` if the controller has created the topic.
+        """Create topics, and return the error of each topic by name.
 
-        A name alone takes the cluster's defaults. The errors include TOPIC_ALREADY_EXISTS, INVALID_REPLICATION_FACTOR,
-        INVALID_CONFIG and TOPIC_AUTHORIZATION_FAILED.
+        The error is ``None`` if the controller has created the topic. A topic that is given only by name takes the
+        cluster's defaults. The errors include TOPIC_ALREADY_EXISTS, INVALID_REPLICATION_FACTOR, INVALID_CONFIG and
+        TOPIC_AUTHORIZATION_FAILED.
         """
         return await self._do(self._admin.create_topics, topics, validate_only=validate_only)
 
     async def describe_topics(self, names: str | Iterable[str]) -> Mapping[str, TopicDescription | ClientError]:
-        """The partitions of each topic, or its error, such as UNKNOWN_TOPIC_OR_PARTITION. Needs bootstrap servers.
+        """Return the description of each topic, or its error, such as UNKNOWN_TOPIC_OR_PARTITION.
 
-        A broker may show a change a moment after the call that made it has returned.
+        Requires bootstrap servers. A broker may show a change a moment after the call that made it has returned.
         """
         return await self._do(self._admin.describe_topics, names)
 
     async def create_partitions(
         self, counts: Mapping[str, int], *, validate_only: bool = False
     ) -> Mapping[str, ClientError | None]:
-        """Increase each topic's partitions to this total. Returns the error of each name, or ``None``.
+        """Increase each topic's partition count to the given total, and return the error of each topic by name.
 
-        The errors include UNKNOWN_TOPIC_OR_PARTITION, and INVALID_PARTITIONS if the topic has that many or more.
+        The error is ``None`` on success. The errors include UNKNOWN_TOPIC_OR_PARTITION, and INVALID_PARTITIONS if the
+        topic already has that many partitions or more.
         """
         return await self._do(self._admin.create_partitions, counts, validate_only=validate_only)
 
     async def delete_topics(self, names: str | Iterable[str]) -> Mapping[str, ClientError | None]:
-        """Delete topics. Returns the error of each name, or ``None`` if the controller has deleted the topic.
+        """Delete topics, and return the error of each topic by name.
 
-        The errors include UNKNOWN_TOPIC_OR_PARTITION, TOPIC_AUTHORIZATION_FAILED and TOPIC_DELETION_DISABLED.
+        The error is ``None`` if the controller has deleted the topic. The errors include UNKNOWN_TOPIC_OR_PARTITION,
+        TOPIC_AUTHORIZATION_FAILED and TOPIC_DELETION_DISABLED.
         """
         return await self._do(self._admin.delete_topics, names)
 
     async def create_acls(self, acls: AclBinding | Iterable[AclBinding]) -> Mapping[AclBinding, ClientError | None]:
-        """Create ACLs. Returns the error of each, or ``None`` if it was created or existed already.
+        """Create ACLs, and return the error of each.
 
-        The errors include INVALID_REQUEST, CLUSTER_AUTHORIZATION_FAILED, and SECURITY_DISABLED without an authorizer.
+        The error is ``None`` if the ACL was created or already existed. The errors include INVALID_REQUEST,
+        CLUSTER_AUTHORIZATION_FAILED, and SECURITY_DISABLED without an authorizer.
         """
         return await self._do(self._admin.create_acls, acls)
 
     async def describe_acls(self, acl_filter: AclBindingFilter | AclBinding | None = None) -> Sequence[AclBinding]:
-        """The ACLs that match the filter, or all, ordered by resource.
+        """Return the ACLs that match the filter, or all ACLs, ordered by resource.
 
         The errors are CLUSTER_AUTHORIZATION_FAILED, and SECURITY_DISABLED without an authorizer. A node may show a
         change a moment after the call that made it has returned.
@@ -227,30 +248,35 @@ class AdminClient(Asyncio):
     async def delete_acls(
         self, filters: AclBindingFilter | AclBinding | Iterable[AclBindingFilter | AclBinding]
     ) -> Mapping[AclBindingFilter | AclBinding, Sequence[AclBinding] | ClientError]:
-        """Delete every ACL that a filter matches. Returns the deleted ACLs of each filter, or its error.
+        """Delete every ACL that a filter matches, and return the deleted ACLs or the error of each filter.
 
-        An ``AclBinding`` matches only itself, and ``AclBindingFilter()`` every ACL. The errors are those of
-        ``create_acls``, and ``OutcomeUnknownError`` if the ACLs are gone but the list of them was lost.
+        An ``AclBinding`` matches only itself, and ``AclBindingFilter()`` matches every ACL. The errors are the same as
+        for ``create_acls``, plus ``OutcomeUnknownError`` if the ACLs are gone but the response that listed them was
+        lost.
         """
         return await self._do(self._admin.delete_acls, filters)
 
     async def describe_features(self, node_id: int | None = None) -> NodeApiVersions:
-        """One node's view of the features. Without ``node_id`` this is the active controller, or any broker.
+        """Return one node's view of the features.
 
-        Raises ``NotReadyError`` if no node of that id is listed.
+        Without ``node_id``, the active controller or any broker is asked. Raises ``NotReadyError`` if no node of that
+        id is listed.
         """
         return await self._do(self._admin.describe_features, node_id)
 
     async def has_dynamic_quorum(self) -> bool:
-        """Whether kraft.version 1 is in effect. Kafka 3.9 and 4.0 accept that level and stay static."""
+        """Return whether kraft.version 1 is in effect.
+
+        The finalized level does not show this, since Kafka 3.9 and 4.0 accept level 1 and keep a static quorum.
+        """
         return await self._do(self._admin.has_dynamic_quorum)
 
     async def update_features(
         self, updates: Sequence[FeatureUpdate] | Mapping[str, int], *, validate_only: bool = False
     ) -> Mapping[str, AdminError | None]:
-        """Finalize these levels. Returns the error of each feature, or ``None`` if the controller accepted it.
+        """Finalize feature levels, and return the error of each feature.
 
-        A mapping from features to levels is an upgrade.
+        The error is ``None`` if the controller accepted the level. A mapping from features to levels is an upgrade.
 
         Kafka raises kraft.version irreversibly even when it rejects another feature of the request, so such a request
         is validated first. `has_dynamic_quorum` shows whether kraft.version took effect.
@@ -261,13 +287,13 @@ class AdminClient(Asyncio):
         return await self._do(self._admin.update_features, updates, validate_only=validate_only)
 
     async def describe_metadata_quorum(self) -> QuorumInfo:
-        """The state of the quorum, from its leader. The error can be CLUSTER_AUTHORIZATION_FAILED."""
+        """Return the state of the quorum, as its leader sees it. The error can be CLUSTER_AUTHORIZATION_FAILED."""
         return await self._do(self._admin.describe_metadata_quorum)
 
     async def add_raft_voter(
         self, voter_id: int, directory_id: uuid.UUID | str, endpoints: Sequence[RaftEndpoint]
     ) -> None:
-        """Make an observer a voter. Returns when the change is committed.
+        """Promote an observer to a voter, and wait until the change is committed.
 
         The errors are DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION in a static quorum, and REQUEST_TIMED_OUT
         if the leader can't reach the observer or another change is still under way.
@@ -275,7 +301,7 @@ class AdminClient(Asyncio):
         return await self._do(self._admin.add_raft_voter, voter_id, directory_id, endpoints)
 
     async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID | str) -> None:
-        """Make a voter an observer. Returns when the change is committed.
+        """Demote a voter to an observer, and wait until the change is committed.
 
         The errors are VOTER_NOT_FOUND, also for the only voter, UNSUPPORTED_VERSION in a static quorum, and
         REQUEST_TIMED_OUT if another change is still under way.

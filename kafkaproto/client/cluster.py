@@ -8,7 +8,7 @@ from typing import Any, cast
 import trio
 
 from kafkaproto.client.arguments import diagnose_arguments
-from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS
+from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, FENCED_BROKERS_FIRST_VERSION
 from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.errors import (
     AdminError,
@@ -34,52 +34,64 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 
 _PUBLISH_DELAYS_S = (0, 0.1, 0.3, 0.6, 1, 2)
-"""The waits between reads, until a node has published a committed change."""
+"""The delays between reads of the state, while waiting for a node to publish a committed change."""
 
 Verifier = Callable[[], Awaitable[bool]]
-"""Returns whether the cluster's state now shows the change."""
+"""A function that returns whether the cluster's current state shows a change."""
 
 
 class ClusterAdmin(RequestRouter):
-    """The calls about nodes. `AdminClient` documents the arguments."""
+    """Adds the calls about nodes to the request router. `AdminClient` documents the constructor's arguments."""
 
     @diagnose_arguments
     async def describe_cluster(self, *, include_fenced_brokers: bool = False) -> ClusterDescription:
-        """The cluster's id and its nodes: controllers if the client has bootstrap controllers, else brokers.
+        """Return the cluster's id and nodes.
 
-        Waits until there are nodes and, for controllers, until one is active. The errors are
-        CLUSTER_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION if a controller is asked and metadata.version is below
-        3.7-IV0, and MISMATCHED_ENDPOINT_TYPE if a broker is asked as a controller.
+        The nodes are controllers if the client has bootstrap controllers, and brokers otherwise. The call waits until
+        there are nodes and, for controllers, until one is active. The errors are CLUSTER_AUTHORIZATION_FAILED,
+        UNSUPPORTED_VERSION if a controller is asked and metadata.version is below 3.7-IV0, and
+        MISMATCHED_ENDPOINT_TYPE if a broker is asked as a controller.
         """
 
         async def attempt(deadline: float) -> ClusterDescription:
-            return await self._describe(deadline, include_fenced_brokers)
+            return await self._read_description(deadline, include_fenced_brokers=include_fenced_brokers)
 
-        return await self._call(attempt)
+        return await self._call_with_retries(attempt)
 
     @diagnose_arguments
     async def api_versions(self, node: Node | int) -> NodeApiVersions:
-        """The supported APIs and features of a node, or of the node with this id. Not retried."""
+        """Return the APIs and features that a node supports.
+
+        ``node`` is a ``Node`` or a node id. The call is not retried.
+        """
         deadline = self._compute_deadline()
+        # An int subclass that has an address is treated as a node, not as an id.
         if isinstance(node, int) and not hasattr(node, "address"):
-            return (await self._listed(node, deadline)).versions
+            connection = await self._connect_to_listed(node, deadline)
+            return connection.versions
+
         node = cast("Node", node)
         if self.known_cluster_id is None and node not in self._discovery.book.nodes:
-            # The caller chose this address, and there is no id to compare with.
-            return (await self._discovery.pool.connect(node.address, deadline)).versions
-        return (await self._connect_to_node(node, deadline)).versions
+            # The caller chose this address, and there is no cluster id to verify it against.
+            connection = await self._discovery.pool.connect(node.address, deadline)
+        else:
+            connection = await self._connect_to_node(node, deadline)
+        return connection.versions
 
     @diagnose_arguments
     async def find_active_controller(self) -> Node:
-        """The active controller, with the address at which this client reaches it. Needs bootstrap controllers."""
+        """Return the active controller, with the address at which this client reaches it.
+
+        Requires bootstrap controllers.
+        """
         if self._endpoint_type == BROKERS:
             raise ConfigError("find_active_controller", "requires bootstrap controllers")
 
         async def attempt(deadline: float) -> Node:
-            connection = await self._for_writing(deadline)
-            return Node(self._discovery.book.leader_id, *connection.address)
+            connection = await self._connect_for_writing(deadline)
+            return Node(self._discovery.book.leader_id, connection.address.host, connection.address.port)
 
-        return await self._call(attempt)
+        return await self._call_with_retries(attempt)
 
     @diagnose_arguments
     async def unregister_broker(self, broker_id: int) -> None:
@@ -88,16 +100,19 @@ class ClusterAdmin(RequestRouter):
         async def observe(deadline: float) -> Verifier | None:
             if self._endpoint_type == CONTROLLERS:
                 return await self._observe_log(broker_id, deadline)
-            connection = await self._any(deadline)
-            lists_fenced = connection.version_of(DescribeClusterRequest) >= 2
-            if (await self._describe(deadline, lists_fenced)).node(broker_id):
-                return lambda: self._is_unlisted(broker_id, include_fenced_brokers=lists_fenced)
-            if lists_fenced:
+
+            connection = await self._connect_to_any(deadline)
+            can_list_fenced = connection.version_of(DescribeClusterRequest) >= FENCED_BROKERS_FIRST_VERSION
+            cluster = await self._read_description(deadline, include_fenced_brokers=can_list_fenced)
+            if cluster.node(broker_id) is not None:
+                return lambda: self._wait_until_unlisted(broker_id, include_fenced_brokers=can_list_fenced)
+            if can_list_fenced:
                 return None
+            # The broker may be registered but fenced, so the state proves nothing.
             raise UnsupportedByServerError(connection.address, "DescribeCluster", "it can't list fenced brokers")
 
         request = UnregisterBrokerRequest(broker_id=broker_id)
-        await self._change(request, UnregisterBrokerResponse, ErrorCode.BROKER_ID_NOT_REGISTERED, observe)
+        await self._send_and_verify(request, UnregisterBrokerResponse, ErrorCode.BROKER_ID_NOT_REGISTERED, observe)
 
     @diagnose_arguments
     async def unregister_controller(self, controller_id: int) -> None:
@@ -114,17 +129,24 @@ class ClusterAdmin(RequestRouter):
                 await self._warn_if_in_use(controller_id, on_warning, deadline)
             if self._endpoint_type == BROKERS:
                 raise ClientError("brokers don't list controllers")
-            listed = any(node.id == controller_id for node in self._discovery.book.nodes)
-            return (lambda: self._is_unlisted(controller_id)) if listed else None
+            if any(node.id == controller_id for node in self._discovery.book.nodes):
+                return lambda: self._wait_until_unlisted(controller_id)
+            return None
 
-        # Finding the active controller again refreshes the list of registered ones.
+        # Finding the active controller again refreshes the list of registered controllers.
         self._leader.forget()
         self._discovery.retired_ids.add(controller_id)
         request = UnregisterControllerRequest(controller_id=controller_id)
-        await self._change(request, UnregisterControllerResponse, ErrorCode.CONTROLLER_ID_NOT_REGISTERED, observe)
+        await self._send_and_verify(
+            request, UnregisterControllerResponse, ErrorCode.CONTROLLER_ID_NOT_REGISTERED, observe
+        )
 
     async def _warn_if_in_use(self, controller_id: int, warn: Callable[[str], object], deadline: float) -> None:
-        """The fork marks dynamic voters and running observers, and stock 4.4 unregisters them. Never raises."""
+        """Call ``warn`` if the controller is a voter or is running, or if that can't be checked.
+
+        The server does not reject such a target: the fork marks dynamic voters and running observers, and stock 4.4
+        unregisters them. A failed check raises no error.
+        """
         try:
             quorum = await self._read_quorum(deadline)
         except UnsupportedByServerError:
@@ -133,11 +155,13 @@ class ClusterAdmin(RequestRouter):
         except ClientError as error:
             warn(f"cannot check whether controller {controller_id} is a voter or is running: {error}")
             return
+
         findings = []
         if any(voter.replica_id == controller_id for voter in quorum.voters):
             findings.append("is a voter")
         if quorum.is_fetching(controller_id):
             findings.append("is fetching the metadata log")
+
         # Every release rejects the active controller.
         if findings and controller_id != quorum.leader_id:
             warn(
@@ -158,16 +182,17 @@ class ClusterAdmin(RequestRouter):
     ) -> Decommission | None:
         """Exclude a controller from all feature decisions (KAFKA-20295), with API key 94.
 
-        The registration is deleted, or marked and still listed. The errors are INVALID_REQUEST for the active
-        controller and, on the fork, for static voters, CONTROLLER_ID_NOT_REGISTERED, and UNSUPPORTED_VERSION below
+        The registration is either deleted, or marked and still listed. The errors are INVALID_REQUEST for the active
+        controller and, on the fork, for static voters; CONTROLLER_ID_NOT_REGISTERED; and UNSUPPORTED_VERSION below
         metadata.version 3.7-IV0 (4.4-IV2 on stock 4.4). Raises ``UnsupportedByServerError`` if the cluster does not
         have the API. ``on_warning`` is called before the request if the target is a voter or is fetching.
 
         With ``reregister``, a cluster that cannot serve key 94 gets a registration with ranges that the node never had,
-        which Apache Kafka does not endorse. The client first checks that the controller is stopped and no voter
-        (``GuardError``), and returns what it checked and wrote; ``dry_run`` writes nothing. This takes about 15 s, and
-        needs bootstrap controllers and ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the cluster. ``on_progress`` gets
-        a line for each check. ``assume_stopped`` overrides doubt, but never evidence that the controller is running.
+        which Apache Kafka does not endorse. The client first checks that the controller is stopped and is not a voter,
+        and raises ``GuardError`` otherwise. It returns the checks and the written record; ``dry_run`` writes nothing.
+        This takes about 15 s, and needs bootstrap controllers and ALTER, DESCRIBE_CONFIGS and CLUSTER_ACTION on the
+        cluster. ``on_progress`` gets a line for each check. ``assume_stopped`` overrides an inconclusive check, but
+        never evidence that the controller is running.
         """
         if not reregister:
             if dry_run:
@@ -176,17 +201,18 @@ class ClusterAdmin(RequestRouter):
                 raise ConfigError("assume_stopped", "requires reregister")
             await self._unregister_controller(controller_id, on_warning)
             return None
+
         if self._endpoint_type == BROKERS:
             raise ConfigError("reregister", "requires bootstrap controllers: brokers can't check the guards")
         from kafkaproto.client.decommission import Decommissioner
 
-        async with Decommissioner(**self._arguments()) as decommissioner:
+        async with Decommissioner(**self._build_client_arguments()) as decommissioner:
             return await decommissioner.run(
                 controller_id, dry_run=dry_run, assume_stopped=assume_stopped, on_progress=on_progress
             )
 
-    def _arguments(self) -> dict[str, Any]:
-        """The arguments for another client of the same cluster."""
+    def _build_client_arguments(self) -> dict[str, Any]:
+        """Return the keyword arguments that construct another client of the same cluster."""
         addresses = list(self._bootstrap)
         if self._leader.address is not None:
             addresses.append(self._leader.address)
@@ -194,99 +220,123 @@ class ClusterAdmin(RequestRouter):
             "bootstrap_controllers": [str(address) for address in addresses],
             "config": amend_config(self._config, expect_cluster_id=self._discovery.identity.cluster_id),
             "connect": self._connect,
-            "schema_set": self._set,
+            "schema_set": self._schema_set,
             "on_retry": self._on_retry,
         }
 
-    # -- changes that are not idempotent
-
-    async def _change(
+    async def _send_and_verify(
         self,
         message: Message,
-        answer: type[Message],
+        response_class: type[Message],
         rejection: ErrorCode,
         observe: Callable[[float], Awaitable[Verifier | None]],
         *,
         final: Collection[int] = (),
         retried_once: Collection[int] = (),
-        results: str = "",
+        results_field: str = "",
     ) -> None:
-        """Send a request that gets the same ``rejection`` for an invalid target as for a repeat.
+        """Send a change that is not idempotent, and verify its outcome if a retry is rejected.
 
-        Only the state tells the two apart. ``observe`` reads it before the first attempt: it returns ``None`` for an
-        invalid target, and raises ``ClientError`` if it can't tell. Errors in ``retried_once`` get one retry if the
-        state can show its outcome.
+        The server returns the same ``rejection`` for an invalid target as for a repeat of a successful change, so only
+        the cluster's state distinguishes the two. ``observe`` reads that state before the first attempt. It returns a
+        `Verifier` for a valid target and ``None`` for an invalid target, and raises ``ClientError`` if the state is
+        inconclusive.
+
+        Error codes in ``final`` are not retried. Codes in ``retried_once`` get one retry if there is a verifier.
+        ``results_field`` is passed to `_send`.
         """
-        before = Observation(observe, self._config)
+        observation = Observation(observe, self._config)
         final_codes = {*final, *retried_once}
 
         async def attempt(deadline: float) -> None:
-            (await self._for_writing(deadline)).version_of(type(message))
+            connection = await self._connect_for_writing(deadline)
+            # This raises if the server lacks the API, in which case there is no need to read the state.
+            connection.version_of(type(message))
+
+            # The retry loop reads ``final_codes`` after a failure, so each attempt decides whether it is retried.
             final_codes.update(retried_once)
-            is_first_send = await before.read(deadline)
-            if is_first_send and callable(before.state):
+            is_first_send = await observation.read(deadline)
+            has_verifier = callable(observation.state)
+            if is_first_send and has_verifier:
                 final_codes.difference_update(retried_once)
-            await self._send(message, answer, deadline, results)
+
+            await self._send(message, response_class, deadline, results_field)
 
         try:
-            await self._call(attempt, final_codes, find_written_api(message))
+            await self._call_with_retries(attempt, final=final_codes, writes=find_written_api(message))
         except AdminError as error:
             if error.code != rejection or not error.outcome_unknown:
                 raise
             error.outcome_unknown = False
-            if not await _verified(before.state, error):
+            if not await _verify_earlier_attempt(observation.state, error):
                 raise
 
-    async def _eventually(self, verify: Verifier, failure: str = "the target is still listed") -> bool:
-        """Wait until the state shows a change that the controller has. Raises ``ClientError`` after a few seconds."""
+    async def _wait_for_change(self, verify: Verifier, failure: str = "the target is still listed") -> bool:
+        """Return true once ``verify`` finds the change, which a node may publish some time after it is committed.
+
+        Raises ``ClientError`` with the message ``failure`` after a few seconds.
+        """
         for delay in _PUBLISH_DELAYS_S:
             await trio.sleep(delay)
             if await verify():
                 return True
         raise ClientError(failure)
 
-    async def _is_unlisted(self, node_id: int, *, include_fenced_brokers: bool = False) -> bool:
+    async def _wait_until_unlisted(self, node_id: int, *, include_fenced_brokers: bool = False) -> bool:
         async def verify() -> bool:
-            return (await self.describe_cluster(include_fenced_brokers=include_fenced_brokers)).node(node_id) is None
+            cluster = await self.describe_cluster(include_fenced_brokers=include_fenced_brokers)
+            return cluster.node(node_id) is None
 
-        return await self._eventually(verify)
+        return await self._wait_for_change(verify)
 
     async def _read_log_end(self, deadline: float) -> QuorumInfo:
-        """The quorum, with a known high watermark. Every later change has its records from that offset on."""
-        connection = await self._for_writing(deadline)
+        """Return the quorum with a known high watermark. The records of every later change begin at or after it."""
+        connection = await self._connect_for_writing(deadline)
         quorum = await self._read_quorum(deadline)
         if quorum.high_watermark < 0:
             raise NotReadyError(connection.address, "the new leader has no high watermark yet")
         return quorum
 
     async def _observe_log(self, broker_id: int, deadline: float) -> Verifier:
-        """Controllers don't list brokers, so note the end of the log and later look for the record after it."""
+        """Return a verifier that looks for the broker's unregistration after the current end of the log.
+
+        Controllers don't list brokers, so only the log shows this change.
+        """
         quorum = await self._read_log_end(deadline)
 
         async def verify() -> bool:
             from kafkaproto.client.registrations import RegistrationReader, Registrations
 
-            state = Registrations(quorum.high_watermark, quorum.leader_epoch)
-            async with RegistrationReader(**self._arguments()) as reader:
-                if await reader.catch_up(state) is not state:
+            state = Registrations(end_offset=quorum.high_watermark, epoch=quorum.leader_epoch)
+            async with RegistrationReader(**self._build_client_arguments()) as reader:
+                new_state = await reader.catch_up(state)
+                if new_state is not state:
                     raise ClientError("a snapshot has replaced that part of the log")
             return broker_id in state.unregistered_brokers
 
         return verify
 
 
-async def _verified(verify: Verifier | ClientError | None, rejection: AdminError) -> bool:
-    """Whether an earlier attempt made the change. Raises ``OutcomeUnknownError`` if the state can't be read."""
-    if not isinstance(verify, ClientError):
-        try:
-            return verify is not None and await verify()
-        except ClientError as error:
-            verify = error
-    raise build_unknown_outcome(rejection, verify)
+async def _verify_earlier_attempt(observed: Verifier | ClientError | None, rejection: AdminError) -> bool:
+    """Return whether an attempt before the rejected retry made the change.
+
+    ``observed`` is the result of reading the state before the first attempt. Raises ``OutcomeUnknownError`` if the
+    state could not be read then, or can't be read now.
+    """
+    if observed is None:
+        return False
+    if isinstance(observed, ClientError):
+        raise build_unknown_outcome(rejection, observed)
+
+    try:
+        return await observed()
+    except ClientError as error:
+        read_error = error
+    raise build_unknown_outcome(rejection, read_error)
 
 
-def build_unknown_outcome(rejection: AdminError, reason: object) -> OutcomeUnknownError:
-    """The error for a rejected retry, if ``reason`` keeps the state from showing what the earlier attempt did."""
+def build_unknown_outcome(rejection: AdminError, reason: ClientError) -> OutcomeUnknownError:
+    """Build the error for a rejected retry. ``reason`` is why the state does not show what the earlier attempt did."""
     error = OutcomeUnknownError(
         f"a retry of {rejection.api} got {rejection.name} ({rejection.code}), so either an earlier attempt succeeded "
         f"or it would have got the same error, and the state does not show which ({reason})"

@@ -10,17 +10,23 @@ from kafkaproto.client.views import ClusterDescription, Node
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse
 from kafkaproto.protocol.api_keys import ApiKey
 
-BROKERS, CONTROLLERS = 1, 2
-"""The endpoint types of DescribeCluster."""
+# The endpoint types of DescribeCluster.
+BROKERS = 1
+CONTROLLERS = 2
+
+_ENDPOINT_TYPE_FIRST_VERSION = 1
+"""Earlier versions of DescribeCluster can't list controllers."""
+FENCED_BROKERS_FIRST_VERSION = 2
+"""Earlier versions of DescribeCluster can't list fenced brokers."""
 
 
 def is_broker(connection: Connection) -> bool:
-    """Whether the connection leads to a broker listener. Only those support Metadata."""
+    """Return whether the connection leads to a broker listener. Only broker listeners support Metadata."""
     return ApiKey.METADATA in connection.versions.apis
 
 
 def require_broker(connection: Connection) -> None:
-    """Fail fast if a controller was given as a bootstrap server."""
+    """Raise ``UnsupportedByServerError`` if a controller was given as a bootstrap server."""
     if not is_broker(connection):
         raise UnsupportedByServerError(
             connection.address, "Metadata", "it is a controller, not a broker; give it as a bootstrap controller"
@@ -28,15 +34,16 @@ def require_broker(connection: Connection) -> None:
 
 
 async def raise_if_starting(connection: Connection, deadline: float) -> None:
-    """After a rejection, raise ``NotReadyError`` if the controller had not loaded the metadata at its handshake.
+    """Raise ``NotReadyError`` if the controller had not loaded the metadata at the connection's handshake.
 
-    Until it has, it rejects DescribeCluster as if metadata.version were too low, and its authorizer fails requests.
+    Call this after a rejection. Until a controller has loaded the metadata, it rejects DescribeCluster as if
+    metadata.version were too low, and its authorizer fails requests.
     """
     versions = connection.versions
-    # The epoch may stay -1 for good before Kafka 3.7, and does in a handshake that has no features at all.
+    # The features epoch may stay -1 permanently before Kafka 3.7, and does so in a handshake without any features.
     serves_clients = not is_broker(connection) and ApiKey.DESCRIBE_CLUSTER in versions.apis
     if serves_clients and versions.supported_features and not versions.has_loaded_metadata:
-        # The next attempt must not be judged by the same handshake.
+        # Refresh the versions, so that the next attempt is not judged by this handshake.
         await connection.handshake(deadline)
         raise NotReadyError(connection.address, "the metadata is not loaded yet")
 
@@ -44,26 +51,30 @@ async def raise_if_starting(connection: Connection, deadline: float) -> None:
 async def read_description(
     connection: Connection, endpoint_type: int, deadline: float, *, include_fenced_brokers: bool = False
 ) -> ClusterDescription:
-    """Send DescribeCluster once, or Metadata to a broker before 2.8."""
+    """Send DescribeCluster once, or Metadata if the node is a broker older than Kafka 2.8."""
     if endpoint_type == BROKERS:
         require_broker(connection)
         if not include_fenced_brokers and ApiKey.DESCRIBE_CLUSTER not in connection.versions.apis:
             return await _read_metadata(connection, deadline)
-    elif connection.version_of(DescribeClusterRequest) == 0:
+    elif connection.version_of(DescribeClusterRequest) < _ENDPOINT_TYPE_FIRST_VERSION:
         raise UnsupportedByServerError(connection.address, "DescribeCluster", "only of brokers, not of controllers")
-    if include_fenced_brokers and connection.version_of(DescribeClusterRequest) < 2:
+    if include_fenced_brokers and connection.version_of(DescribeClusterRequest) < FENCED_BROKERS_FIRST_VERSION:
         raise UnsupportedByServerError(connection.address, "DescribeCluster", "it can't list fenced brokers")
+
     request = DescribeClusterRequest(endpoint_type=endpoint_type, include_fenced_brokers=include_fenced_brokers)
     response = await connection.request(request, DescribeClusterResponse, deadline)
     check("DescribeCluster", response.error_code, response.error_message, connection)
-    nodes = (Node(node.broker_id, node.host, node.port, node.rack, node.is_fenced) for node in response.brokers)
+    nodes = (
+        Node(node.broker_id, node.host, node.port, rack=node.rack, is_fenced=node.is_fenced)
+        for node in response.brokers
+    )
     return ClusterDescription(response.cluster_id, response.controller_id, _sort_by_id(nodes))
 
 
 async def try_description(connection: Connection, deadline: float) -> ClusterDescription | None:
-    """Describe the nodes of the listener's own kind. Returns ``None`` if the node rejects that.
+    """Describe the nodes that have the connected node's role, or return ``None`` if the node rejects the request.
 
-    A controller does below metadata.version 3.7-IV0, and without ALTER permission.
+    A controller rejects it below metadata.version 3.7-IV0, and if the client lacks ALTER permission.
     """
     endpoint_type = BROKERS if is_broker(connection) else CONTROLLERS
     try:
@@ -79,7 +90,7 @@ async def try_description(connection: Connection, deadline: float) -> ClusterDes
 async def _read_metadata(connection: Connection, deadline: float) -> ClusterDescription:
     request = MetadataRequest(topics=[], allow_auto_topic_creation=False)
     response = await connection.request(request, MetadataResponse, deadline)
-    check("Metadata", response.error_code, None, connection)
+    check("Metadata", response.error_code, message=None, connection=connection)
     nodes = (Node(broker.node_id, broker.host, broker.port, broker.rack) for broker in response.brokers)
     return ClusterDescription(response.cluster_id, response.controller_id, _sort_by_id(nodes))
 

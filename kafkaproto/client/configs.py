@@ -7,7 +7,7 @@ Brokers, topics, groups and subscriptions to client metrics have configs.
 
 The configs of one broker are read from that broker, and changed through it. With bootstrap controllers, the active
 controller changes them, for any broker that is registered. Loggers are read and changed at their own node. Calls are
-retried as those of `AdminClient`.
+retried like all calls of `AdminClient`.
 """
 
 from __future__ import annotations
@@ -37,10 +37,12 @@ from kafkaproto.messages import (
     MetadataResponse,
 )
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
+from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
 from kafkaproto.protocol.error_codes import ErrorCode
 
-_FINAL = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,)
+_FINAL_ERRORS = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,)
+"""Kafka counts this error as retriable, but here it means that the topic does not exist."""
 _SOURCES_FIRST_VERSION = 1
 """DescribeConfigs 0 returns neither sources nor synonyms."""
 _TYPES_FIRST_VERSION = 1
@@ -49,7 +51,7 @@ _TYPES_FIRST_VERSION = 1
 
 @dataclass(frozen=True, slots=True)
 class Resource:
-    """Something that has configs or loggers.
+    """An entity that has configs or loggers, such as a topic or a broker.
 
     The name of a broker is its id, or empty for the defaults of all brokers.
     """
@@ -58,23 +60,28 @@ class Resource:
     name: str
 
 
-class _Redacted:
-    """Gives a config a repr that hides a value which must not be shown."""
+class _RedactedRepr:
+    """A mixin for the config dataclasses, whose repr hides a value that may be secret."""
 
     __slots__ = ()
 
     def __repr__(self) -> str:
         from kafkaproto.secrets import HIDDEN, is_open
 
-        given = {spec.name: getattr(self, spec.name) for spec in fields(self)}  # type: ignore[arg-type]
-        if given["value"] is not None and (given.get("is_sensitive") or not is_open(given["name"])):
-            given["value"] = HIDDEN
-        return f"{type(self).__name__}({', '.join(f'{name}={value!r}' for name, value in given.items())})"
+        # Every subclass is a dataclass, which the type checker can't know.
+        values = {field.name: getattr(self, field.name) for field in fields(self)}  # type: ignore[arg-type]
+        if values["value"] is not None:
+            may_be_secret = values.get("is_sensitive") or not is_open(values["name"])
+            if may_be_secret:
+                values["value"] = HIDDEN
+
+        arguments = ", ".join(f"{name}={value!r}" for name, value in values.items())
+        return f"{type(self).__name__}({arguments})"
 
 
 @dataclass(frozen=True, slots=True, repr=False)
-class Synonym(_Redacted):
-    """One of the values that a config could take. The first in the list is in force."""
+class Synonym(_RedactedRepr):
+    """The value of a config from one source. The first of a config's synonyms is in effect."""
 
     name: str
     value: str | None
@@ -82,8 +89,8 @@ class Synonym(_Redacted):
 
 
 @dataclass(frozen=True, slots=True, repr=False)
-class ConfigEntry(_Redacted):
-    """A config as the server returns it. Sensitive ones come without their value."""
+class ConfigEntry(_RedactedRepr):
+    """A config as the server returns it. The server omits the value of a sensitive config."""
 
     name: str
     value: str | None
@@ -94,7 +101,7 @@ class ConfigEntry(_Redacted):
 
 
 @dataclass(frozen=True, slots=True, repr=False)
-class ConfigChange(_Redacted):
+class ConfigChange(_RedactedRepr):
     """A change of a config. ``value`` is ``None`` only for DELETE."""
 
     name: str
@@ -103,7 +110,7 @@ class ConfigChange(_Redacted):
 
 
 def list_changes(values: Mapping[str, str | int | float | bool | None]) -> list[ConfigChange]:
-    """The changes that set these values, and delete the configs whose value is ``None``."""
+    """Return the changes that set these values, and that delete the configs whose value is ``None``."""
     changes = []
     for name, value in values.items():
         if value is None:
@@ -114,6 +121,7 @@ def list_changes(values: Mapping[str, str | int | float | bool | None]) -> list[
 
 
 def _to_resource(resource: Resource | str) -> Resource:
+    """Convert a topic name to a resource, and return any other value unchanged."""
     # A member of a string enum may have the attributes of a resource.
     if isinstance(resource, str) and not hasattr(resource, "type"):
         return Resource(ConfigResourceType.TOPIC, resource)
@@ -124,58 +132,61 @@ def redact_values(text: str, resource: Resource, changes: Sequence[ConfigChange]
     """Redact the secret values that a server's error message repeats."""
     from kafkaproto.secrets import HIDDEN, is_open
 
-    quoted = [change for change in changes if change.value and change.value in text]
-    secrets = {change.value or "" for change in quoted if not is_open(change.name, resource.type)}
+    secrets = set()
+    for change in changes:
+        if change.value and change.value in text and not is_open(change.name, resource.type):
+            secrets.add(change.value)
+
     # A value may be a prefix of another, so the longest is hidden first.
     for secret in sorted(secrets, key=len, reverse=True):
         text = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", HIDDEN, text)
     return text
 
 
+def _convert_config(config: DescribeConfigsResourceResult) -> ConfigEntry:
+    return ConfigEntry(
+        name=config.name,
+        value=config.value,
+        source=ConfigSource(config.config_source),
+        is_sensitive=config.is_sensitive,
+        is_read_only=config.read_only,
+        synonyms=tuple(
+            Synonym(synonym.name, synonym.value, ConfigSource(synonym.source)) for synonym in config.synonyms
+        ),
+    )
+
+
 class ConfigsAdmin(ClusterAdmin):
-    """An admin client that also has the calls about configs."""
+    """Adds the config calls to the admin client."""
 
     @diagnose_arguments
     async def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]:
-        """All configs of the resource, ordered by name. A string is the name of a topic.
+        """Return all configs of the resource, ordered by name.
 
-        Raises ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST or CLUSTER_AUTHORIZATION_FAILED, and
-        ``NotReadyError`` if no node of that id is listed.
+        A string is the name of a topic. Raises ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST or
+        CLUSTER_AUTHORIZATION_FAILED, and ``NotReadyError`` if no node of that id is listed.
         """
-        name = "DescribeConfigs"
+        api = "DescribeConfigs"
         resource = _to_resource(resource)
 
         async def attempt(deadline: float) -> Sequence[ConfigEntry]:
-            connection = await self._for_configs(resource, deadline, own_node=True)
+            connection = await self._connect_for_configs(resource, deadline, at_own_node=True)
             if connection.version_of(DescribeConfigsRequest) < _SOURCES_FIRST_VERSION:
-                raise UnsupportedByServerError(connection.address, name, "it does not return config sources")
-            request = DescribeConfigsRequest(
-                resources=[
-                    DescribeConfigsResource(
-                        resource_type=resource.type, resource_name=resource.name, configuration_keys=None
-                    )
-                ],
-                include_synonyms=True,
-            )
-            response = await connection.request(request, DescribeConfigsResponse, deadline)
-            for found in response.results:
-                if (found.resource_type, found.resource_name) == (resource.type, resource.name):
-                    check(name, found.error_code, found.error_message, connection)
-                    entries = (
-                        ConfigEntry(
-                            config.name,
-                            config.value,
-                            ConfigSource(config.config_source),
-                            config.is_sensitive,
-                            config.read_only,
-                            tuple(Synonym(it.name, it.value, ConfigSource(it.source)) for it in config.synonyms),
-                        )
-                        for config in found.configs
-                    )
-                    return sorted(entries, key=lambda entry: entry.name)
-            raise ProtocolError(connection.address, f"{name} has no result for the resource")
+                raise UnsupportedByServerError(connection.address, api, "it does not return config sources")
 
-        return await self._call(attempt, _FINAL)
+            wire_resource = DescribeConfigsResource(
+                resource_type=resource.type, resource_name=resource.name, configuration_keys=None
+            )
+            request = DescribeConfigsRequest(resources=[wire_resource], include_synonyms=True)
+            response = await connection.request(request, DescribeConfigsResponse, deadline)
+
+            for result in response.results:
+                if (result.resource_type, result.resource_name) == (resource.type, resource.name):
+                    check(api, result.error_code, result.error_message, connection)
+                    return sorted(map(_convert_config, result.configs), key=lambda entry: entry.name)
+            raise ProtocolError(connection.address, f"{api} has no result for the resource")
+
+        return await self._call_with_retries(attempt, final=_FINAL_ERRORS)
 
     @diagnose_arguments
     async def alter_configs(
@@ -185,15 +196,15 @@ class ConfigsAdmin(ClusterAdmin):
         *,
         validate_only: bool = False,
     ) -> None:
-        """Make these changes: all of them or none.
+        """Apply these changes to the resource's configs atomically.
 
         A string is the name of a topic. A mapping sets its values, and deletes the configs whose value is ``None``.
 
         Raises ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
-        UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. Its text never has the value of a sensitive or unknown
-        config, even if the server's text had it.
+        UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. The error message never contains the value of a
+        sensitive or unknown config, even if the server's message did.
         """
-        name = "IncrementalAlterConfigs"
+        api = "IncrementalAlterConfigs"
         resource = _to_resource(resource)
         if is_keyed_by_names(changes):
             require_type("changes", changes, Mapping[str, str | int | float | bool | None])
@@ -202,100 +213,107 @@ class ConfigsAdmin(ClusterAdmin):
         changes = list(cast("Sequence[ConfigChange]", changes))
 
         async def attempt(deadline: float) -> None:
-            own_node = self._endpoint_type == BROKERS or resource.type is ConfigResourceType.BROKER_LOGGER
-            connection = await self._for_configs(resource, deadline, own_node=own_node)
-            request = IncrementalAlterConfigsRequest(
-                resources=[
-                    AlterConfigsResource(
-                        resource_type=resource.type,
-                        resource_name=resource.name,
-                        configs=[
-                            AlterableConfig(name=change.name, config_operation=change.operation, value=change.value)
-                            for change in changes
-                        ],
-                    )
+            at_own_node = self._endpoint_type == BROKERS or resource.type is ConfigResourceType.BROKER_LOGGER
+            connection = await self._connect_for_configs(resource, deadline, at_own_node=at_own_node)
+
+            wire_resource = AlterConfigsResource(
+                resource_type=resource.type,
+                resource_name=resource.name,
+                configs=[
+                    AlterableConfig(name=change.name, config_operation=change.operation, value=change.value)
+                    for change in changes
                 ],
-                validate_only=validate_only,
             )
+            request = IncrementalAlterConfigsRequest(resources=[wire_resource], validate_only=validate_only)
             response = await connection.request(request, IncrementalAlterConfigsResponse, deadline)
+
             if not response.responses:
-                raise ProtocolError(connection.address, f"{name} has no result for the resource")
+                raise ProtocolError(connection.address, f"{api} has no result for the resource")
             for result in response.responses:
                 if result.error_code:
-                    text = redact_values(result.error_message or "", resource, changes)
-                    raise AdminError(name, result.error_code, text, connection.address)
+                    message = redact_values(result.error_message or "", resource, changes)
+                    raise AdminError(api, result.error_code, message, connection.address)
 
-        await self._call(attempt, _FINAL, None if validate_only else name)
+        written_api = None if validate_only else api
+        await self._call_with_retries(attempt, final=_FINAL_ERRORS, writes=written_api)
 
     @diagnose_arguments
     async def list_topics(self) -> Sequence[str]:
-        """Names of all topics, also of Kafka's internal ones.
+        """Return the names of all topics, including Kafka's internal topics.
 
         Raises ``UnsupportedByServerError`` if a controller is asked.
         """
 
         async def attempt(deadline: float) -> Sequence[str]:
-            connection = await self._for_metadata(deadline)
+            connection = await self._connect_for_metadata(deadline)
             request = MetadataRequest(topics=None, allow_auto_topic_creation=False)
             response = await connection.request(request, MetadataResponse, deadline)
-            check("Metadata", response.error_code, None, connection)
+            check("Metadata", response.error_code, message=None, connection=connection)
             return sorted(topic.name for topic in response.topics if topic.name is not None and not topic.error_code)
 
-        return await self._call(attempt)
+        return await self._call_with_retries(attempt)
 
     @diagnose_arguments
     async def list_config_resources(self, resource_type: ConfigResourceType) -> Sequence[str]:
-        """Names of all resources of that type that have configs (KIP-1142).
+        """Return the names of all resources of this type that have configs (KIP-1142).
 
-        The type is groups, or subscriptions to client metrics.
-
-        Raises ``UnsupportedByServerError`` if a controller is asked, or a broker that is too old.
+        The type is GROUP or CLIENT_METRICS. Raises ``UnsupportedByServerError`` if a controller is asked, or a broker
+        that is too old.
         """
-        name = "ListConfigResources"
+        api = "ListConfigResources"
 
         async def attempt(deadline: float) -> Sequence[str]:
-            connection = await self._any(deadline)
+            connection = await self._connect_to_any(deadline)
             version = connection.version_of(ListConfigResourcesRequest)
             request = ListConfigResourcesRequest()
             if version >= _TYPES_FIRST_VERSION:
                 request.resource_types = [resource_type]
             elif resource_type is not ConfigResourceType.CLIENT_METRICS:
-                raise UnsupportedByServerError(connection.address, name, "it lists only client metrics")
+                raise UnsupportedByServerError(connection.address, api, "it lists only client metrics")
+
             response = await connection.request(request, ListConfigResourcesResponse, deadline)
-            check(name, response.error_code, None, connection)
+            check(api, response.error_code, message=None, connection=connection)
             return sorted(resource.resource_name for resource in response.config_resources)
 
-        return await self._call(attempt)
+        return await self._call_with_retries(attempt)
 
     @diagnose_arguments
     async def list_groups(self) -> Sequence[str]:
-        """Ids of all groups that a broker coordinates. Raises ``UnsupportedByServerError`` if a controller is asked."""
-        name = "ListGroups"
+        """Return the ids of all groups that any broker coordinates.
+
+        Raises ``UnsupportedByServerError`` if a controller is asked.
+        """
 
         async def attempt(deadline: float) -> Sequence[str]:
-            found: set[str] = set()
-            for node in (await self._describe(deadline)).nodes:
+            cluster = await self._read_description(deadline)
+            group_ids: set[str] = set()
+            for node in cluster.nodes:
                 connection = await self._connect_to_node(node, deadline)
                 response = await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
-                check(name, response.error_code, None, connection)
-                found |= {group.group_id for group in response.groups}
-            return sorted(found)
+                check("ListGroups", response.error_code, message=None, connection=connection)
+                group_ids.update(group.group_id for group in response.groups)
+            return sorted(group_ids)
 
-        return await self._call(attempt)
+        return await self._call_with_retries(attempt)
 
-    async def _for_metadata(self, deadline: float) -> Connection:
-        connection = await self._any(deadline)
+    async def _connect_for_metadata(self, deadline: float) -> Connection:
+        connection = await self._connect_to_any(deadline)
         if not is_broker(connection):
             reason = "it is a controller, and only brokers list and describe topics"
             raise UnsupportedByServerError(connection.address, "Metadata", reason)
         return connection
 
-    async def _for_configs(self, resource: Resource, deadline: float, *, own_node: bool) -> Connection:
-        of_a_node = resource.type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER)
-        if not own_node or not of_a_node or not resource.name:
-            return await self._for_writing(deadline)
+    async def _connect_for_configs(self, resource: Resource, deadline: float, *, at_own_node: bool) -> Connection:
+        """Connect to the node that handles the resource's configs.
+
+        With ``at_own_node``, a resource that belongs to one node is handled by that node. Any other resource is handled
+        by the node that accepts changes.
+        """
+        is_node_resource = resource.type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER)
+        if not (at_own_node and is_node_resource and resource.name):
+            return await self._connect_for_writing(deadline)
         try:
             node_id = int(resource.name)
         except ValueError:
             raise ConfigError("resource", f"the name of a broker is its id, not {resource.name!r}") from None
-        return await self._listed(node_id, deadline)
+        return await self._connect_to_listed(node_id, deadline)

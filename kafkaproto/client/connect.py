@@ -33,10 +33,10 @@ from kafkaproto.security.client_context import ClientContext
 C = TypeVar("C", bound=Connection)
 
 Connector = Callable[[Address], Awaitable[trio.abc.Stream]]
-"""Opens a stream to an address, or raises ``OSError``."""
+"""A function that opens a stream to an address, or raises ``OSError``."""
 
 _PROBE_TIMEOUT_S = 1.0
-_INCONCLUSIVE = (AdminError, NodeUnreachableError, ProtocolError, UnsupportedByServerError)
+_INCONCLUSIVE_PROBE_ERRORS = (AdminError, NodeUnreachableError, ProtocolError, UnsupportedByServerError)
 
 
 async def open_stream(address: Address) -> trio.abc.Stream:
@@ -44,7 +44,7 @@ async def open_stream(address: Address) -> trio.abc.Stream:
     try:
         return await trio.open_tcp_stream(address.host, address.port)
     except UnicodeError:
-        # An empty or overlong part of the name, which the resolver isn't even asked for.
+        # A label of the name is empty or too long, so the name never reaches the resolver.
         raise OSError("invalid host name") from None
 
 
@@ -55,15 +55,17 @@ async def open_connection(
     make: Callable[[trio.abc.Stream], C],
     deadline: float = float("inf"),
 ) -> C:
-    """A connection on which requests can be sent. ``make`` is given the stream.
+    """Open a connection and complete its handshake.
 
-    If the node rejects the client's key, each other key of the key store is tried on a new connection.
+    ``make`` builds the connection object from the stream. If the node rejects the client's key, each other key of the
+    key store is tried on a new connection.
 
-    Raises ``NodeUnreachableError`` if there is none in time, ``AuthenticationError`` if one side rejects the other, and
-    what `Connection.handshake` raises.
+    Raises ``NodeUnreachableError`` if no connection is established in time, ``AuthenticationError`` if one side rejects
+    the other, and the errors of `Connection.handshake`.
     """
     if not isinstance(config.tls, ClientContext):
         return await _open_once(connect, address, config, make, deadline)
+
     rejections = []
     for context in config.tls.list_candidates(address):
         try:
@@ -81,8 +83,9 @@ async def open_connection(
 async def _open_once(
     connect: Connector, address: Address, config: ClientConfig, make: Callable[[trio.abc.Stream], C], deadline: float
 ) -> C:
-    limit = min(deadline, trio.current_time() + config.connection_setup_timeout_ms / 1000)
-    connection = make(await _reach(connect, address, config, limit))
+    setup_deadline = min(deadline, trio.current_time() + config.connection_setup_timeout_ms / 1000)
+    stream = await _dial(connect, address, config, setup_deadline)
+    connection = make(stream)
     try:
         await connection.handshake(deadline)
     except BaseException:
@@ -91,30 +94,31 @@ async def _open_once(
     return connection
 
 
-async def _reach(connect: Connector, address: Address, config: ClientConfig, limit: float) -> trio.abc.Stream:
-    """Open a stream, with TLS if the config has it."""
+async def _dial(connect: Connector, address: Address, config: ClientConfig, deadline: float) -> trio.abc.Stream:
+    """Open a stream, with TLS if the config has a TLS context."""
     try:
-        with trio.fail_at(limit):
+        with trio.fail_at(deadline):
             stream = await connect(address)
             if config.tls is None:
                 return stream
             try:
                 return await with_tls(stream, address, config.tls)
             except trio.BrokenResourceError:
-                if await _speaks_plaintext(connect, address, config):
+                if await _is_plaintext_listener(connect, address, config):
                     raise AuthenticationError(address, NO_TLS) from None
                 raise NodeUnreachableError(address, "it closed the connection during the TLS handshake") from None
     except trio.TooSlowError:
         raise NodeUnreachableError(address, "no connection in time") from None
     except OSError as error:
-        raise NodeUnreachableError(address, _reason(error)) from error
+        raise NodeUnreachableError(address, _describe_os_error(error)) from error
 
 
-async def _speaks_plaintext(connect: Connector, address: Address, config: ClientConfig) -> bool:
-    """Whether the node responds to ApiVersions without TLS."""
-    plain = amend_config(config, tls=None, login=None)
+async def _is_plaintext_listener(connect: Connector, address: Address, config: ClientConfig) -> bool:
+    """Return whether the node responds to ApiVersions without TLS."""
+    plaintext_config = amend_config(config, tls=None, login=None)
     with trio.move_on_after(_PROBE_TIMEOUT_S), suppress(OSError, ClientError):
-        connection = Connection(await connect(address), address, plain)
+        stream = await connect(address)
+        connection = Connection(stream, address, plaintext_config)
         try:
             await connection.handshake()
         finally:
@@ -127,12 +131,16 @@ async def raise_if_sasl_required(connect: Connector, address: Address, config: C
     """Raise ``AuthenticationError`` if the node requires SASL and the config has no credentials."""
     if config.login is not None:
         return
-    with trio.move_on_after(_PROBE_TIMEOUT_S), suppress(OSError, *_INCONCLUSIVE):
+
+    # If the probe itself fails, the caller's original error stands.
+    with trio.move_on_after(_PROBE_TIMEOUT_S), suppress(OSError, *_INCONCLUSIVE_PROBE_ERRORS):
         connection = await open_connection(connect, address, config, lambda stream: Connection(stream, address, config))
         try:
             response = await connection.request(SaslHandshakeRequest(), SaslHandshakeResponse)
         finally:
             await connection.aclose()
+
+        # The request names no mechanism, so a SASL listener rejects it and lists its own.
         if response.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
             protocol = "SASL_PLAINTEXT" if config.tls is None else "SASL_SSL"
             mechanisms = ", ".join(response.mechanisms)
@@ -141,11 +149,15 @@ async def raise_if_sasl_required(connect: Connector, address: Address, config: C
             )
 
 
-def _reason(error: OSError) -> str:
-    """The operating system's message. For a host name, trio collects one failure for each address."""
+def _describe_os_error(error: OSError) -> str:
+    """Return the operating system's message for a failure to connect."""
+    # For a host name, trio collects one failure for each address. The first is reported.
     cause = error.__cause__
     while isinstance(cause, BaseExceptionGroup) and cause.exceptions:
         cause = cause.exceptions[0]
-    found = cause if isinstance(cause, OSError) else error
-    # Resolver errors have negative numbers and their own messages; trio replaces all others.
-    return os.strerror(found.errno) if found.errno and found.errno > 0 else found.strerror or str(found)
+    os_error = cause if isinstance(cause, OSError) else error
+
+    # Resolver errors have negative numbers and their own messages; trio replaces the messages of all other errors.
+    if os_error.errno and os_error.errno > 0:
+        return os.strerror(os_error.errno)
+    return os_error.strerror or str(os_error)

@@ -28,7 +28,7 @@ from kafkaproto.client.errors import (
 from kafkaproto.client.tls import raise_refusal
 from kafkaproto.client.version_choice import find_pinned_version
 from kafkaproto.client.views import NodeApiVersions
-from kafkaproto.client.write_journal import note_sending
+from kafkaproto.client.write_journal import record_request
 from kafkaproto.errors import DecodeError, KafkaProtoError, UnsupportedVersionError
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.base import Message
@@ -43,22 +43,27 @@ SOFTWARE_NAME = "kafkaproto"
 
 _LENGTH_BYTES = 4
 _CORRELATION_BYTES = 4
+_ERROR_CODE_BYTES = 2
 _RECEIVE_BYTES = 65_536
-_CORRELATION_IDS = 2**31
+_CORRELATION_ID_LIMIT = 2**31
 
-# What other protocols send where Kafka has the response length.
+
+_SOFTWARE_FIELDS_FIRST_VERSION = 3
+"""Earlier versions of ApiVersions don't carry the name and version of the client software."""
+
+# The first bytes that other protocols send, at the position where Kafka has the response length.
 _OTHER_PROTOCOLS = ((b"HTTP", "HTTP"), (b"SSH-", "SSH"))
-_TLS = (b"\x15\x03", b"\x16\x03")
+_TLS_PREFIXES = (b"\x15\x03", b"\x16\x03")
 
-_REAUTHENTICATE_AT = 0.85
+_REAUTHENTICATION_FRACTION = 0.85
 """The fraction of the session lifetime after which Kafka's clients reauthenticate at the earliest."""
 
 
 class Connection:
-    """Call ``handshake`` first, then ``request``. Concurrent requests are serialized.
+    """A connection to one Kafka node, which owns ``stream``.
 
-    The connection owns ``stream``. A ``deadline`` is a time on trio's clock by which the whole response must have
-    arrived; ``request.timeout.ms`` applies too.
+    Call ``handshake`` first, then ``request``. Concurrent requests are serialized. A ``deadline`` is a time on trio's
+    clock by which the whole response must have arrived; ``request.timeout.ms`` applies too.
     """
 
     def __init__(
@@ -72,17 +77,18 @@ class Connection:
         self.closed = False
         self._stream = stream
         self._config = config or ClientConfig()
-        self._set = schema_set or SchemaSet.bundled()
+        self._schema_set = schema_set or SchemaSet.bundled()
         self._versions: NodeApiVersions | None = None
-        self._next_id = 0
+        self._next_correlation_id = 0
         self._lock = trio.Lock()
-        self._login_until = float("inf") if self._config.login is None else float("-inf")
+        # On trio's clock. Authentication is never due without credentials, and due immediately with them.
+        self._reauthenticate_at = float("inf") if self._config.login is None else float("-inf")
         self.has_answered = False
         """Whether the node has responded to a request after the handshake."""
 
     @property
     def versions(self) -> NodeApiVersions:
-        """What the node supports. Known only after ``handshake``."""
+        """The APIs and features that the node supports. Available only after ``handshake``."""
         assert self._versions is not None, "handshake first"
         return self._versions
 
@@ -93,58 +99,64 @@ class Connection:
         ``UnsupportedByServerError`` if there is no common version of ApiVersions.
         """
         async with self._lock:
-            self._versions = await self._ask_versions(deadline)
+            self._versions = await self._negotiate_versions(deadline)
             await self._authenticate(deadline)
             return self._versions
 
-    async def _ask_versions(self, deadline: float) -> NodeApiVersions:
+    async def _negotiate_versions(self, deadline: float) -> NodeApiVersions:
+        """Send ApiVersions in the highest version, and again in a lower version if the node rejects that."""
         version = ApiVersionsRequest.schema().valid_versions.highest
-        answer = await self._ask_versions_in(version, deadline)
-        if answer.error_code == ErrorCode.UNSUPPORTED_VERSION:
-            # This response has one entry, the versions of ApiVersions itself. Nodes from before KIP-511 send none.
-            own = next((key for key in answer.api_keys if key.api_key == ApiKey.API_VERSIONS), None)
-            retry_at = min(version - 1, own.max_version if own else 0)
-            if retry_at < (own.min_version if own else 0) or retry_at < 0:
+        response = await self._send_api_versions(version, deadline)
+        if response.error_code == ErrorCode.UNSUPPORTED_VERSION:
+            fallback_version = _choose_fallback_version(response, version)
+            if fallback_version is None:
                 await self.aclose()
                 raise UnsupportedByServerError(self.address, "ApiVersions", "no version in common")
-            answer = await self._ask_versions_in(retry_at, deadline)
-        if answer.error_code:
-            await self.aclose()
-            raise AdminError("ApiVersions", answer.error_code, None, self.address)
-        return NodeApiVersions.of(answer)
+            response = await self._send_api_versions(fallback_version, deadline)
 
-    async def _ask_versions_in(self, version: int, deadline: float) -> ApiVersionsResponse:
-        request = ApiVersionsRequest(
-            client_software_name=SOFTWARE_NAME if version >= 3 else "",
-            client_software_version=_software_version() if version >= 3 else "",
-        )
+        if response.error_code:
+            await self.aclose()
+            raise AdminError("ApiVersions", response.error_code, None, self.address)
+        return NodeApiVersions.of(response)
+
+    async def _send_api_versions(self, version: int, deadline: float) -> ApiVersionsResponse:
+        request = ApiVersionsRequest(client_software_name="", client_software_version="")
+        if version >= _SOFTWARE_FIELDS_FIRST_VERSION:
+            request.client_software_name = SOFTWARE_NAME
+            request.client_software_version = _read_software_version()
         return cast("ApiVersionsResponse", await self._exchange(request, version, deadline))
 
     def version_of(self, request: type[Message]) -> int:
-        """The highest version of the request that both sides have.
+        """Return the highest version of the request that both sides support.
 
         Raises ``UnsupportedByServerError`` if there is none.
         """
         return self.list_common_versions(request)[-1]
 
     def list_common_versions(self, request: type[Message]) -> range:
-        """The versions of the request that both sides have. Raises ``UnsupportedByServerError`` if there is none."""
+        """Return the versions of the request that both sides support.
+
+        Raises ``UnsupportedByServerError`` if there are none.
+        """
         schema = request.schema()
-        name = schema.name.removesuffix("Request")
+        api = schema.name.removesuffix("Request")
         assert schema.api_key is not None
-        theirs = self.versions.apis.get(schema.api_key)
-        if theirs is None:
-            raise UnsupportedByServerError(self.address, name, f"it does not list API key {schema.api_key}")
-        ours = schema.valid_versions
-        common = range(max(ours.lowest, theirs.min), min(ours.highest, theirs.max) + 1)
-        if not common:
-            raise UnsupportedByServerError(
-                self.address, name, f"it supports versions {theirs.min} to {theirs.max}, this client {ours}"
-            )
-        return common
+        server_range = self.versions.apis.get(schema.api_key)
+        if server_range is None:
+            raise UnsupportedByServerError(self.address, api, f"it does not list API key {schema.api_key}")
+
+        client_range = schema.valid_versions
+        lowest = max(client_range.lowest, server_range.min)
+        highest = min(client_range.highest, server_range.max)
+        if lowest > highest:
+            reason = f"it supports versions {server_range.min} to {server_range.max}, this client {client_range}"
+            raise UnsupportedByServerError(self.address, api, reason)
+        return range(lowest, highest + 1)
 
     async def request(self, message: Message, answer: type[R], deadline: float = float("inf")) -> R:
-        """Send the request in the highest common version, unless another is pinned, and return its response.
+        """Send a request, and return its response as an instance of the class ``answer``.
+
+        The request is sent in the highest common version, unless `pin_version` has set another.
 
         Raises ``UnsupportedByServerError`` before anything is sent, ``UnsupportedVersionError`` for a field that the
         version lacks, ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
@@ -152,147 +164,156 @@ class Connection:
         version = find_pinned_version(type(message))
         if version is None:
             version = self.version_of(type(message))
+
         async with self._lock:
             await self._authenticate(deadline)
-            got = await self._exchange(message, version, deadline, answer)
+            response = await self._exchange(message, version, deadline, answer)
         self.has_answered = True
-        if not isinstance(got, answer):
-            raise ArgumentTypeError(f"answer: the request was sent, but got a {got.NAME}, which is no instance of it")
-        return got
+
+        if not isinstance(response, answer):
+            raise ArgumentTypeError(
+                f"answer: the request was sent, but got a {response.NAME}, which is not an instance of it"
+            )
+        return response
 
     def require_version(self, request: type[Message], version: int) -> None:
-        """Raise ``UnsupportedByServerError`` unless both sides have this version of the request."""
+        """Raise ``UnsupportedByServerError`` unless both sides support this version of the request."""
         common = self.list_common_versions(request)
         if version not in common:
             reason = f"version {version} was requested, but the common versions are {common[0]} to {common[-1]}"
             raise UnsupportedByServerError(self.address, request.NAME.removesuffix("Request"), reason)
 
     async def aclose(self) -> None:
-        """Close the connection without waiting for the peer. It may be closed already."""
+        """Close the connection without waiting for the peer. Closing it again has no effect."""
         self.closed = True
         await trio.aclose_forcefully(self._stream)
 
     async def close_if_stale(self) -> None:
         """Close an idle connection that the peer has closed, so that no request is lost on it."""
+        # A TLS stream wraps the socket's stream.
         transport = getattr(self._stream, "transport_stream", self._stream)
-        idle = not self.closed and not self._lock.locked()
-        # Kafka sends nothing unasked, so a readable idle socket has reached its end.
-        if idle and isinstance(transport, trio.SocketStream) and transport.socket.is_readable():
+        is_idle = not self.closed and not self._lock.locked()
+        # Kafka sends nothing without a request, so a readable idle socket has reached its end.
+        if is_idle and isinstance(transport, trio.SocketStream) and transport.socket.is_readable():
             await self.aclose()
-
-    # -- authentication
 
     async def _authenticate(self, deadline: float) -> None:
         """Authenticate, unless the session is still valid."""
-        if self._config.login is None or trio.current_time() < self._login_until:
+        if self._config.login is None or trio.current_time() < self._reauthenticate_at:
             return
         from kafkaproto.client.sasl_handshake import authenticate
 
+        send = partial(self._send_sasl_request, deadline=deadline)
         try:
-            lifetime = await authenticate(self._config.login, self.address, partial(self._ask, deadline=deadline))
+            lifetime_s = await authenticate(self._config.login, self.address, send)
         except BaseException:
             await self.aclose()
             raise
-        self._login_until = trio.current_time() + lifetime * _REAUTHENTICATE_AT
+        self._reauthenticate_at = trio.current_time() + lifetime_s * _REAUTHENTICATION_FRACTION
 
-    async def _ask(self, message: Message, answer: type[R], deadline: float) -> R:
-        got = await self._exchange(message, self.version_of(type(message)), deadline)
-        assert isinstance(got, answer)
-        return got
-
-    # -- frames
+    async def _send_sasl_request(self, message: Message, response_class: type[R], deadline: float) -> R:
+        response = await self._exchange(message, self.version_of(type(message)), deadline)
+        assert isinstance(response, response_class)
+        return response
 
     async def _exchange(
-        self, message: Message, version: int, deadline: float, answer: type[Message] = Message
+        self, message: Message, version: int, deadline: float, response_class: type[Message] = Message
     ) -> Message:
         """Send a message and return its response. The caller must hold the lock."""
         api_key = message.schema().api_key
         assert api_key is not None
-        name = message.schema().name.removesuffix("Request")
+        api = message.schema().name.removesuffix("Request")
         if self.closed:
             raise ConnectionClosedError(self.address)
-        correlation_id = self._next_id
-        self._next_id = (correlation_id + 1) % _CORRELATION_IDS
+
+        correlation_id = self._next_correlation_id
+        self._next_correlation_id = (correlation_id + 1) % _CORRELATION_ID_LIMIT
         # Encoded before anything is sent, so that a message which can't be encoded leaves the connection usable.
-        frame = self._set.encode_request(
+        request_frame = self._schema_set.encode_request(
             message, version, correlation_id=correlation_id, client_id=self._config.client_id
         )
-        note_sending(message)
+        record_request(message)
+
         try:
-            with trio.fail_at(min(deadline, trio.current_time() + self._config.request_timeout_ms / 1000)):
-                got = await self._send_and_receive(frame, name)
-            return self._decode(got, api_key, version, correlation_id, name, answer)
+            request_deadline = trio.current_time() + self._config.request_timeout_ms / 1000
+            with trio.fail_at(min(deadline, request_deadline)):
+                response_frame = await self._send_and_receive(request_frame, api)
+            return self._decode(response_frame, api_key, version, correlation_id, api, response_class)
         except BaseException as error:
             await self.aclose()
             if isinstance(error, trio.TooSlowError):
-                raise ConnectionLostError(self.address, name, "timed out") from None
+                raise ConnectionLostError(self.address, api, "timed out") from None
             if isinstance(error, ProtocolError):
-                error.api = name
+                error.api = api
             raise
 
-    async def _send_and_receive(self, frame: bytes, name: str) -> bytes:
+    async def _send_and_receive(self, frame: bytes, api: str) -> bytes:
+        """Send a request frame, and return the response frame with its length prefix."""
         try:
             await self._stream.send_all(frame)
-            head = await self._receive(_LENGTH_BYTES, b"", name)
-            size = int.from_bytes(head, "big", signed=True)
+            length_prefix = await self._receive(_LENGTH_BYTES, start=b"", api=api)
+            size = int.from_bytes(length_prefix, "big", signed=True)
             if not _CORRELATION_BYTES <= size <= self._config.max_frame_bytes:
-                if head.startswith(_TLS):
+                if length_prefix.startswith(_TLS_PREFIXES):
                     raise AuthenticationError(self.address, "speaks TLS; security.protocol must be SSL or SASL_SSL")
-                raise ProtocolError(self.address, self._unlikely_length(bytes(head), size))
-            return bytes(await self._receive(_LENGTH_BYTES + size, head, name))
+                raise ProtocolError(self.address, self._describe_invalid_length(bytes(length_prefix), size))
+            return bytes(await self._receive(_LENGTH_BYTES + size, start=length_prefix, api=api))
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
             raise_refusal(error, self.address)
-            raise ConnectionLostError(self.address, name, _reason(error)) from error
+            raise ConnectionLostError(self.address, api, _describe_broken_stream(error)) from error
 
-    async def _receive(self, size: int, start: bytes | bytearray, name: str) -> bytearray:
-        """Extend ``start`` to exactly ``size`` bytes."""
-        got = bytearray(start)
-        while len(got) < size:
-            piece = await self._stream.receive_some(min(size - len(got), _RECEIVE_BYTES))
-            if not piece:
-                where = f"after {len(got)} bytes of a response" if got else "before a response"
-                raise ConnectionLostError(self.address, name, f"it closed the connection {where}")
-            got += piece
-        return got
+    async def _receive(self, size: int, start: bytes | bytearray, api: str) -> bytearray:
+        """Return ``start``, extended with received bytes to exactly ``size`` bytes."""
+        received = bytearray(start)
+        while len(received) < size:
+            chunk = await self._stream.receive_some(min(size - len(received), _RECEIVE_BYTES))
+            if not chunk:
+                position = f"after {len(received)} bytes of a response" if received else "before a response"
+                raise ConnectionLostError(self.address, api, f"it closed the connection {position}")
+            received += chunk
+        return received
 
-    def _unlikely_length(self, head: bytes, size: int) -> str:
+    def _describe_invalid_length(self, length_prefix: bytes, size: int) -> str:
         for prefix, protocol in _OTHER_PROTOCOLS:
-            if head.startswith(prefix):
+            if length_prefix.startswith(prefix):
                 return f"it speaks {protocol}"
         return f"a response of {size} bytes (expected {_CORRELATION_BYTES} to {self._config.max_frame_bytes})"
 
     def _decode(
-        self, frame: bytes, api_key: int, version: int, correlation_id: int, name: str, answer: type[Message]
+        self, frame: bytes, api_key: int, version: int, correlation_id: int, api: str, response_class: type[Message]
     ) -> Message:
-        came = int.from_bytes(frame[_LENGTH_BYTES : _LENGTH_BYTES + _CORRELATION_BYTES], "big", signed=True)
-        if came != correlation_id:
+        """Check the correlation id of a response frame, and decode the response. Raises ``ProtocolError``."""
+        received_id = int.from_bytes(frame[_LENGTH_BYTES : _LENGTH_BYTES + _CORRELATION_BYTES], "big", signed=True)
+        if received_id != correlation_id:
             raise ProtocolError(
-                self.address, f"the response to {name} has the correlation id {came} instead of {correlation_id}"
+                self.address, f"the response to {api} has the correlation id {received_id} instead of {correlation_id}"
             )
-        if api_key == ApiKey.API_VERSIONS and version > 0 and _first_error(frame) == ErrorCode.UNSUPPORTED_VERSION:
+
+        if api_key == ApiKey.API_VERSIONS and version > 0 and _peek_error_code(frame) == ErrorCode.UNSUPPORTED_VERSION:
             # This error always comes in version 0, which every client can read (KIP-511).
             version = 0
         try:
-            return self._decode_body(frame, api_key, version, answer)
+            return self._decode_body(frame, api_key, version, response_class)
         except DecodeError as error:
-            raise ProtocolError(self.address, f"{name} version {version}: {error}") from error
+            raise ProtocolError(self.address, f"{api} version {version}: {error}") from error
 
-    def _decode_body(self, frame: bytes, api_key: int, version: int, answer: type[Message]) -> Message:
-        """Bytes left over are ignored, as Kafka's clients do."""
-        if not is_message_class(answer):
-            return self._set.decode_response(frame, api_key, version).body
-        # The key comes first, since a caller's wrapper of the set may accept nothing else.
+    def _decode_body(self, frame: bytes, api_key: int, version: int, response_class: type[Message]) -> Message:
+        """Decode the body of a response frame. Trailing bytes are ignored, as in Kafka's clients."""
+        if not is_message_class(response_class):
+            return self._schema_set.decode_response(frame, api_key, version).body
+
+        # The API key is tried first, since a caller's wrapper of the schema set may not accept a class.
         with suppress(KafkaProtoError):
-            body = self._set.decode_response(frame, api_key, version).body
-            if isinstance(body, answer):
+            body = self._schema_set.decode_response(frame, api_key, version).body
+            if isinstance(body, response_class):
                 return body
-        # The class may be an overlay's, which the set does not have under this key.
-        return self._set.decode_response(frame, answer, version).body
+        # The class may come from an overlay, which the schema set does not have under this key.
+        return self._schema_set.decode_response(frame, response_class, version).body
 
 
-def is_message_class(answer: object) -> bool:
-    """Whether this is the class of one message, and not a base class or a union."""
-    return isinstance(answer, type) and issubclass(answer, Message) and answer is not Message
+def is_message_class(value: object) -> bool:
+    """Return whether the value is the class of one message, and not a base class or a union."""
+    return isinstance(value, type) and issubclass(value, Message) and value is not Message
 
 
 def require_valid_version(request: type[Message], version: int) -> None:
@@ -303,25 +324,43 @@ def require_valid_version(request: type[Message], version: int) -> None:
 
 
 def check(api: str, code: int, message: str | None, connection: Connection) -> None:
-    """Raise ``AdminError`` if the response of that API has an error code."""
+    """Raise ``AdminError`` with the server's ``message`` if a response of this API has an error ``code``."""
     if code:
         raise AdminError(api, code, message, connection.address)
 
 
-def _first_error(frame: bytes) -> int:
+def _choose_fallback_version(rejection: ApiVersionsResponse, rejected_version: int) -> int | None:
+    """Return the version in which to send ApiVersions again, or ``None`` if there is no common version."""
+    # The rejection has one entry, with the versions of ApiVersions itself. Nodes from before KIP-511 send no entry.
+    server_min = 0
+    server_max = 0
+    for entry in rejection.api_keys:
+        if entry.api_key == ApiKey.API_VERSIONS:
+            server_min = entry.min_version
+            server_max = entry.max_version
+            break
+
+    version = min(rejected_version - 1, server_max)
+    if version < server_min or version < 0:
+        return None
+    return version
+
+
+def _peek_error_code(frame: bytes) -> int:
+    """Return the error code of an ApiVersions response, which follows the correlation id in every version."""
     start = _LENGTH_BYTES + _CORRELATION_BYTES
-    return int.from_bytes(frame[start : start + 2], "big", signed=True)
+    return int.from_bytes(frame[start : start + _ERROR_CODE_BYTES], "big", signed=True)
 
 
-def _reason(error: BaseException) -> str:
-    """What the operating system says about a broken stream, if trio passes it on."""
+def _describe_broken_stream(error: BaseException) -> str:
+    """Return the operating system's message about a broken stream, or a generic message if trio passes on none."""
     cause = error.__cause__
     if isinstance(cause, OSError) and cause.strerror:
         return cause.strerror
     return "the connection broke"
 
 
-def _software_version() -> str:
+def _read_software_version() -> str:
     from kafkaproto.client.version import software_version
 
     return software_version()

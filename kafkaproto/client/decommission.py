@@ -14,7 +14,7 @@ from typing import Any, Self
 import trio
 
 from kafkaproto.client.connection import Connection
-from kafkaproto.client.decommission_guards import Guards, checking
+from kafkaproto.client.decommission_guards import Guards, raise_as_guard_error
 from kafkaproto.client.errors import (
     AdminError,
     ClientError,
@@ -22,6 +22,7 @@ from kafkaproto.client.errors import (
     OutcomeUnknownError,
     UnsupportedByServerError,
 )
+from kafkaproto.client.quorum_info import QuorumInfo
 from kafkaproto.client.registrations import RegistrationReader, Registrations, get_feature_ranges
 from kafkaproto.client.views import Decommission, NodeApiVersions
 from kafkaproto.messages import (
@@ -39,33 +40,44 @@ from kafkaproto.protocol.releases import DECOMMISSION_MARKER, METADATA_VERSION, 
 from kafkaproto.uuids import random_uuid
 
 SILENCE_S = 10.0
-"""How long the target must not fetch. A running controller fetches at least twice a second."""
+"""How long the target must go without fetching. A running controller fetches at least twice a second."""
 READ_BACK_S = 4.0
-"""The wait before the record is read back. A running controller registers again within 2 s."""
+"""The delay before the registration is read back. A running controller registers again within 2 s."""
 
 _MAX_LEVEL = 2**15 - 1
+"""The highest feature level that the int16 field of a registration can hold."""
 
 
 def open_registration(old: RegisterControllerRecord, cluster_features: set[str]) -> RegisterControllerRecord:
-    """The replacement for ``old``, with open ranges for the features that we or the cluster know."""
+    """Build the replacement for ``old``, which supports all levels of each feature that the client or cluster knows."""
     ranges = get_feature_ranges(old)
-    for name in sorted({METADATA_VERSION, *release_facts(RELEASES[-1]).features, *cluster_features}):
-        ranges[name] = (1 if name == METADATA_VERSION else 0, _MAX_LEVEL)
+    client_features = release_facts(RELEASES[-1]).features
+    for name in sorted({METADATA_VERSION, *client_features, *cluster_features}):
+        # Level 0 disables a feature, and metadata.version can't be disabled.
+        min_level = 1 if name == METADATA_VERSION else 0
+        ranges[name] = (min_level, _MAX_LEVEL)
+
+    # The marker is the last feature, even if it was already among the others.
     ranges.pop(DECOMMISSION_MARKER, None)
+    ranges[DECOMMISSION_MARKER] = (1, 1)
+
     return RegisterControllerRecord(
         controller_id=old.controller_id,
         incarnation_id=random_uuid(random.SystemRandom()),
         zk_migration_ready=old.zk_migration_ready,
         end_points=old.end_points,
         features=[
-            ControllerFeature(name=name, min_supported_version=low, max_supported_version=high)
-            for name, (low, high) in {**ranges, DECOMMISSION_MARKER: (1, 1)}.items()
+            ControllerFeature(name=name, min_supported_version=min_level, max_supported_version=max_level)
+            for name, (min_level, max_level) in ranges.items()
         ],
     )
 
 
 class Decommissioner:
-    """Implements ``decommission_controller(..., reregister=True)``. It takes the arguments of an admin client."""
+    """Implements ``decommission_controller(..., reregister=True)``.
+
+    The constructor takes the arguments of an admin client.
+    """
 
     def __init__(self, bootstrap_controllers: str | Iterable[str], **options: Any) -> None:
         self._reader = RegistrationReader(bootstrap_controllers, **options)
@@ -88,62 +100,72 @@ class Decommissioner:
         reader = self._reader
         report = on_progress or (lambda line: None)
         reader.discovery.retired_ids.add(target)
-        with checking("the registration", "ALTER and CLUSTER_ACTION"):
-            cluster_id = (await reader.describe_cluster()).cluster_id
-            report(f"Cluster ID: {cluster_id}")
+
+        with raise_as_guard_error("the registration", permission="ALTER and CLUSTER_ACTION"):
+            cluster = await reader.describe_cluster()
+            report(f"Cluster ID: {cluster.cluster_id}")
             state = await reader.catch_up(Registrations())
+
         report(f"Checks of controller {target}:")
         guards = Guards(reader, state, target, silence_s=SILENCE_S, assume_stopped=assume_stopped, report=report)
         quorum = await guards.check()
+
+        # The checks take several seconds, in which the target may have registered again.
         old = state.controllers[target]
-        with checking("the registration", "ALTER and CLUSTER_ACTION"):
+        with raise_as_guard_error("the registration", permission="ALTER and CLUSTER_ACTION"):
             state = await reader.catch_up(state)
-            leader = await reader.ask_leader(_get_versions)
+            leader_versions = await reader.ask_leader(_get_versions)
         if state.controllers.get(target) != old:
             raise GuardError("its registration changed during the checks, so it may be running")
-        features = {*leader.supported_features, *state.finalized}
-        for voter in quorum.voters:
-            if voter.replica_id in state.controllers:
-                features.update(get_feature_ranges(state.controllers[voter.replica_id]))
-        new = open_registration(old, features)
-        has_key_94 = ApiKey.UNREGISTER_CONTROLLER in leader.apis
-        api, record = await self._replace(old, new, state, has_key_94=has_key_94, dry_run=dry_run)
+
+        new = open_registration(old, _collect_cluster_features(leader_versions, state, quorum))
+        can_unregister = ApiKey.UNREGISTER_CONTROLLER in leader_versions.apis
+        api, record = await self._replace_registration(old, new, state, can_unregister=can_unregister, dry_run=dry_run)
         return Decommission(
             checks=tuple(guards.passed),
             api=api,
             record=record,
             not_checked=tuple(guards.not_checked),
-            cluster_id=cluster_id,
+            cluster_id=cluster.cluster_id,
         )
 
-    async def _replace(
+    async def _replace_registration(
         self,
         old: RegisterControllerRecord,
         new: RegisterControllerRecord,
         state: Registrations,
         *,
-        has_key_94: bool,
+        can_unregister: bool,
         dry_run: bool,
     ) -> tuple[str | None, RegisterControllerRecord | None]:
-        """Returns the API that made the change, and the stored record."""
+        """Make the change, and return the values of `Decommission.api` and `Decommission.record`.
+
+        UnregisterController is tried first if the leader advertises it. ControllerRegistration is the fallback.
+        """
         target = old.controller_id
-        if _maxima(new) == _maxima(old):
+        if _get_max_levels(new) == _get_max_levels(old):
+            # An earlier run has already replaced the registration.
             return None, old
         if dry_run:
-            return "UnregisterController" if has_key_94 else "ControllerRegistration", new
-        if has_key_94 and await self._try_key_94(target):
+            api = "UnregisterController" if can_unregister else "ControllerRegistration"
+            return api, new
+
+        if can_unregister and await self._try_unregister(target):
             stored = await self._read_back(target, state)
             if stored is None or DECOMMISSION_MARKER in get_feature_ranges(stored):
-                return None if stored == old else "UnregisterController", stored
+                if stored == old:
+                    # The registration was already marked, so the request changed nothing.
+                    return None, stored
+                return "UnregisterController", stored
         else:
-            await self._reader.request(_registration_request(new), ControllerRegistrationResponse)
+            await self._reader.request(_build_registration_request(new), ControllerRegistrationResponse)
             stored = await self._read_back(target, state)
             if stored is None or get_feature_ranges(stored) == get_feature_ranges(new):
                 return "ControllerRegistration", stored
         raise ClientError("it registered again after the change, so it is running; stop it and retry")
 
-    async def _try_key_94(self, target: int) -> bool:
-        """Send UnregisterController. Returns false if the cluster cannot serve it."""
+    async def _try_unregister(self, target: int) -> bool:
+        """Send UnregisterController, and return whether the cluster can serve it."""
         try:
             await self._reader.request(UnregisterControllerRequest(controller_id=target), UnregisterControllerResponse)
         except UnsupportedByServerError:
@@ -151,38 +173,52 @@ class Decommissioner:
         except AdminError as error:
             if error.code == ErrorCode.UNSUPPORTED_VERSION:
                 return False
-            # After a lost response, reading the registration back decides.
-            if not (error.outcome_unknown and error.code == ErrorCode.CONTROLLER_ID_NOT_REGISTERED):
+            # After a lost response, an earlier attempt may have succeeded. Reading the registration back decides.
+            may_be_repeat = error.outcome_unknown and error.code == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+            if not may_be_repeat:
                 raise
         return True
 
     async def _read_back(self, target: int, state: Registrations) -> RegisterControllerRecord | None:
+        """Return the target's registration, after giving a running controller time to register again."""
         await trio.sleep(READ_BACK_S)
         try:
-            return (await self._reader.catch_up(state)).controllers.get(target)
+            state = await self._reader.catch_up(state)
         except ClientError as error:
             raise OutcomeUnknownError(f"cannot read the registration back: {error}") from error
+        return state.controllers.get(target)
 
 
 async def _get_versions(connection: Connection, deadline: float) -> NodeApiVersions:
     return connection.versions
 
 
-def _maxima(record: RegisterControllerRecord) -> Mapping[str, int]:
+def _collect_cluster_features(leader_versions: NodeApiVersions, state: Registrations, quorum: QuorumInfo) -> set[str]:
+    """Return the names of the features that are finalized, or that the leader or another voter supports."""
+    features = {*leader_versions.supported_features, *state.finalized}
+    for voter in quorum.voters:
+        if voter.replica_id in state.controllers:
+            features.update(get_feature_ranges(state.controllers[voter.replica_id]))
+    return features
+
+
+def _get_max_levels(record: RegisterControllerRecord) -> Mapping[str, int]:
     return {feature.name: feature.max_supported_version for feature in record.features}
 
 
-def _registration_request(record: RegisterControllerRecord) -> ControllerRegistrationRequest:
+def _build_registration_request(record: RegisterControllerRecord) -> ControllerRegistrationRequest:
     return ControllerRegistrationRequest(
         controller_id=record.controller_id,
         incarnation_id=record.incarnation_id,
         zk_migration_ready=record.zk_migration_ready,
         listeners=[
-            Listener(name=point.name, host=point.host, port=point.port, security_protocol=point.security_protocol)
-            for point in record.end_points
+            Listener(
+                name=endpoint.name, host=endpoint.host, port=endpoint.port, security_protocol=endpoint.security_protocol
+            )
+            for endpoint in record.end_points
         ],
         features=[
-            Feature(name=name, min_supported_version=low, max_supported_version=high)
-            for name, (low, high) in get_feature_ranges(record).items()
+            Feature(name=name, min_supported_version=min_level, max_supported_version=max_level)
+            for name, (min_level, max_level) in get_feature_ranges(record).items()
         ],
     )

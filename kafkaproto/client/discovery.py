@@ -1,12 +1,13 @@
-"""Finds the nodes of the cluster that the caller means. Every connection that it returns has passed `ClusterIdentity`.
+"""Finds and connects to the nodes of the intended cluster.
 
-An advertised address is right inside the cluster's network. From the client's machine it may lead nowhere, to another
-node or to another cluster. So a node is looked for at these addresses, in this order:
+Every returned connection has been verified by `ClusterIdentity`. An advertised address is valid inside the cluster's
+network, but from the client's machine it may lead nowhere, to another node or to another cluster. A node is therefore
+looked for at these addresses, in this order:
 
-1. its advertised ones, unless they are wildcards;
+1. its advertised addresses, unless they are wildcards;
 2. for a controller, its entry in ``controller.quorum.voters``;
 3. for a wildcard without such an entry, that port on the bootstrap host;
-4. the bootstrap addresses, since one may be a port-forward to it.
+4. the bootstrap addresses, since one of them may be a port-forward to the node.
 """
 
 from __future__ import annotations
@@ -52,6 +53,7 @@ from kafkaproto.sets import SchemaSet
 T = TypeVar("T")
 
 _SMALLEST_REDUNDANT_QUORUM = 3
+"""The smallest number of controllers that keeps a majority when the leader fails."""
 
 
 class Discovery:
@@ -69,10 +71,11 @@ class Discovery:
         self.pool = ConnectionPool(config, connect, schema_set or SchemaSet.bundled(), self.book.bootstrap)
         self.identity = ClusterIdentity(self.pool, self.book.bootstrap)
         self.retired_ids: set[int] = set()
-        """The controllers that the caller has declared stale."""
+        """The ids of the controllers that the caller is removing. The last-resort search skips their addresses."""
         self._all_seeds_failed = False
 
     async def aclose(self) -> None:
+        """Close all connections."""
         await self.pool.aclose()
 
     async def connect(self, address: Address, deadline: float) -> Connection:
@@ -81,8 +84,6 @@ class Discovery:
         await self.identity.verify(connection, deadline)
         return connection
 
-    # -- any node
-
     async def connect_to_any(self, deadline: float) -> Connection:
         """Connect to the first usable seed."""
         return await self._try_seeds(self.connect, deadline)
@@ -90,31 +91,43 @@ class Discovery:
     async def describe(
         self, deadline: float, *, include_fenced_brokers: bool = False
     ) -> tuple[Connection, ClusterDescription]:
-        """Ask the first usable seed for the cluster. Raises ``NotReadyError`` where Kafka's clients wait too."""
+        """Ask the first usable seed to describe the cluster, and return the connection and the description.
+
+        Raises ``NotReadyError`` in the states in which Kafka's clients wait too.
+        """
         describe_at = partial(self._describe_at, include_fenced_brokers=include_fenced_brokers)
         connection, cluster = await self._try_seeds(describe_at, deadline)
         if not cluster.nodes:
             raise NotReadyError(connection.address, "no node is listed")
         self.book.record_nodes(cluster.nodes)
-        if self.book.role == CONTROLLER:
-            if cluster.controller_id < 0:
-                raise NotReadyError(connection.address, "no controller is active")
-            if cluster.node(cluster.controller_id) is None:
-                reason = f"the active controller {cluster.controller_id} is not registered under this listener"
-                raise NotReadyError(connection.address, reason)
-            self.book.record_leader(cluster.controller_id, None)
-            if self._needs_voters():
-                with suppress(ClientError):
-                    self.book.record_quorum(await read_quorum(connection, self.pool.shorten_deadline(deadline)))
-                # A lost response has closed the connection.
-                connection = await self.connect(connection.address, deadline)
+        if self.book.role != CONTROLLER:
+            return connection, cluster
+
+        if cluster.controller_id < 0:
+            raise NotReadyError(connection.address, "no controller is active")
+        if cluster.node(cluster.controller_id) is None:
+            reason = f"the active controller {cluster.controller_id} is not registered under this listener"
+            raise NotReadyError(connection.address, reason)
+        self.book.record_leader(cluster.controller_id, address=None)
+
+        if self._needs_voters():
+            # The voters matter only for a later failover, so this call must not fail without them.
+            with suppress(ClientError):
+                quorum = await read_quorum(connection, self.pool.shorten_deadline(deadline))
+                self.book.record_quorum(quorum)
+            # A lost response closes the connection.
+            connection = await self.connect(connection.address, deadline)
         return connection, cluster
 
     def _needs_voters(self) -> bool:
-        """Whether the client could not follow a failover otherwise, since it sends credentials only to voters."""
+        """Return whether the client must learn the voters in order to follow a failover.
+
+        A secured client sends credentials only to bootstrap nodes and voters, so with one seed it has no alternative.
+        """
         book = self.book
-        survives_leader = len(book.nodes) >= _SMALLEST_REDUNDANT_QUORUM
-        return self.pool.is_secured and survives_leader and len(book.seeds) == 1 and not book.voter_ids
+        can_fail_over = len(book.nodes) >= _SMALLEST_REDUNDANT_QUORUM
+        knows_only_one_seed = len(book.seeds) == 1 and not book.voter_ids
+        return self.pool.is_secured and can_fail_over and knows_only_one_seed
 
     async def learn_from(self, connection: Connection, deadline: float) -> None:
         """Learn the cluster id and the registered nodes, if this node returns them."""
@@ -127,9 +140,11 @@ class Discovery:
         self, address: Address, deadline: float, *, include_fenced_brokers: bool
     ) -> tuple[Connection, ClusterDescription]:
         connection = await self.pool.connect(address, deadline)
-        kind = BROKERS if self.book.role == BROKER else CONTROLLERS
+        endpoint_type = BROKERS if self.book.role == BROKER else CONTROLLERS
         try:
-            cluster = await read_description(connection, kind, deadline, include_fenced_brokers=include_fenced_brokers)
+            cluster = await read_description(
+                connection, endpoint_type, deadline, include_fenced_brokers=include_fenced_brokers
+            )
         except (AdminError, UnsupportedByServerError) as error:
             # Another cluster's rejection must not be reported as this one's.
             await self.identity.verify(connection, deadline)
@@ -139,45 +154,55 @@ class Discovery:
         await self.identity.verify(connection, deadline, cluster.cluster_id)
         return connection, cluster
 
-    async def _try_seeds(self, ask: Callable[[Address, float], Awaitable[T]], deadline: float) -> T:
+    async def _try_seeds(self, attempt: Callable[[Address, float], Awaitable[T]], deadline: float) -> T:
+        """Call ``attempt`` with each seed and a deadline, and return the first successful result."""
         failures: dict[Address, ClientError] = {}
         for address in self._list_seeds():
             is_bootstrap = address in self.book.bootstrap
+            seed_deadline = deadline if is_bootstrap else self.pool.shorten_deadline(deadline)
             try:
-                result = await ask(address, deadline if is_bootstrap else self.pool.shorten_deadline(deadline))
+                result = await attempt(address, seed_deadline)
             except ConnectionClosedError:
+                # The seed has not failed, so the router restarts the attempt.
                 raise
             except ClientError as error:
-                # A given node's errors are the call's errors. Whatever has an advertised address is passed over.
-                if is_bootstrap and not _failed_to_connect(error):
+                # An error from a bootstrap node is the call's error. An advertised address may belong to anything, so
+                # it is skipped after any error.
+                if is_bootstrap and not _is_connection_failure(error):
                     raise
                 failures[address] = error
                 self.book.demote(address)
             else:
                 self._all_seeds_failed = False
                 return result
-        # One failed round may be no more than a dropped connection.
-        if self._all_seeds_failed and (connection := await self._find_registered_seed(deadline)):
-            return await ask(connection.address, deadline)
+
+        # One failed round may be no more than a dropped connection, so the last resort waits for the second.
+        if self._all_seeds_failed:
+            connection = await self._find_registered_seed(deadline)
+            if connection is not None:
+                return await attempt(connection.address, deadline)
         self._all_seeds_failed = True
         raise self._choose_failure(failures)
 
     def _list_seeds(self) -> list[Address]:
         book = self.book
         if self.identity.cluster_id is None:
-            # Advertised addresses may be unverifiable.
+            # Without a cluster id, an advertised address may be impossible to verify, so bootstrap addresses go first.
             return sorted(book.seeds, key=lambda address: address not in book.bootstrap)
         return list(book.seeds)
 
     async def _find_registered_seed(self, deadline: float) -> Connection | None:
-        """The last resort of a client that has lost all its nodes before it learned the voters.
+        """Connect to a registered controller, as a last resort when all seeds fail and the voters are not known.
 
-        Only registrations can then lead to the next leader, and some may be stale. So they get no credentials, and the
-        node at an address must confirm the registered id.
+        Only registrations can then lead to the next leader, and some may be stale. So a client with credentials never
+        tries them, and the node at an address must confirm the registered id.
         """
         book = self.book
-        if book.role == BROKER or book.voter_ids or self.pool.is_secured or self.identity.cluster_id is None:
+        if book.role == BROKER or book.voter_ids:
             return None
+        if self.pool.is_secured or self.identity.cluster_id is None:
+            return None
+
         for node in book.nodes:
             if node.id in self.retired_ids or node.address in book.seeds or not book.is_dialable(node.address):
                 continue
@@ -189,36 +214,41 @@ class Discovery:
         return None
 
     def _choose_failure(self, failures: dict[Address, ClientError]) -> ClientError:
-        """The error to report: that of a given address, else the leader's, and a retriable one if there is a choice."""
+        """Return the error to report when all seeds have failed.
+
+        The error of a bootstrap address is preferred, or the leader's error if there are no bootstrap addresses. Among
+        those, a retriable error is preferred.
+        """
         book = self.book
-        relevant = book.bootstrap or book.find_addresses(book.leader_id)
+        preferred_addresses = book.bootstrap or book.find_addresses(book.leader_id)
 
         def rank(address: Address) -> tuple[bool, bool]:
-            return address not in relevant, not isinstance(failures[address], NodeUnreachableError)
+            is_preferred = address in preferred_addresses
+            is_retriable = isinstance(failures[address], NodeUnreachableError)
+            return is_preferred, is_retriable
 
-        return failures[min(failures, key=rank)]
-
-    # -- one particular node
+        return failures[max(failures, key=rank)]
 
     async def connect_to_node(
         self, role: str, node_id: int, advertised: Sequence[Address], deadline: float, *, confirm: bool = False
     ) -> Connection:
-        """Connect to a node at any address that leads to it. Raises the error of the first address.
+        """Connect to a node at any address that leads to it.
 
-        With ``confirm``, the node at an address that several nodes advertise is asked for its id.
+        With ``confirm``, the node at an address that several nodes advertise is asked for its id. If all addresses
+        fail, the error of the first is raised.
         """
+
+        async def is_wanted_node(connection: Connection, deadline: float) -> bool:
+            return await confirm_node_id(connection, node_id, deadline) is True
+
         # A firewalled address must leave time for the bootstrap addresses.
         halfway = (trio.current_time() + deadline) / 2
         try:
             return await self.connect_to_advertised(role, node_id, advertised, halfway, confirm=confirm)
         except ClientError:
-
-            async def is_wanted(connection: Connection, deadline: float) -> bool:
-                return bool(await confirm_node_id(connection, node_id, deadline))
-
             if role == self.book.role:
                 candidates = [address for address in self.book.bootstrap if address not in advertised]
-                connection = await self.search(candidates, is_wanted, deadline)
+                connection = await self.search(candidates, is_wanted_node, deadline)
                 if connection is not None:
                     return connection
             raise
@@ -226,23 +256,25 @@ class Discovery:
     async def connect_to_advertised(
         self, role: str, node_id: int, advertised: Sequence[Address], deadline: float, *, confirm: bool = False
     ) -> Connection:
-        """Like `connect_to_node`, but without trying the bootstrap addresses."""
+        """Connect to a node as `connect_to_node` does, but without trying the bootstrap addresses."""
         failures: list[ClientError] = []
         for address in filter(self.book.is_dialable, advertised):
-            is_doubtful = confirm and self.book.is_shared(address)
+            must_confirm = confirm and self.book.is_shared(address)
             try:
-                return await self._connect_as(role, node_id, address, deadline, confirm=is_doubtful)
+                return await self._connect_as(role, node_id, address, deadline, confirm=must_confirm)
             except ClientError as error:
                 failures.append(error)
+
+        # A substitute is only a guess, so the node must always confirm its id.
         for address in await self._find_substitutes(role, node_id, advertised, deadline):
             try:
                 return await self._connect_as(role, node_id, address, deadline, confirm=True)
             except ClientError as error:
                 failures.append(error)
+
         if not failures:
-            failure = NotReadyError(
-                self.book.seeds[0], f"no address is known for {self.book.describe_node(role, node_id)}"
-            )
+            node_name = self.book.describe_node(role, node_id)
+            failure = NotReadyError(self.book.seeds[0], f"no address is known for {node_name}")
             failure.note = f"add its address to the bootstrap {role}s"
             raise failure
         self.book.explain(failures[0])
@@ -251,7 +283,11 @@ class Discovery:
     async def search(
         self, addresses: Iterable[Address], matches: Callable[[Connection, float], Awaitable[bool]], deadline: float
     ) -> Connection | None:
-        """Return a connection that ``matches``. All are tried at once, so that a silent one delays no other."""
+        """Return a connection to one of the addresses for which ``matches`` is true, or ``None``.
+
+        All addresses are tried concurrently, so that an unresponsive one does not delay the others. An address that
+        fails counts as no match.
+        """
         search_deadline = self.pool.shorten_deadline(deadline)
         match: Connection | None = None
 
@@ -271,44 +307,59 @@ class Discovery:
     async def _connect_as(
         self, role: str, node_id: int, address: Address, deadline: float, *, confirm: bool
     ) -> Connection:
+        """Connect to an address, and raise ``WrongNodeError`` if it turns out to lead to another node."""
         self.book.record_owner(address, role, node_id)
         connection = await self.connect(address, deadline)
         if role == CONTROLLER and is_broker(connection):
             raise WrongNodeError(address)
-        if confirm and await confirm_node_id(connection, node_id, deadline) is False:
-            raise WrongNodeError(address)
+        if confirm:
+            # ``None`` means that the node does not reveal its id, which is accepted.
+            has_node_id = await confirm_node_id(connection, node_id, deadline)
+            if has_node_id is False:
+                raise WrongNodeError(address)
         return connection
 
     async def _find_substitutes(
         self, role: str, node_id: int, advertised: Sequence[Address], deadline: float
     ) -> list[Address]:
+        """Return the addresses to try after the advertised ones: steps 2 and 3 in the module's docstring."""
         wildcard_ports = [address.port for address in advertised if not self.book.is_dialable(address)]
-        listed = None
-        if role == self.book.role == CONTROLLER:
-            listed = await self._find_in_voter_list(node_id, self.pool.shorten_deadline(deadline))
-        if listed is None:
+        static_address = None
+        if role == CONTROLLER and self.book.role == CONTROLLER:
+            static_address = await self._find_in_voter_list(node_id, self.pool.shorten_deadline(deadline))
+
+        if static_address is None:
             substitutes = self.book.substitute_bootstrap_hosts(wildcard_ports)
         else:
-            # The list names the first controller listener, and the client may be using another.
-            substitutes = [listed, *(Address(listed.host, port) for port in wildcard_ports)]
+            # The voter list names the first controller listener, and the client may be using another.
+            substitutes = [static_address]
+            substitutes.extend(Address(static_address.host, port) for port in wildcard_ports)
         return [address for address in dict.fromkeys(substitutes) if address not in advertised]
 
     async def _find_in_voter_list(self, node_id: int, deadline: float) -> Address | None:
+        """Return a controller's address in a seed's ``controller.quorum.voters``, or ``None`` if it is unavailable."""
+        # A node returns its settings only under its own id, and the seed's id is not known.
         possible_ids = sorted(self.book.voter_ids.union(node.id for node in self.book.nodes))
         if not possible_ids:
             return None
+
         try:
-            voters = await read_static_voters(await self.connect_to_any(deadline), possible_ids, deadline)
+            connection = await self.connect_to_any(deadline)
+            voters = await read_static_voters(connection, possible_ids, deadline)
         except ClientError:
             return None
+
         address = voters.get(node_id)
         if address is None or not self.book.is_dialable(address):
             return None
         return address
 
 
-def _failed_to_connect(error: ClientError) -> bool:
-    """A response that is lost after the handshake is a failed attempt instead, and counts against ``retries``."""
+def _is_connection_failure(error: ClientError) -> bool:
+    """Return whether the error occurred while connecting or during the handshake.
+
+    A response that is lost after the handshake is a failed attempt instead, and counts against ``retries``.
+    """
     if isinstance(error, ConnectionLostError):
         return error.api.startswith(("ApiVersions", "Sasl"))
     return isinstance(error, NodeUnreachableError)

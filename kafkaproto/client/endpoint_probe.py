@@ -1,7 +1,7 @@
 """Finds out what listens at a controller's registered endpoint.
 
 The registration may be stale, and anything may have its address by now. So the probe sends no password, token or
-client certificate, and on a secured listener it can only tell whether something responds.
+client certificate, and on a secured listener it can only detect whether something responds.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ PROBE_S = 3.0
 
 
 class Occupant(Enum):
-    """What was found. Each value is a predicate about the endpoint."""
+    """The result of probing an endpoint. Each value completes a sentence that begins with the endpoint."""
 
     NOTHING = "is unreachable"
     UNKNOWN_HOST = "is a wildcard, so its host is not known"
@@ -39,26 +39,28 @@ class Occupant(Enum):
 async def probe_endpoint(
     pool: ConnectionPool, address: Address, *, uses_tls: bool, node_id: int, cluster_id: str | None
 ) -> Occupant:
-    """Probe an address at which controller ``node_id`` of that cluster once listened."""
-    anonymous = amend_config(pool.config, login=None, tls=_make_anonymous_context() if uses_tls else None)
+    """Probe an address at which controller ``node_id`` of the cluster ``cluster_id`` once listened."""
+    tls = _make_anonymous_context() if uses_tls else None
+    anonymous_config = amend_config(pool.config, login=None, tls=tls)
     deadline = trio.current_time() + PROBE_S
-    accepted = False
+    was_accepted = False
 
     async def dial(address: Address) -> trio.abc.Stream:
-        nonlocal accepted
+        nonlocal was_accepted
         stream = await pool.dial(address)
-        accepted = True
+        was_accepted = True
         return stream
 
-    def make(stream: trio.abc.Stream) -> Connection:
-        return Connection(stream, address, anonymous)
+    def make_connection(stream: trio.abc.Stream) -> Connection:
+        return Connection(stream, address, anonymous_config)
 
     try:
-        connection = await open_connection(dial, address, anonymous, make, deadline)
+        connection = await open_connection(dial, address, anonymous_config, make_connection, deadline)
     except NodeUnreachableError:
-        return Occupant.SILENT if accepted else Occupant.NOTHING
+        return Occupant.SILENT if was_accepted else Occupant.NOTHING
     except ClientError:
         return Occupant.UNIDENTIFIED
+
     try:
         return await identify_occupant(connection, node_id, cluster_id)
     finally:
@@ -66,7 +68,7 @@ async def probe_endpoint(
 
 
 async def identify_occupant(connection: Connection, node_id: int, cluster_id: str | None) -> Occupant:
-    """Find out whether an open connection leads to controller ``node_id`` of that cluster."""
+    """Find out whether an open connection leads to controller ``node_id`` of the cluster ``cluster_id``."""
     try:
         return await _identify(connection, node_id, cluster_id, trio.current_time() + PROBE_S)
     except ClientError:
@@ -76,19 +78,25 @@ async def identify_occupant(connection: Connection, node_id: int, cluster_id: st
 async def _identify(connection: Connection, node_id: int, cluster_id: str | None, deadline: float) -> Occupant:
     if is_broker(connection):
         return Occupant.OTHER_NODE
-    same_cluster = None
+
+    # Each of the two checks yields ``None`` if the node does not reveal the id.
+    is_same_cluster = None
     if cluster_id is not None:
         description = await try_description(connection, deadline)
         if description is None:
-            same_cluster = await confirm_cluster_id(connection, cluster_id, deadline)
+            is_same_cluster = await confirm_cluster_id(connection, cluster_id, deadline)
         else:
-            same_cluster = description.cluster_id == cluster_id
-    if same_cluster is False:
+            is_same_cluster = description.cluster_id == cluster_id
+    if is_same_cluster is False:
         return Occupant.OTHER_NODE
-    same_node = await confirm_node_id(connection, node_id, deadline)
-    if same_node is False:
+
+    is_same_node = await confirm_node_id(connection, node_id, deadline)
+    if is_same_node is False:
         return Occupant.OTHER_NODE
-    return Occupant.TARGET if same_cluster and same_node else Occupant.UNIDENTIFIED
+
+    if is_same_cluster and is_same_node:
+        return Occupant.TARGET
+    return Occupant.UNIDENTIFIED
 
 
 def _make_anonymous_context() -> ssl.SSLContext:

@@ -13,9 +13,10 @@ class ClientError(KafkaProtoError):
     outcome_unknown = False
     """Whether the call may have made its change: a response was lost, or the leader resigned or timed out."""
     note = ""
-    """Whose address failed, and how to reach that node."""
+    """A hint about which node the failed address belongs to, and how to reach that node."""
 
     def _describe(self) -> str:
+        """Return the message without the note and the warning about the outcome. Subclasses override this."""
         return super().__str__()
 
     def __str__(self) -> str:
@@ -38,10 +39,15 @@ class GuardError(ClientError):
 
 
 class ConfigError(ClientError):
-    """An invalid setting. ``option`` is its name, and ``file`` its source (empty for arguments)."""
+    """A setting or argument is invalid.
+
+    ``option`` is its name. ``file`` is the file that it came from, and is empty for an argument.
+    """
 
     def __init__(self, option: str, reason: str, file: str = "") -> None:
-        self.option, self.reason, self.file = option, reason, file
+        self.option = option
+        self.reason = reason
+        self.file = file
         super().__init__(option, reason, file)
 
     def _describe(self) -> str:
@@ -49,10 +55,11 @@ class ConfigError(ClientError):
 
 
 class NodeUnreachableError(ClientError):
-    """There is no connection to ``address``."""
+    """The client could not connect to ``address``."""
 
     def __init__(self, address: Address, reason: str) -> None:
-        self.address, self.reason = address, reason
+        self.address = address
+        self.reason = reason
         super().__init__(address, reason)
 
     def _describe(self) -> str:
@@ -64,6 +71,7 @@ class ConnectionClosedError(NodeUnreachableError):
 
     def __init__(self, address: Address) -> None:
         super().__init__(address, "the connection is closed")
+        # ``pickle`` and ``copy`` call the constructor with ``args``.
         self.args = (address,)
 
 
@@ -73,6 +81,7 @@ class ConnectionLostError(NodeUnreachableError):
     def __init__(self, address: Address, api: str, reason: str) -> None:
         super().__init__(address, reason)
         self.api = api
+        # ``pickle`` and ``copy`` call the constructor with ``args``.
         self.args = (address, api, reason)
 
     def _describe(self) -> str:
@@ -80,10 +89,11 @@ class ConnectionLostError(NodeUnreachableError):
 
 
 class WrongNodeError(NodeUnreachableError):
-    """``address`` leads to another node of the cluster than the one that is needed."""
+    """The address belongs to the right cluster, but leads to a different node than the intended one."""
 
     def __init__(self, address: Address) -> None:
         super().__init__(address, "it leads to another node")
+        # ``pickle`` and ``copy`` call the constructor with ``args``.
         self.args = (address,)
 
     def _describe(self) -> str:
@@ -91,10 +101,14 @@ class WrongNodeError(NodeUnreachableError):
 
 
 class ClusterIdError(ClientError):
-    """``address`` belongs to another cluster, or its cluster id can't be verified. Nothing was changed there."""
+    """The node at ``address`` belongs to another cluster, or its cluster id can't be verified.
+
+    Nothing was changed at that node.
+    """
 
     def __init__(self, address: Address, reason: str) -> None:
-        self.address, self.reason = address, reason
+        self.address = address
+        self.reason = reason
         super().__init__(address, reason)
 
     def _describe(self) -> str:
@@ -102,10 +116,14 @@ class ClusterIdError(ClientError):
 
 
 class AuthenticationError(ClientError):
-    """TLS or SASL failed for a reason that a retry won't fix. ``reason`` is a predicate about ``address``."""
+    """TLS or SASL failed for a reason that a retry won't fix.
+
+    ``reason`` completes a sentence that begins with ``address``.
+    """
 
     def __init__(self, address: Address, reason: str) -> None:
-        self.address, self.reason = address, reason
+        self.address = address
+        self.reason = reason
         super().__init__(address, reason)
 
     def _describe(self) -> str:
@@ -113,10 +131,11 @@ class AuthenticationError(ClientError):
 
 
 class NotReadyError(ClientError):
-    """``address`` is still starting, reports no active controller, or does not list the node that is needed."""
+    """The node at ``address`` is still starting, reports no active controller, or does not list the intended node."""
 
     def __init__(self, address: Address, reason: str) -> None:
-        self.address, self.reason = address, reason
+        self.address = address
+        self.reason = reason
         super().__init__(address, reason)
 
     def _describe(self) -> str:
@@ -124,13 +143,14 @@ class NotReadyError(ClientError):
 
 
 class ProtocolError(ClientError):
-    """``address`` sent an invalid response."""
+    """The node at ``address`` sent an invalid response."""
 
     api = ""
     """The API whose response could not be decoded, if that is the cause."""
 
     def __init__(self, address: Address, reason: str) -> None:
-        self.address, self.reason = address, reason
+        self.address = address
+        self.reason = reason
         super().__init__(address, reason)
 
     def _describe(self) -> str:
@@ -141,7 +161,9 @@ class UnsupportedByServerError(ClientError):
     """The server at ``address`` supports no usable version of ``api``. Nothing was sent."""
 
     def __init__(self, address: Address, api: str, reason: str) -> None:
-        self.address, self.api, self.reason = address, api, reason
+        self.address = address
+        self.api = api
+        self.reason = reason
         super().__init__(address, api, reason)
 
     def _describe(self) -> str:
@@ -149,24 +171,28 @@ class UnsupportedByServerError(ClientError):
 
 
 class AdminError(ClientError):
-    """The server returned the error ``code``. ``server_message`` may be empty.
+    """The server returned the error ``code``.
 
-    ``after_lost_connection`` is true if an earlier attempt of the same call lost its response.
+    ``server_message`` may be empty. ``after_lost_connection`` is true if an earlier attempt of the same call lost its
+    response.
     """
 
     def __init__(self, api: str, code: int, server_message: str | None, address: Address) -> None:
-        self.api, self.code, self.server_message, self.address = api, code, server_message or "", address
+        self.api = api
+        self.code = code
+        self.server_message = server_message or ""
+        self.address = address
         self.after_lost_connection = False
         super().__init__(api, code, server_message, address)
 
     @property
     def name(self) -> str:
-        """See `error_name`."""
+        """Kafka's name of the error code, as `error_name` returns it."""
         return error_name(self.code)
 
     @property
     def retriable(self) -> bool:
-        """Whether a retry may succeed."""
+        """Whether a retry may succeed. An unknown error code is not retriable."""
         try:
             return ErrorCode(self.code).retriable
         except ValueError:
@@ -174,14 +200,17 @@ class AdminError(ClientError):
 
     def _describe(self) -> str:
         text = f"{self.name} ({self.code}) from {self.address}"
-        return f"{text}: {self.server_message}" if self.server_message else text
+        if self.server_message:
+            return f"{text}: {self.server_message}"
+        return text
 
 
 class DeadlineError(ClientError):
     """The call did not succeed within ``seconds``. ``last`` is the error of its last attempt."""
 
     def __init__(self, seconds: float, last: ClientError) -> None:
-        self.seconds, self.last = seconds, last
+        self.seconds = seconds
+        self.last = last
         super().__init__(seconds, last)
 
     def _describe(self) -> str:
@@ -189,9 +218,9 @@ class DeadlineError(ClientError):
 
 
 def error_name(code: int) -> str:
-    """Kafka's name of an error code, such as ``UNKNOWN_SERVER_ERROR`` for -1.
+    """Return Kafka's name of an error code, such as ``UNKNOWN_SERVER_ERROR`` for -1.
 
-    A code that Kafka 4.4.0 lacks is ``ERROR_<code>``.
+    A code that Kafka 4.4.0 lacks is named ``ERROR_<code>``.
     """
     try:
         return ErrorCode(code).name

@@ -3,7 +3,7 @@
     async with FeaturesAdmin(bootstrap_controllers="127.0.0.1:9093") as admin:
         results = await admin.update_features([FeatureUpdate("metadata.version", 33)], validate_only=True)
 
-Calls are routed and retried as those of `AdminClient`.
+Calls are routed and retried like all calls of `AdminClient`.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ UPGRADE_TYPE_FIRST_VERSION = 1
 
 @dataclass(frozen=True, slots=True)
 class FeatureUpdate:
-    """The level that a feature is to have. Level 0 removes the feature."""
+    """A request to finalize a feature at a level. Level 0 removes the feature."""
 
     feature: str
     level: int
@@ -37,39 +37,46 @@ class FeatureUpdate:
 
 
 class FeaturesAdmin(ClusterAdmin):
-    """An admin client that also has the calls about features."""
+    """Adds the feature calls to the admin client."""
 
     @diagnose_arguments
     async def describe_features(self, node_id: int | None = None) -> NodeApiVersions:
-        """One node's view of the features. Without ``node_id`` this is the active controller, or any broker.
+        """Return one node's view of the features.
 
-        Raises ``NotReadyError`` if no node of that id is listed.
+        Without ``node_id``, the active controller or any broker is asked. Raises ``NotReadyError`` if no node of that
+        id is listed.
         """
 
         async def attempt(deadline: float) -> NodeApiVersions:
-            connection = await (self._for_writing(deadline) if node_id is None else self._listed(node_id, deadline))
+            if node_id is None:
+                connection = await self._connect_for_writing(deadline)
+            else:
+                connection = await self._connect_to_listed(node_id, deadline)
             # Levels may have changed since the connection's handshake.
             return await connection.handshake(deadline)
 
-        return await self._call(attempt)
+        return await self._call_with_retries(attempt)
 
     @diagnose_arguments
     async def has_dynamic_quorum(self) -> bool:
-        """Whether kraft.version 1 is in effect. Kafka 3.9 and 4.0 accept that level and stay static."""
+        """Return whether kraft.version 1 is in effect.
+
+        The finalized level does not show this, since Kafka 3.9 and 4.0 accept level 1 and keep a static quorum.
+        """
 
         async def attempt(deadline: float) -> bool:
             quorum = await self._read_quorum(deadline)
             return quorum.is_dynamic
 
-        return await self._call(attempt)
+        return await self._call_with_retries(attempt)
 
     @diagnose_arguments
     async def update_features(
         self, updates: Sequence[FeatureUpdate] | Mapping[str, int], *, validate_only: bool = False
     ) -> Mapping[str, AdminError | None]:
-        """Finalize these levels. Returns the error of each feature, or ``None`` if the controller accepted it.
+        """Finalize feature levels, and return the error of each feature.
 
-        A mapping from features to levels is an upgrade.
+        The error is ``None`` if the controller accepted the level. A mapping from features to levels is an upgrade.
 
         Kafka raises kraft.version irreversibly even when it rejects another feature of the request, so such a request
         is validated first. `has_dynamic_quorum` shows whether kraft.version took effect.
@@ -82,13 +89,15 @@ class FeaturesAdmin(ClusterAdmin):
             updates = [FeatureUpdate(feature, level) for feature, level in updates.items()]
         # A retry can't read a generator again.
         updates = list(cast("Sequence[FeatureUpdate]", updates))
-        if not validate_only and len(updates) > 1 and any(u.feature == KRAFT_VERSION and u.level for u in updates):
+
+        if not validate_only and len(updates) > 1 and _enables_kraft_version(updates):
             await self.update_features(updates, validate_only=True)
 
         async def attempt(deadline: float) -> Mapping[str, AdminError | None]:
-            connection = await self._for_writing(deadline)
+            connection = await self._connect_for_writing(deadline)
             if connection.version_of(UpdateFeaturesRequest) < UPGRADE_TYPE_FIRST_VERSION:
                 raise UnsupportedByServerError(connection.address, API, "it can't tell an upgrade from a downgrade")
+
             request = UpdateFeaturesRequest(
                 timeout_ms=self._config.request_timeout_ms,
                 feature_updates=[
@@ -101,11 +110,19 @@ class FeaturesAdmin(ClusterAdmin):
             )
             response = await connection.request(request, UpdateFeaturesResponse, deadline)
             check(API, response.error_code, response.error_message, connection)
-            found: dict[str, AdminError | None] = {update.feature: None for update in updates}
+
+            errors: dict[str, AdminError | None] = {update.feature: None for update in updates}
             # Only servers before 4.0 may change some features and reject others.
             for result in response.results:
                 if result.error_code:
-                    found[result.feature] = AdminError(API, result.error_code, result.error_message, connection.address)
-            return found
+                    errors[result.feature] = AdminError(
+                        API, result.error_code, result.error_message, connection.address
+                    )
+            return errors
 
-        return await self._call(attempt, writes=None if validate_only else API)
+        written_api = None if validate_only else API
+        return await self._call_with_retries(attempt, writes=written_api)
+
+
+def _enables_kraft_version(updates: Sequence[FeatureUpdate]) -> bool:
+    return any(update.feature == KRAFT_VERSION and update.level for update in updates)

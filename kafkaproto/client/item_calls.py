@@ -1,7 +1,7 @@
-"""Calls about several items, such as topics, each of which has its own result.
+"""Support for calls about several items, such as topics, where each item has its own result.
 
-Only the items without a final result are retried. If the call then fails, those items get its error, and the others
-keep their results. It raises the error only if no item has a result.
+Only the items without a final result are retried. If the call then fails, those items get the call's error, and the
+other items keep their results. The call raises the error only if no item has a result.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ from kafkaproto.protocol.error_codes import ErrorCode
 K = TypeVar("K")
 V = TypeVar("V")
 
-_FINAL = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,)
+_FINAL_ERRORS = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,)
 """Kafka counts this error as retriable for the sake of producers and consumers."""
 
 
 class ItemResult(Protocol):
-    """One item's part of a response."""
+    """The part of a response that holds the result of one item."""
 
     @property
     def error_code(self) -> int: ...
@@ -36,7 +36,7 @@ class ItemResult(Protocol):
 
 
 def find_error(api: str, result: ItemResult, connection: Connection) -> AdminError | None:
-    """The item's error, if it has one."""
+    """Return the error of one item, or ``None`` if it succeeded."""
     if not result.error_code:
         return None
     return AdminError(api, result.error_code, result.error_message, connection.address)
@@ -44,14 +44,16 @@ def find_error(api: str, result: ItemResult, connection: Connection) -> AdminErr
 
 @dataclass(slots=True)
 class ItemResults(Generic[K, V]):
-    """The final result of each item. ``in_doubt`` has the items that an attempt without a result may have changed."""
+    """The results of a call about several items."""
 
     by_item: dict[K, V | ClientError] = field(default_factory=dict)
+    """The final result or error of each item."""
     in_doubt: set[K] = field(default_factory=set)
+    """The items that an attempt with an unknown outcome may have changed."""
 
 
 class ItemAdmin(ClusterAdmin):
-    """The base of the calls about topics and ACLs."""
+    """The base class of the topic and ACL calls."""
 
     async def _call_for_items(
         self,
@@ -60,73 +62,92 @@ class ItemAdmin(ClusterAdmin):
         send: Callable[[Connection, Sequence[K], float], Awaitable[Mapping[K, V | AdminError]]],
         *,
         writes: bool,
-        before: Observation[Any] | None = None,
+        observation: Observation[Any] | None = None,
         connect: Callable[[float], Awaitable[Connection]] | None = None,
     ) -> ItemResults[K, V]:
-        """Call ``send`` with the pending items until each has a result. ``before`` is read before the first attempt."""
-        distinct = list(dict.fromkeys(items))
-        results: ItemResults[K, V] = ItemResults()
-        written_api = api if writes else None
-        was_lost = False
+        """Call ``send`` with the pending items until each item has a result.
 
-        def list_pending() -> list[K]:
-            return [item for item in distinct if item not in results.by_item]
+        ``writes`` says whether the request changes state. ``observation`` is read before the first attempt. ``connect``
+        chooses the node, by default the one that accepts changes.
+        """
+        distinct_items = list(dict.fromkeys(items))
+        results: ItemResults[K, V] = ItemResults()
+        if not distinct_items:
+            return results
+
+        connect_to_node = connect or self._connect_for_writing
+        written_api = api if writes else None
+        has_lost_response = False
 
         async def attempt(deadline: float) -> None:
-            nonlocal was_lost
-            if before is not None:
-                await before.read(deadline)
-            connection = await (connect or self._for_writing)(deadline)
+            nonlocal has_lost_response
+            if observation is not None:
+                await observation.read(deadline)
+            connection = await connect_to_node(deadline)
             if writes:
                 self._require_verified(connection)
-            pending = list_pending()
+
+            pending = [item for item in distinct_items if item not in results.by_item]
             try:
                 received = await send(connection, pending, deadline)
             except ClientError as error:
                 if may_have_written(error, written_api):
                     results.in_doubt.update(pending)
-                    was_lost = was_lost or isinstance(error, ConnectionLostError)
+                    if isinstance(error, ConnectionLostError):
+                        has_lost_response = True
                 raise
+
             for result in received.values():
                 if isinstance(result, AdminError):
-                    result.after_lost_connection = was_lost
-            missing = ProtocolError(connection.address, f"{api} has no result for an item of the request")
-            missing.api = api
-            _record(results, {item: received.get(item, missing) for item in pending}, written_api)
+                    result.after_lost_connection = has_lost_response
+            missing_error = ProtocolError(connection.address, f"{api} has no result for an item of the request")
+            missing_error.api = api
+            _record_results(results, {item: received.get(item, missing_error) for item in pending}, written_api)
 
-        if not distinct:
-            return results
         try:
-            await self._call(attempt, _FINAL, written_api)
+            await self._call_with_retries(attempt, final=_FINAL_ERRORS, writes=written_api)
         except ClientError as error:
             if not results.by_item:
                 raise
-            for item in list_pending():
-                results.by_item[item] = copy.copy(error)
-        results.by_item = {item: results.by_item[item] for item in distinct}
-        for item, result in results.by_item.items():
-            if isinstance(result, ClientError):
-                result.outcome_unknown = item in results.in_doubt
+            _fail_pending_items(results, distinct_items, error)
+        _finalize_results(results, distinct_items)
         return results
 
 
-def _record(results: ItemResults[K, V], received: Mapping[K, V | ClientError], written_api: str | None) -> None:
-    """Keep the final results of one response, and raise one of the retriable errors."""
+def _record_results(results: ItemResults[K, V], received: Mapping[K, V | ClientError], written_api: str | None) -> None:
+    """Record the final results of one response, and raise one of its retriable errors if there are any."""
     retriable: list[ClientError] = []
     for item, result in received.items():
         if isinstance(result, ClientError) and may_have_written(result, written_api):
             results.in_doubt.add(item)
-        if isinstance(result, ClientError) and is_retriable(result, _FINAL):
+        if isinstance(result, ClientError) and is_retriable(result, _FINAL_ERRORS):
             retriable.append(result)
         else:
             results.by_item[item] = result
+
     if retriable:
         # The router must see an error that leaves the outcome open, if there is one.
         raise max(retriable, key=lambda error: may_have_written(error, written_api))
 
 
+def _fail_pending_items(results: ItemResults[K, V], items: Sequence[K], error: ClientError) -> None:
+    """Give the call's error to each item that has no result."""
+    for item in items:
+        if item not in results.by_item:
+            # Each item needs its own copy, since ``outcome_unknown`` may differ between items.
+            results.by_item[item] = copy.copy(error)
+
+
+def _finalize_results(results: ItemResults[K, V], items: Sequence[K]) -> None:
+    """Put the results in the order of ``items``, and mark the errors of the items whose outcome is unknown."""
+    results.by_item = {item: results.by_item[item] for item in items}
+    for item, result in results.by_item.items():
+        if isinstance(result, ClientError):
+            result.outcome_unknown = item in results.in_doubt
+
+
 def find_rejected_repeats(results: ItemResults[K, V], rejection: ErrorCode) -> dict[K, AdminError]:
-    """The items in doubt that got ``rejection``, as a repeat of a successful change does."""
+    """Return the errors of the items in doubt that got ``rejection``, as a repeat of a successful change would."""
     return {
         item: result
         for item, result in results.by_item.items()

@@ -1,4 +1,7 @@
-"""Asks a node for its own settings. It rejects any other node's id, so this also shows which node it is."""
+"""Reads a node's own configs.
+
+A node rejects a request for the configs of any other node id, so the response also reveals which node it is.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,10 @@ from kafkaproto.protocol.error_codes import ErrorCode
 async def read_own_configs(
     connection: Connection, node_ids: Iterable[int], names: list[str] | None, deadline: float, *, synonyms: bool = False
 ) -> list[DescribeConfigsResourceResult]:
-    """Read configs of the connected node. Raises ``WrongNodeError`` unless it has one of ``node_ids``."""
+    """Read the configs of the connected node: those in ``names``, or all if that is ``None``.
+
+    ``node_ids`` are the ids that the node may have. Raises ``WrongNodeError`` if it has none of them.
+    """
     resources = [
         DescribeConfigsResource(
             resource_type=ConfigResourceType.BROKER, resource_name=str(node_id), configuration_keys=names
@@ -26,7 +32,9 @@ async def read_own_configs(
     ]
     request = DescribeConfigsRequest(resources=resources, include_synonyms=synonyms)
     response = await connection.request(request, DescribeConfigsResponse, deadline)
+
     for result in response.results:
+        # The node returns INVALID_REQUEST for every id but its own.
         if result.error_code != ErrorCode.INVALID_REQUEST:
             check("DescribeConfigs", result.error_code, result.error_message, connection)
             return result.configs
@@ -34,7 +42,7 @@ async def read_own_configs(
 
 
 async def read_own_setting(connection: Connection, node_ids: Iterable[int], name: str, deadline: float) -> str:
-    """Read one value, like `read_own_configs`. It is empty if the config is unset."""
+    """Read the value of one config, as `read_own_configs` does. The value is empty if the config is unset."""
     for config in await read_own_configs(connection, node_ids, [name], deadline):
         if config.name == name and not config.is_sensitive:
             return config.value or ""
@@ -42,7 +50,7 @@ async def read_own_setting(connection: Connection, node_ids: Iterable[int], name
 
 
 async def read_static_voters(connection: Connection, node_ids: Iterable[int], deadline: float) -> dict[int, Address]:
-    """Read the connected node's ``controller.quorum.voters``."""
+    """Read the connected node's ``controller.quorum.voters``, as addresses by voter id."""
     text = await read_own_setting(connection, node_ids, STATIC_VOTERS, deadline)
     try:
         return parse_voter_list(text)
@@ -51,7 +59,7 @@ async def read_static_voters(connection: Connection, node_ids: Iterable[int], de
 
 
 async def confirm_node_id(connection: Connection, node_id: int, deadline: float) -> bool | None:
-    """Ask a node whether it has this id. Returns ``None`` if it does not say."""
+    """Return whether the connected node has this id, or ``None`` if it does not reveal that."""
     try:
         await read_own_configs(connection, [node_id], [PROCESS_ROLES], deadline)
     except WrongNodeError:

@@ -17,11 +17,15 @@ from kafkaproto.messages.describe_configs_response import DescribeConfigsResourc
 from kafkaproto.protocol.addresses import Address
 
 _CONCURRENCY = 32
+"""The maximum number of nodes that are probed at the same time."""
 
 
 @dataclass(frozen=True, slots=True)
 class Probe:
-    """``static`` is ``None`` if the node does not describe its configs. Sensitive values are ``None``."""
+    """The API versions and static configs of the node at ``address``.
+
+    ``static`` is ``None`` if the node does not describe its configs. The value of a sensitive config is ``None``.
+    """
 
     address: Address
     versions: NodeApiVersions
@@ -31,23 +35,26 @@ class Probe:
 async def probe_members(
     discovery: Discovery, role: str, addresses: Mapping[int, Sequence[Address]]
 ) -> tuple[dict[int, Probe], dict[int, ClientError]]:
-    """Ask each node once. Returns the results, and the errors of the nodes that were not reached, by node id."""
+    """Probe each node once, at the first of its ``addresses`` that works.
+
+    Returns two mappings by node id: the probes of the nodes that responded, and the first error of each other node.
+    """
     probes: dict[int, Probe] = {}
     failures: dict[int, ClientError] = {}
     limiter = trio.CapacityLimiter(_CONCURRENCY)
 
     async def probe(node_id: int) -> None:
         async with limiter:
-            # A broker's first listener may be firewalled, so each address has its own time.
+            # A broker's first listener may be firewalled, so each address has its own deadline.
             for address in addresses[node_id]:
                 deadline = discovery.pool.make_node_deadline()
                 try:
                     connection = await discovery.connect_to_node(role, node_id, [address], deadline, confirm=True)
-                    static = await _read_static_configs(connection, node_id, deadline)
+                    static_configs = await _read_static_configs(connection, node_id, deadline)
                 except ClientError as error:
                     failures.setdefault(node_id, error)
                     continue
-                probes[node_id] = Probe(connection.address, connection.versions, static)
+                probes[node_id] = Probe(connection.address, connection.versions, static_configs)
                 failures.pop(node_id, None)
                 return
 
@@ -58,10 +65,12 @@ async def probe_members(
 
 
 async def _read_static_configs(connection: Connection, node_id: int, deadline: float) -> dict[str, str | None] | None:
+    """Return the node's static configs, or ``None`` if it does not describe them."""
     try:
         # Synonyms include a static value that a dynamic one overrides.
-        configs = await read_own_configs(connection, [node_id], None, deadline, synonyms=True)
+        configs = await read_own_configs(connection, [node_id], names=None, deadline=deadline, synonyms=True)
     except WrongNodeError:
+        # The API versions are another node's too, so the whole probe has failed.
         raise
     except ClientError:
         return None
@@ -69,6 +78,10 @@ async def _read_static_configs(connection: Connection, node_id: int, deadline: f
 
 
 def select_source(configs: Iterable[DescribeConfigsResourceResult], source: ConfigSource) -> dict[str, str | None]:
-    """The values from one source, among configs that were described with their synonyms."""
-    synonyms = (synonym for config in configs for synonym in config.synonyms)
-    return {synonym.name: synonym.value for synonym in synonyms if synonym.source == source}
+    """Return the values that come from one source. The configs must have been described with their synonyms."""
+    values = {}
+    for config in configs:
+        for synonym in config.synonyms:
+            if synonym.source == source:
+                values[synonym.name] = synonym.value
+    return values

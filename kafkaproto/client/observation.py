@@ -1,4 +1,7 @@
-"""The state before a change. After a lost response, only that state shows why a retry is rejected."""
+"""Reads the cluster's state before a change.
+
+If the response to the change is lost and the retry is rejected, only that state shows the reason for the rejection.
+"""
 
 from __future__ import annotations
 
@@ -13,29 +16,38 @@ from kafkaproto.client.router import is_retriable
 
 S = TypeVar("S")
 
-_STATE_READS = 5
-"""How often reading the state may fail before a change is sent without it."""
+_MAX_STATE_READS = 5
+"""The number of failed reads after which a change is sent without knowing the state."""
 
 
 class Observation(Generic[S]):
-    """Reads the state once, before the first attempt of a change."""
+    """Reads the state once, before the first attempt of a change.
+
+    ``observe`` takes a deadline and returns the state.
+    """
 
     def __init__(self, observe: Callable[[float], Awaitable[S]], config: ClientConfig) -> None:
         self.state: S | ClientError = ClientError("the state was not read")
-        """What ``observe`` returned, or why it failed."""
+        """The state that ``observe`` returned, or the error with which it failed."""
         self._observe = observe
-        self._reads_left = _STATE_READS
-        self._may_retry = config.retries >= _STATE_READS
+        self._reads_left = _MAX_STATE_READS
+        # A failed read uses one of the call's retries, so with few retries they are all kept for the change.
+        self._may_retry = config.retries >= _MAX_STATE_READS
 
     async def read(self, deadline: float) -> bool:
-        """Read the state unless that is done, and return whether this call did. Raises errors that deserve a retry."""
+        """Read the state unless an earlier call has finished that, and return whether this call finished it.
+
+        A retriable error is raised while reads remain. Any other error is stored in ``state``.
+        """
         if not self._reads_left:
             return False
         self._reads_left -= 1
+
+        # A read that hangs must leave time for the change.
         now = trio.current_time()
+        read_deadline = now + (deadline - now) / _MAX_STATE_READS
         try:
-            # A read that hangs must leave time for the change.
-            self.state = await self._observe(now + (deadline - now) / _STATE_READS)
+            self.state = await self._observe(read_deadline)
         except ClientError as error:
             if self._reads_left and self._may_retry and is_retriable(error):
                 raise

@@ -31,9 +31,9 @@ class ConnectionPool:
     ) -> None:
         self.config = config
         self._connect = connect
-        self._set = schema_set
+        self._schema_set = schema_set
         self._bootstrap = bootstrap
-        self._map = AddressMap.parse(config.connect_to)
+        self._address_map = AddressMap.parse(config.connect_to)
         self._connections: dict[Address, Connection] = {}
         self._connecting: defaultdict[Address, trio.Lock] = defaultdict(trio.Lock)
 
@@ -50,23 +50,30 @@ class ConnectionPool:
         return self.config.login is not None or self.config.tls is not None
 
     def make_node_deadline(self) -> float:
-        """The deadline for asking one node once: one attempt at its advertised address, and one elsewhere."""
+        """Return the deadline for one request to one node.
+
+        It allows for two attempts to connect: one at the advertised address, and one at a substitute.
+        """
         return trio.current_time() + 2 * self.config.connection_setup_timeout_ms / 1000
 
     def shorten_deadline(self, deadline: float) -> float:
-        """The deadline for a node that the call can do without. Its silence must leave time for the others."""
+        """Return the deadline for a node that is not essential to the call.
+
+        If that node does not respond, two thirds of the remaining time are left for other nodes.
+        """
         now = trio.current_time()
-        return now + min(self.config.connection_setup_timeout_ms / 1000, (deadline - now) / 3)
+        setup_timeout_s = self.config.connection_setup_timeout_ms / 1000
+        return now + min(setup_timeout_s, (deadline - now) / 3)
 
     async def dial(self, address: Address) -> trio.abc.Stream:
         """Open a stream without TLS to the address, or to the one that it is mapped to."""
-        return await self._connect(self._map.to_local(address))
+        return await self._connect(self._address_map.to_local(address))
 
     async def connect(self, address: Address, deadline: float) -> Connection:
         """Return the open connection to an address, or a new one after its handshake."""
 
-        def make(stream: trio.abc.Stream) -> Connection:
-            return Connection(stream, address, self.config, self._set)
+        def make_connection(stream: trio.abc.Stream) -> Connection:
+            return Connection(stream, address, self.config, self._schema_set)
 
         # Tasks that want the same node wait for one connection; different nodes don't wait for each other.
         async with self._connecting[address]:
@@ -74,43 +81,49 @@ class ConnectionPool:
             if connection is not None:
                 await connection.close_if_stale()
             if connection is None or connection.closed:
-                connection = await self.open(address, make, deadline)
+                connection = await self.open(address, make_connection, deadline)
                 self._connections[address] = connection
             return connection
 
     async def open(self, address: Address, make: Callable[[trio.abc.Stream], C], deadline: float = float("inf")) -> C:
-        """Open a connection that the caller owns."""
+        """Open a connection that the caller owns. ``make`` builds the connection object from the stream."""
         try:
             return await open_connection(self.dial, address, self.config, make, deadline)
         except AuthenticationError as error:
             # Without Kerberos, the canonical name matters only for the server's certificate.
-            if self.config.resolve_canonical_names and address in self._bootstrap and _is_certificate_error(error):
-                for name in await _find_canonical_names(address, deadline):
+            may_use_canonical_name = self.config.resolve_canonical_names and address in self._bootstrap
+            if may_use_canonical_name and _is_certificate_error(error):
+                for canonical_address in await _find_canonical_names(address, deadline):
                     with suppress(NodeUnreachableError):
-                        return await open_connection(self.dial, name, self.config, make, deadline)
+                        return await open_connection(self.dial, canonical_address, self.config, make, deadline)
             raise
 
     async def check_sasl(self, error: ClientError) -> None:
         """Raise ``AuthenticationError`` if the connection ended because the listener requires SASL."""
         if isinstance(error, ConnectionLostError):
             connection = self._connections.get(error.address)
+            # A SASL listener serves ApiVersions, and closes the connection at the first other request.
             if connection is not None and not connection.has_answered:
                 await raise_if_sasl_required(self.dial, error.address, self.config)
 
 
-def _is_certificate_error(error: BaseException | None) -> bool:
-    while error is not None and not isinstance(error, ssl.SSLCertVerificationError):
-        error = error.__cause__
-    return error is not None
+def _is_certificate_error(error: BaseException) -> bool:
+    """Return whether the error, or any of its causes, is a failed verification of the server's certificate."""
+    cause: BaseException | None = error
+    while cause is not None:
+        if isinstance(cause, ssl.SSLCertVerificationError):
+            return True
+        cause = cause.__cause__
+    return False
 
 
 async def _find_canonical_names(address: Address, deadline: float) -> list[Address]:
-    """The other names of the host's IP addresses (KIP-235)."""
+    """Return the address under each other name that a reverse lookup of the host's IP addresses finds (KIP-235)."""
     names = []
     with trio.move_on_at(deadline):
         for ip in await _resolve(address.host):
             with suppress(OSError):
-                name, _ = await trio.socket.getnameinfo((ip, address.port), 0)
+                name, _service = await trio.socket.getnameinfo((ip, address.port), flags=0)
                 # As in Java, a name counts only if it resolves back to the address.
                 if name != address.host and ip in await _resolve(name):
                     names.append(Address(name, address.port))
@@ -118,8 +131,9 @@ async def _find_canonical_names(address: Address, deadline: float) -> list[Addre
 
 
 async def _resolve(host: str) -> list[str]:
+    """Return the IP addresses of a host, or an empty list if it can't be resolved."""
     try:
-        results = await trio.socket.getaddrinfo(host, None, type=trio.socket.SOCK_STREAM)
+        results = await trio.socket.getaddrinfo(host, port=None, type=trio.socket.SOCK_STREAM)
     except (OSError, UnicodeError):
         return []
     return [str(socket_address[0]) for *_, socket_address in results]

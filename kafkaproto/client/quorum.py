@@ -1,4 +1,4 @@
-"""The calls about the metadata quorum: describe it, add and remove voters (KIP-595, KIP-853, KIP-1312).
+"""Calls that describe the metadata quorum, and add and remove voters (KIP-595, KIP-853, KIP-1312).
 
     async with QuorumAdmin(bootstrap_controllers="127.0.0.1:9093") as admin:
         quorum = await admin.describe_metadata_quorum()
@@ -30,27 +30,25 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.uuids import uuid_from_text
 
 NO_DIRECTORY = ZERO_UUID
+"""The directory id of a replica whose directory the quorum does not know."""
 
-_MAY_BE_MADE = (ErrorCode.REQUEST_TIMED_OUT,)
+_INCONCLUSIVE_ERRORS = (ErrorCode.REQUEST_TIMED_OUT,)
+"""The errors after which a voter change may still be committed."""
 
 
 class QuorumAdmin(ClusterAdmin):
-    """An admin client that also has the calls about the quorum."""
+    """Adds the quorum calls to the admin client."""
 
     @diagnose_arguments
     async def describe_metadata_quorum(self) -> QuorumInfo:
-        """The state of the quorum, from its leader. The error can be CLUSTER_AUTHORIZATION_FAILED."""
-
-        async def attempt(deadline: float) -> QuorumInfo:
-            return await self._read_quorum(deadline)
-
-        return await self._call(attempt)
+        """Return the state of the quorum, as its leader sees it. The error can be CLUSTER_AUTHORIZATION_FAILED."""
+        return await self._call_with_retries(self._read_quorum)
 
     @diagnose_arguments
     async def add_raft_voter(
         self, voter_id: int, directory_id: uuid.UUID | str, endpoints: Sequence[RaftEndpoint]
     ) -> None:
-        """Make an observer a voter. Returns when the change is committed.
+        """Promote an observer to a voter, and wait until the change is committed.
 
         The errors are DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION in a static quorum, and REQUEST_TIMED_OUT
         if the leader can't reach the observer or another change is still under way.
@@ -65,29 +63,43 @@ class QuorumAdmin(ClusterAdmin):
                 Listener(name=endpoint.listener, host=endpoint.host, port=endpoint.port) for endpoint in endpoints
             ],
         )
-        observe = partial(self._observe_voter, (voter_id, directory_id), wanted=True)
-        await self._change(request, AddRaftVoterResponse, ErrorCode.DUPLICATE_VOTER, observe, retried_once=_MAY_BE_MADE)
+        observe = partial(self._observe_voter, voter_id, directory_id, should_be_voter=True)
+        await self._send_and_verify(
+            request, AddRaftVoterResponse, ErrorCode.DUPLICATE_VOTER, observe, retried_once=_INCONCLUSIVE_ERRORS
+        )
 
     @diagnose_arguments
     async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID | str) -> None:
-        """Make a voter an observer. Returns when the change is committed.
+        """Demote a voter to an observer, and wait until the change is committed.
 
         The errors are VOTER_NOT_FOUND, also for the only voter, UNSUPPORTED_VERSION in a static quorum, and
         REQUEST_TIMED_OUT if another change is still under way.
         """
         directory_id = _to_uuid(directory_id)
         request = RemoveRaftVoterRequest(cluster_id=None, voter_id=voter_id, voter_directory_id=directory_id)
-        observe = partial(self._observe_voter, (voter_id, directory_id), wanted=False)
-        await self._change(request, RemoveRaftVoterResponse, ErrorCode.VOTER_NOT_FOUND, observe, final=_MAY_BE_MADE)
+        observe = partial(self._observe_voter, voter_id, directory_id, should_be_voter=False)
+        await self._send_and_verify(
+            request, RemoveRaftVoterResponse, ErrorCode.VOTER_NOT_FOUND, observe, final=_INCONCLUSIVE_ERRORS
+        )
 
-    async def _observe_voter(self, key: tuple[int, uuid.UUID], deadline: float, *, wanted: bool) -> Verifier | None:
-        def is_done(quorum: QuorumInfo) -> bool:
-            return wanted == any((voter.replica_id, voter.directory_id) == key for voter in quorum.voters)
+    async def _observe_voter(
+        self, voter_id: int, directory_id: uuid.UUID, deadline: float, *, should_be_voter: bool
+    ) -> Verifier | None:
+        """Return a verifier for a voter change, or ``None`` if the quorum is already in the requested state."""
+
+        def has_requested_state(quorum: QuorumInfo) -> bool:
+            is_voter = any(
+                voter.replica_id == voter_id and voter.directory_id == directory_id for voter in quorum.voters
+            )
+            return is_voter == should_be_voter
 
         async def verify() -> bool:
-            return is_done(await self.describe_metadata_quorum())
+            return has_requested_state(await self.describe_metadata_quorum())
 
-        return None if is_done(await self._read_quorum(deadline)) else verify
+        quorum = await self._read_quorum(deadline)
+        if has_requested_state(quorum):
+            return None
+        return verify
 
 
 def _to_uuid(directory_id: uuid.UUID | str) -> uuid.UUID:

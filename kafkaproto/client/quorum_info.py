@@ -9,16 +9,14 @@ from dataclasses import dataclass
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import ProtocolError
 from kafkaproto.constants import METADATA_TOPIC
-from kafkaproto.messages import (
-    DescribeQuorumRequest,
-    DescribeQuorumResponse,
-)
+from kafkaproto.messages import DescribeQuorumRequest, DescribeQuorumResponse
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
+from kafkaproto.messages.describe_quorum_response import Listener as WireListener
 from kafkaproto.messages.describe_quorum_response import ReplicaState as WireReplica
 from kafkaproto.protocol.addresses import Address
 
 RUNNING_MS = 10_000
-"""A node that has fetched within this time counts as running. It fetches at least twice a second."""
+"""A node that has fetched within this time counts as running. A running node fetches at least twice a second."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,10 +33,10 @@ class RaftEndpoint:
 
 @dataclass(frozen=True, slots=True)
 class Replica:
-    """A voter or an observer, as the leader sees it. Times are in milliseconds since 1970, and -1 if unknown.
+    """A voter or an observer, as the leader sees it.
 
-    ``directory_id`` is all zero if the quorum does not know it. This is so in static quorums, and with servers before
-    4.0.
+    Timestamps are in milliseconds since 1970, and -1 if unknown. ``directory_id`` is all zeros if the quorum does not
+    know it, as in static quorums and with servers before 4.0.
     """
 
     replica_id: int
@@ -65,67 +63,76 @@ class QuorumInfo:
         return any(voter.directory_id.int for voter in self.voters)
 
     def listeners(self) -> dict[str, list[Address]]:
-        """The voters' addresses by listener name, the leader first. Security protocols are not available."""
-        found: dict[str, list[Address]] = {}
-        for voter_id in sorted(self.endpoints, key=lambda listener: (listener != self.leader_id, listener)):
+        """Return the voters' addresses by listener name, with the leader's address first.
+
+        The response does not include the listeners' security protocols.
+        """
+        addresses: dict[str, list[Address]] = {}
+        leader_first = sorted(self.endpoints, key=lambda voter_id: (voter_id != self.leader_id, voter_id))
+        for voter_id in leader_first:
             for endpoint in self.endpoints[voter_id]:
-                found.setdefault(endpoint.listener, []).append(Address(endpoint.host, endpoint.port))
-        return found
+                addresses.setdefault(endpoint.listener, []).append(Address(endpoint.host, endpoint.port))
+        return addresses
 
     def list_addresses(self) -> dict[int, list[Address]]:
-        """The addresses of all listeners, by voter id."""
-        return {
-            voter_id: [Address(endpoint.host, endpoint.port) for endpoint in endpoints]
-            for voter_id, endpoints in self.endpoints.items()
-        }
+        """Return the addresses of all listeners, by voter id."""
+        addresses = {}
+        for voter_id, endpoints in self.endpoints.items():
+            addresses[voter_id] = [Address(endpoint.host, endpoint.port) for endpoint in endpoints]
+        return addresses
 
     def find_fetch_age_ms(self, node_id: int) -> int | None:
-        """The time since a node last fetched. ``None`` if this leader knows no fetch of it."""
+        """Return the time since a node last fetched, or ``None`` if it has not fetched from this leader."""
         replicas = (*self.voters, *self.observers)
-        last = max((replica.last_fetch_timestamp for replica in replicas if replica.replica_id == node_id), default=-1)
-        if last < 0:
+        fetch_times = [replica.last_fetch_timestamp for replica in replicas if replica.replica_id == node_id]
+        last_fetch = max(fetch_times, default=-1)
+        if last_fetch < 0:
             return None
-        # The leader reports the present as its own fetch time, so the client's clock does not matter.
+
+        # The leader reports the current time as its own fetch time, so the client's clock does not matter.
         now = max(replica.last_fetch_timestamp for replica in replicas)
-        return now - last
+        return now - last_fetch
 
     def is_fetching(self, node_id: int) -> bool:
-        """Whether a node has fetched recently."""
+        """Return whether a node has fetched within `RUNNING_MS`."""
         age_ms = self.find_fetch_age_ms(node_id)
         return age_ms is not None and age_ms < RUNNING_MS
 
 
 async def read_quorum(connection: Connection, deadline: float) -> QuorumInfo:
-    """Send DescribeQuorum once."""
+    """Send DescribeQuorum once, and convert its response."""
     request = DescribeQuorumRequest(topics=[TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData()])])
     response = await connection.request(request, DescribeQuorumResponse, deadline)
     check("DescribeQuorum", response.error_code, response.error_message, connection)
-    partitions = [partition for topic in response.topics for partition in topic.partitions]
+
+    partitions = []
+    for topic in response.topics:
+        partitions.extend(topic.partitions)
     for partition in partitions:
         check("DescribeQuorum", partition.error_code, partition.error_message, connection)
     if len(partitions) != 1:
         raise ProtocolError(connection.address, f"DescribeQuorum has {len(partitions)} partitions instead of 1")
+
     partition = partitions[0]
     return QuorumInfo(
-        partition.leader_id,
-        partition.leader_epoch,
-        partition.high_watermark,
-        tuple(_replica(voter) for voter in partition.current_voters),
-        tuple(_replica(observer) for observer in partition.observers),
-        {
-            node.node_id: tuple(
-                RaftEndpoint(listener.name, listener.host, listener.port) for listener in node.listeners
-            )
-            for node in response.nodes
-        },
+        leader_id=partition.leader_id,
+        leader_epoch=partition.leader_epoch,
+        high_watermark=partition.high_watermark,
+        voters=tuple(map(_convert_replica, partition.current_voters)),
+        observers=tuple(map(_convert_replica, partition.observers)),
+        endpoints={node.node_id: tuple(map(_convert_listener, node.listeners)) for node in response.nodes},
     )
 
 
-def _replica(state: WireReplica) -> Replica:
+def _convert_listener(listener: WireListener) -> RaftEndpoint:
+    return RaftEndpoint(listener.name, listener.host, listener.port)
+
+
+def _convert_replica(state: WireReplica) -> Replica:
     return Replica(
-        state.replica_id,
-        state.replica_directory_id,
-        state.log_end_offset,
-        state.last_fetch_timestamp,
-        state.last_caught_up_timestamp,
+        replica_id=state.replica_id,
+        directory_id=state.replica_directory_id,
+        log_end_offset=state.log_end_offset,
+        last_fetch_timestamp=state.last_fetch_timestamp,
+        last_caught_up_timestamp=state.last_caught_up_timestamp,
     )

@@ -17,48 +17,60 @@ from kafkaproto.messages import (
 from kafkaproto.messages.alter_client_quotas_request import EntityData, EntryData, OpData
 from kafkaproto.messages.describe_client_quotas_request import ComponentData
 
-_MATCH_NAME, _MATCH_DEFAULT, _MATCH_ANY = 0, 1, 2
+# The match types of DescribeClientQuotas.
+_MATCH_NAME = 0
+_MATCH_DEFAULT = 1
+_MATCH_ANY = 2
 
 
 @dataclass(frozen=True, slots=True)
 class ClientQuota:
-    """The quotas of one entity. ``entity`` maps entity types to names; ``None`` is the default entity."""
+    """The quotas of one entity. ``entity`` maps entity types to names, where ``None`` is the default entity."""
 
     entity: Mapping[str, str | None]
     values: Mapping[str, float]
 
 
 class QuotasAdmin(ClusterAdmin):
-    """An admin client that also has the calls about quotas."""
+    """Adds the client quota calls to the admin client."""
 
     @diagnose_arguments
     async def describe_client_quotas(
         self, entity: Mapping[str, str | None], *, any_name: str | Collection[str] = ()
     ) -> Sequence[ClientQuota]:
-        """The quotas of ``entity``, combined with every name of the types in ``any_name``. Needs bootstrap servers."""
+        """Return the quotas of the entities that match.
+
+        An entity matches if it has the names in ``entity``, any name for each entity type in ``any_name``, and no
+        other entity type. Requires bootstrap servers.
+        """
         # An empty string is an empty collection.
         if isinstance(any_name, str) and any_name:
             any_name = [any_name]
-        components = [
-            ComponentData(entity_type=kind, match_type=_MATCH_DEFAULT if name is None else _MATCH_NAME, match=name)
-            for kind, name in entity.items()
-        ] + [ComponentData(entity_type=kind, match_type=_MATCH_ANY, match=None) for kind in any_name]
+
+        components = []
+        for entity_type, name in entity.items():
+            match_type = _MATCH_DEFAULT if name is None else _MATCH_NAME
+            components.append(ComponentData(entity_type=entity_type, match_type=match_type, match=name))
+        components.extend(
+            ComponentData(entity_type=entity_type, match_type=_MATCH_ANY, match=None) for entity_type in any_name
+        )
         request = DescribeClientQuotasRequest(components=components, strict=True)
-        return [
-            ClientQuota(
-                {part.entity_type: part.entity_name for part in entry.entity},
-                {quota.key: quota.value for quota in entry.values},
-            )
-            for entry in (await self.request(request, DescribeClientQuotasResponse)).entries or ()
-        ]
+        response = await self.request(request, DescribeClientQuotasResponse)
+
+        quotas = []
+        for entry in response.entries or ():
+            names = {part.entity_type: part.entity_name for part in entry.entity}
+            values = {quota.key: quota.value for quota in entry.values}
+            quotas.append(ClientQuota(entity=names, values=values))
+        return quotas
 
     @diagnose_arguments
     async def alter_client_quotas(self, entity: Mapping[str, str | None], values: Mapping[str, float | None]) -> None:
         """Set quotas of an entity such as ``{"user": "alice"}``. The value ``None`` removes a quota."""
         entry = EntryData(
-            entity=[EntityData(entity_type=kind, entity_name=name) for kind, name in entity.items()],
+            entity=[EntityData(entity_type=entity_type, entity_name=name) for entity_type, name in entity.items()],
             ops=[OpData(key=key, value=float(value or 0), remove=value is None) for key, value in values.items()],
         )
         request = AlterClientQuotasRequest(entries=[entry])
-        send = partial(self._send, request, AlterClientQuotasResponse, results="entries")
-        await self._call(send, writes="AlterClientQuotas")
+        send = partial(self._send, request, AlterClientQuotasResponse, results_field="entries")
+        await self._call_with_retries(send, writes="AlterClientQuotas")

@@ -1,6 +1,7 @@
-"""Single Fetch requests for the metadata partition (KIP-595). They need CLUSTER_ACTION, and work at every level.
+"""Single Fetch requests for the metadata partition (KIP-595).
 
-The requests carry no replica id, so the quorum doesn't list their sender.
+The requests need CLUSTER_ACTION permission, and work at every metadata.version. They carry no replica id, so the quorum
+doesn't list their sender.
 """
 
 from __future__ import annotations
@@ -20,8 +21,11 @@ NO_EPOCH = 0
 """An epoch before the first one. A node rejects it at once, and returns the current leader and epoch."""
 
 
-class NamedLeader(NamedTuple):
-    """The leader as some controller names it. Only Fetch returns the epoch, and before Kafka 3.9 no address."""
+class ReportedLeader(NamedTuple):
+    """The leader as a controller reports it.
+
+    Only Fetch returns the ``epoch``. Before Kafka 3.9, Fetch returns no ``address``.
+    """
 
     node_id: int
     address: Address | None
@@ -39,36 +43,41 @@ async def send_fetch(
     max_bytes: int = 1,
     cluster_id: str | None = None,
 ) -> FetchResponse:
-    """Send Fetch once. Raises ``AdminError`` for a top-level error."""
+    """Send Fetch once, and raise ``AdminError`` for a top-level error.
+
+    With the default arguments the response has no records, and only reports the leader.
+    """
     partition = FetchPartition(current_leader_epoch=epoch, fetch_offset=offset, last_fetched_epoch=last_epoch)
     topic = FetchTopic(topic=METADATA_TOPIC, topic_id=METADATA_TOPIC_ID, partitions=[partition])
     request = FetchRequest(cluster_id=cluster_id, max_wait_ms=max_wait_ms, max_bytes=max_bytes, topics=[topic])
     response = await connection.request(request, FetchResponse, deadline)
     check_log_permission("Fetch", response.error_code, connection)
-    check("Fetch", response.error_code, None, connection)
+    check("Fetch", response.error_code, message=None, connection=connection)
     return response
 
 
 def get_partition(response: FetchResponse, connection: Connection) -> PartitionData:
-    """Return the only partition of a response."""
-    partitions = [partition for topic in response.responses for partition in topic.partitions]
+    """Return the only partition of a response. Raises ``ProtocolError`` unless there is exactly one."""
+    partitions = []
+    for topic in response.responses:
+        partitions.extend(topic.partitions)
     if len(partitions) != 1:
         raise ProtocolError(connection.address, f"Fetch has {len(partitions)} partitions instead of 1")
     return partitions[0]
 
 
-async def read_leader(connection: Connection, deadline: float) -> NamedLeader:
-    """Ask any controller who leads. Raises ``NotReadyError`` if it knows no leader."""
+async def read_leader(connection: Connection, deadline: float) -> ReportedLeader:
+    """Ask a controller for the current leader. Raises ``NotReadyError`` if it knows of no leader."""
     response = await send_fetch(connection, deadline)
     leader = get_partition(response, connection).current_leader
     if leader.leader_id < 0:
         raise NotReadyError(connection.address, "no controller leads")
     addresses = {endpoint.node_id: Address(endpoint.host, endpoint.port) for endpoint in response.node_endpoints}
-    return NamedLeader(leader.leader_id, addresses.get(leader.leader_id), leader.leader_epoch)
+    return ReportedLeader(leader.leader_id, addresses.get(leader.leader_id), leader.leader_epoch)
 
 
 async def confirm_cluster_id(connection: Connection, cluster_id: str, deadline: float) -> bool | None:
-    """Ask a controller whether it has this cluster id. Returns ``None`` if it does not say."""
+    """Return whether the connected controller has this cluster id, or ``None`` if it does not reveal that."""
     try:
         await send_fetch(connection, deadline, cluster_id=cluster_id)
     except UnsupportedByServerError:
@@ -83,7 +92,10 @@ async def confirm_cluster_id(connection: Connection, cluster_id: str, deadline: 
 
 
 def check_log_permission(api: str, code: int, connection: Connection) -> None:
-    """Raise an ``AdminError`` that names the missing permission, which the response does not."""
+    """Raise an ``AdminError`` that names the missing permission if ``code`` denies access to the log.
+
+    The response itself does not name the permission.
+    """
     if code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
         reason = "reading the metadata log needs the permission CLUSTER_ACTION on the cluster"
         raise AdminError(api, code, reason, connection.address)

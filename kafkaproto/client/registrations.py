@@ -1,4 +1,4 @@
-"""Node registrations, read from the metadata log: no API returns them in full.
+"""Reads node registrations from the metadata log, since no API returns them in full.
 
 Only registration and feature records are decoded, so unknown record types do no harm and memory use does not grow with
 the number of topics.
@@ -29,16 +29,25 @@ from kafkaproto.records import RecordBatch
 from kafkaproto.records.snapshot import SnapshotId
 from kafkaproto.sets import SchemaSet
 
-_RECORDS: tuple[type[Message], ...] = (
-    BrokerRegistrationChangeRecord, FeatureLevelRecord, FenceBrokerRecord, RegisterBrokerRecord,
-    RegisterControllerRecord, UnfenceBrokerRecord, UnregisterBrokerRecord, UnregisterControllerRecord,
-)  # fmt: skip
-_PREFIXES = tuple(bytes([METADATA_FRAME_VERSION, cast("int", record.schema().api_key)]) for record in _RECORDS)
-_BROKER_PREFIX = _PREFIXES[_RECORDS.index(RegisterBrokerRecord)]
+_RECORD_TYPES: tuple[type[Message], ...] = (
+    BrokerRegistrationChangeRecord,
+    FeatureLevelRecord,
+    FenceBrokerRecord,
+    RegisterBrokerRecord,
+    RegisterControllerRecord,
+    UnfenceBrokerRecord,
+    UnregisterBrokerRecord,
+    UnregisterControllerRecord,
+)
+_PREFIXES = tuple(
+    bytes([METADATA_FRAME_VERSION, cast("int", record_type.schema().api_key)]) for record_type in _RECORD_TYPES
+)
+"""The first two bytes of a record of each type, which identify it without decoding."""
+_BROKER_PREFIX = _PREFIXES[_RECORD_TYPES.index(RegisterBrokerRecord)]
 
 
 def get_feature_ranges(registration: RegisterControllerRecord) -> dict[str, tuple[int, int]]:
-    """The lowest and highest level of each feature that a controller has registered."""
+    """Return the lowest and highest level of each feature that a controller has registered, by feature name."""
     return {
         feature.name: (feature.min_supported_version, feature.max_supported_version)
         for feature in registration.features
@@ -47,7 +56,11 @@ def get_feature_ranges(registration: RegisterControllerRecord) -> dict[str, tupl
 
 @dataclass(slots=True)
 class Registrations:
-    """What the committed records before ``end_offset`` contain. ``epoch`` is that of the last batch."""
+    """The registrations and finalized feature levels that result from the committed records before ``end_offset``.
+
+    ``epoch`` is the leader epoch of the last batch. ``unregistered_brokers`` has the id of each broker that an applied
+    record has unregistered, even if the broker has registered again since.
+    """
 
     end_offset: int = 0
     epoch: int = 0
@@ -57,6 +70,7 @@ class Registrations:
     finalized: dict[str, int] = field(default_factory=dict)
 
     def apply(self, record: Message) -> None:
+        """Update the state with one metadata record. Records of other types are ignored."""
         match record:
             case RegisterControllerRecord():
                 self.controllers[record.controller_id] = record
@@ -68,6 +82,7 @@ class Registrations:
                 self.brokers.pop(record.broker_id, None)
                 self.unregistered_brokers.add(record.broker_id)
             case BrokerRegistrationChangeRecord() if record.fenced and record.broker_id in self.brokers:
+                # The field is 1 to fence, -1 to unfence, and 0 for no change.
                 self.brokers[record.broker_id].fenced = record.fenced > 0
             case FenceBrokerRecord() | UnfenceBrokerRecord() if record.id in self.brokers:
                 self.brokers[record.id].fenced = isinstance(record, FenceBrokerRecord)
@@ -79,8 +94,11 @@ class RegistrationReader(MetadataObserver):
     """Follows the registrations in the leader's log. Needs CLUSTER_ACTION on the cluster."""
 
     async def catch_up(self, state: Registrations) -> Registrations:
-        """Advance ``state`` to the high watermark. Returns a new object if a snapshot had to be loaded."""
-        consumer = _RegistrationConsumer(state, self._set)
+        """Advance ``state`` to the high watermark, and return it.
+
+        If a snapshot has to be loaded, a new object is returned instead.
+        """
+        consumer = _RegistrationConsumer(state, self._schema_set)
         try:
             await read_committed(self, consumer, state.end_offset, state.epoch)
         except DecodeError as error:
@@ -90,6 +108,8 @@ class RegistrationReader(MetadataObserver):
 
 @dataclass(slots=True)
 class _RegistrationConsumer:
+    """A `BatchConsumer` that applies the registration and feature records to ``state``."""
+
     state: Registrations
     schema_set: SchemaSet
 
@@ -97,13 +117,14 @@ class _RegistrationConsumer:
         self.state = Registrations()
 
     def begin_snapshot(self, snapshot: SnapshotId) -> None:
-        self.state.end_offset, self.state.epoch = snapshot
+        self.state.end_offset = snapshot.end_offset
+        self.state.epoch = snapshot.epoch
 
     def apply_snapshot_batch(self, batch: RecordBatch, position: int, snapshot_size: int) -> None:
         self._replay(batch)
 
     def end_snapshot(self) -> None:
-        """The state already has the snapshot's end offset."""
+        """Do nothing, since `begin_snapshot` has already set the end offset."""
 
     def apply_batch(self, batch: RecordBatch, high_watermark: int) -> None:
         self._replay(batch)
@@ -114,10 +135,11 @@ class _RegistrationConsumer:
         if batch.is_control:
             return
         for record in batch:
-            if record.value and record.value.startswith(_PREFIXES):
-                try:
-                    self.state.apply(decode_metadata_record(self.schema_set, record.value).message)
-                except DecodeError:
-                    # Forks extend broker registrations. Overlooking a broker only makes the guards stricter.
-                    if not record.value.startswith(_BROKER_PREFIX):
-                        raise
+            if not record.value or not record.value.startswith(_PREFIXES):
+                continue
+            try:
+                self.state.apply(decode_metadata_record(self.schema_set, record.value).message)
+            except DecodeError:
+                # Forks extend broker registrations. Overlooking a broker only makes the guards stricter.
+                if not record.value.startswith(_BROKER_PREFIX):
+                    raise

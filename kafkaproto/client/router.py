@@ -9,7 +9,7 @@ got NOT_CONTROLLER or a timeout, may still be committed: any later error of that
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from types import TracebackType
 from typing import Self, TypeVar, cast
@@ -53,7 +53,7 @@ from kafkaproto.sets import SchemaSet
 T = TypeVar("T")
 R = TypeVar("R", bound=Message)
 
-_INCONCLUSIVE = (
+_INCONCLUSIVE_ERRORS = (
     ErrorCode.NOT_CONTROLLER,
     ErrorCode.NOT_LEADER_OR_FOLLOWER,
     ErrorCode.REQUEST_TIMED_OUT,
@@ -63,9 +63,10 @@ _INCONCLUSIVE = (
 
 
 class RequestRouter:
-    """Sends requests to the right node, with retries. `AdminClient` documents the arguments."""
+    """Sends requests to the right node, with retries. `AdminClient` documents the constructor's arguments."""
 
     _FINDS_LEADER_BY_FETCH = False
+    """Whether the leader is identified with Fetch instead of DescribeCluster. See `LeaderFinder`."""
 
     @diagnose_arguments
     def __init__(
@@ -78,27 +79,26 @@ class RequestRouter:
         schema_set: SchemaSet | None = None,
         on_retry: Callable[[ClientError], None] | None = None,
     ) -> None:
-        if (bootstrap_controllers is None) == (bootstrap_servers is None):
+        if bootstrap_controllers is not None and bootstrap_servers is None:
+            role = CONTROLLER
+            self._endpoint_type = CONTROLLERS
+            self._bootstrap = _parse_bootstrap("bootstrap.controllers", bootstrap_controllers)
+        elif bootstrap_servers is not None and bootstrap_controllers is None:
+            role = BROKER
+            self._endpoint_type = BROKERS
+            self._bootstrap = _parse_bootstrap("bootstrap.servers", bootstrap_servers)
+        else:
             raise ConfigError("bootstrap", "give either controllers or servers")
-        given = bootstrap_controllers if bootstrap_controllers is not None else bootstrap_servers
-        assert given is not None
-        self._endpoint_type = BROKERS if bootstrap_controllers is None else CONTROLLERS
-        option = "bootstrap.servers" if bootstrap_controllers is None else "bootstrap.controllers"
-        entries = [given] if isinstance(given, str | Address) else given
-        texts = [str(entry) if isinstance(entry, Address) else entry for entry in entries]
-        try:
-            self._bootstrap = parse_addresses(texts)
-        except ValueError as error:
-            raise ConfigError(option, str(error)) from None
+
         # A mapping that has the settings as attributes is used like a ClientConfig.
         if isinstance(config, Mapping) and not hasattr(config, "request_timeout_ms"):
             config = ClientConfig.from_mapping(config)
         self._config = amend_config(cast("ClientConfig | None", config) or ClientConfig())
+
         self._connect = connect
-        self._set = schema_set or SchemaSet.bundled()
+        self._schema_set = schema_set or SchemaSet.bundled()
         self._on_retry = on_retry
-        role = BROKER if bootstrap_controllers is None else CONTROLLER
-        self._discovery = Discovery(self._bootstrap, role, self._config, connect, self._set)
+        self._discovery = Discovery(self._bootstrap, role, self._config, connect=connect, schema_set=self._schema_set)
         self._leader = LeaderFinder(self._discovery, by_fetch=self._FINDS_LEADER_BY_FETCH)
 
     async def __aenter__(self) -> Self:
@@ -112,10 +112,8 @@ class RequestRouter:
 
     @property
     def known_cluster_id(self) -> str | None:
-        """The id that connections are verified against, or ``None`` if it has not been learned."""
+        """The cluster id that connections are verified against, or ``None`` if it has not been learned."""
         return self._discovery.identity.cluster_id
-
-    # -- calls
 
     @diagnose_arguments
     async def request(
@@ -125,116 +123,144 @@ class RequestRouter:
 
             await admin.request(CreateTopicsRequest(topics=[...]), CreateTopicsResponse)
 
-        Without ``version``, it is sent in the highest common version that carries all its fields, or else in the
-        highest. Raises ``UnsupportedVersionError`` if the message lacks ``version``, and ``UnsupportedByServerError``
-        if the server does.
+        ``answer`` is the class of the response. Without ``version``, the request is sent in the highest common version
+        that carries all its fields, or else in the highest common version. Raises ``UnsupportedVersionError`` if the
+        message lacks ``version``, and ``UnsupportedByServerError`` if the server lacks it.
 
-        Raises ``AdminError`` for a top-level error code; the caller checks those of single topics and the like. Error
-        codes in ``final`` are not retried.
+        Raises ``AdminError`` for a top-level error code. The caller must check nested error codes, such as the code of
+        each topic. Error codes in ``final`` are not retried.
         """
-        _require_pair(message, answer)
+        _check_message_types(message, answer)
         require_type("version", version, int | None)
         if version is not None:
             require_valid_version(type(message), version)
 
         async def attempt(deadline: float) -> R:
-            connection = await self._for_writing(deadline)
-            chosen = version
-            if chosen is not None:
-                connection.require_version(type(message), chosen)
-            else:
+            connection = await self._connect_for_writing(deadline)
+            if version is None:
                 lowest = connection.list_common_versions(type(message))[0]
                 # A program may override ``version_of`` to limit the version.
                 highest = connection.version_of(type(message))
-                chosen = choose_version(message, range(min(lowest, highest), highest + 1))
-            with pin_version(type(message), chosen):
+                chosen_version = choose_version(message, range(min(lowest, highest), highest + 1))
+            else:
+                connection.require_version(type(message), version)
+                chosen_version = version
+
+            with pin_version(type(message), chosen_version):
                 return await self._send_on(connection, message, answer, deadline)
 
-        return await self._call(attempt, final, find_written_api(message))
+        return await self._call_with_retries(attempt, final=final, writes=find_written_api(message))
 
-    async def _send(self, message: Message, answer: type[R], deadline: float, results: str = "") -> R:
-        """Send a request once. ``results`` names a list in the response whose errors are raised too."""
-        return await self._send_on(await self._for_writing(deadline), message, answer, deadline, results)
+    async def _send(self, message: Message, response_class: type[R], deadline: float, results_field: str = "") -> R:
+        """Send a request once, to the node that accepts changes. See `_send_on`."""
+        connection = await self._connect_for_writing(deadline)
+        return await self._send_on(connection, message, response_class, deadline, results_field)
 
     async def _send_on(
-        self, connection: Connection, message: Message, answer: type[R], deadline: float, results: str = ""
+        self,
+        connection: Connection,
+        message: Message,
+        response_class: type[R],
+        deadline: float,
+        results_field: str = "",
     ) -> R:
+        """Send a request once, and raise ``AdminError`` for a top-level error.
+
+        ``results_field`` may name a list in the response, whose entries are checked for errors too.
+        """
         if find_written_api(message):
             self._require_verified(connection)
-        response = await connection.request(message, answer, deadline)
-        name = message.NAME.removesuffix("Request")
-        for part in (response, *getattr(response, results, ())):
-            check(name, getattr(part, "error_code", 0), getattr(part, "error_message", None), connection)
+        response = await connection.request(message, response_class, deadline)
+
+        api = message.NAME.removesuffix("Request")
+        results = getattr(response, results_field, ())
+        for part in (response, *results):
+            # Not every response has these fields.
+            error_code = getattr(part, "error_code", 0)
+            error_message = getattr(part, "error_message", None)
+            check(api, error_code, error_message, connection)
+        # NOT_CONTROLLER at any depth means that the request must be retried at the new active controller.
         if ErrorCode.NOT_CONTROLLER in errors_of(response):
-            check(name, ErrorCode.NOT_CONTROLLER, None, connection)
+            check(api, ErrorCode.NOT_CONTROLLER, message=None, connection=connection)
         return response
 
     def _require_verified(self, connection: Connection) -> None:
-        """A change must not go to a node whose cluster is not known."""
+        """Raise ``ClusterIdError`` if the node's cluster is not known, since a change must not be sent there."""
         if connection.address in self._discovery.identity.unverified:
             raise ClusterIdError(connection.address, "may belong to another cluster: no cluster id could be learned")
 
-    # -- retries
-
     def _compute_deadline(self) -> float:
-        """The deadline of a call that begins now."""
+        """Return the deadline of a call that begins now."""
         _require_trio()
         return trio.current_time() + self._config.default_api_timeout_ms / 1000
 
-    async def _call(
+    async def _call_with_retries(
         self, attempt: Callable[[float], Awaitable[T]], final: Collection[int] = (), writes: str | None = None
     ) -> T:
-        """Retry until success, a final error or the deadline. ``writes`` is the API by which the call changes state."""
-        seconds = self._config.default_api_timeout_ms / 1000
+        """Call ``attempt`` with the call's deadline until it succeeds, fails with a final error or runs out of time.
+
+        Error codes in ``final`` are not retried. ``writes`` names the API by which the call changes state, if any.
+        """
+        timeout_s = self._config.default_api_timeout_ms / 1000
         deadline = self._compute_deadline()
-        backoff = self._config.retry_backoff_ms / 1000
-        lost = in_doubt = False
+        backoff_s = self._config.retry_backoff_ms / 1000
+        has_lost_response = False
+        is_outcome_unknown = False
         book = self._discovery.book
+
         try:
-            for tried in range(self._config.retries + 1):
+            for retries_used in range(self._config.retries + 1):
                 try:
-                    return await self._on_open_connections(attempt, deadline)
+                    return await self._run_attempt(attempt, deadline)
                 except ClientError as error:
                     # Another controller may be active now. The next attempt finds out.
                     self._leader.forget(error)
                     book.explain(error)
                     if isinstance(error, AdminError):
-                        error.after_lost_connection = lost
+                        error.after_lost_connection = has_lost_response
                     await self._discovery.pool.check_sasl(error)
-                    in_doubt = in_doubt or may_have_written(error, writes)
-                    if not is_retriable(error, final) or tried == self._config.retries:
+
+                    if may_have_written(error, writes):
+                        is_outcome_unknown = True
+                    if not is_retriable(error, final) or retries_used == self._config.retries:
                         raise
-                    lost = lost or (isinstance(error, ConnectionLostError) and error.api not in SETUP_APIS)
-                    last = error
-                if trio.current_time() + backoff >= deadline:
-                    raise DeadlineError(seconds, last) from last
-                if self._on_retry is not None:
-                    self._on_retry(last)
-                if not isinstance(last, NodeUnreachableError):
-                    # This node's view may be stale, so ask the next one.
-                    book.demote(book.seeds[0])
-                await trio.sleep(backoff)
-                backoff = min(backoff * 2, self._config.retry_backoff_max_ms / 1000)
+                    if isinstance(error, ConnectionLostError) and error.api not in SETUP_APIS:
+                        has_lost_response = True
+                    last_error = error
+
+                if trio.current_time() + backoff_s >= deadline:
+                    raise DeadlineError(timeout_s, last_error) from last_error
+                self._prepare_retry(last_error)
+                await trio.sleep(backoff_s)
+                backoff_s = min(backoff_s * 2, self._config.retry_backoff_max_ms / 1000)
         except ClientError as error:
+            # This also covers the errors that the loop itself raises, such as DeadlineError.
             book.explain(error)
-            error.outcome_unknown = in_doubt
+            error.outcome_unknown = is_outcome_unknown
             raise
         raise AssertionError("unreachable")
 
-    async def _on_open_connections(self, attempt: Callable[[float], Awaitable[T]], deadline: float) -> T:
-        """One attempt, restarted if another call closes the connection that it waits for."""
+    async def _run_attempt(self, attempt: Callable[[float], Awaitable[T]], deadline: float) -> T:
+        """Run one attempt, and restart it if another call closes the connection that it is waiting for."""
         while True:
             with suppress(ConnectionClosedError):
                 return await attempt(deadline)
 
-    # -- routing
+    def _prepare_retry(self, error: ClientError) -> None:
+        """Report the error to ``on_retry``, and choose the node that the next attempt asks first."""
+        if self._on_retry is not None:
+            self._on_retry(error)
+        if not isinstance(error, NodeUnreachableError):
+            # This node's view may be stale, so ask the next one.
+            book = self._discovery.book
+            book.demote(book.seeds[0])
 
-    async def _any(self, deadline: float) -> Connection:
-        """A connection to the first reachable node."""
+    async def _connect_to_any(self, deadline: float) -> Connection:
+        """Connect to the first reachable node."""
         return await self._discovery.connect_to_any(deadline)
 
-    async def _listed(self, node_id: int, deadline: float) -> Connection:
-        """A connection to the node with this id. Raises ``NotReadyError`` if it isn't listed."""
+    async def _connect_to_listed(self, node_id: int, deadline: float) -> Connection:
+        """Connect to the node with this id. Raises ``NotReadyError`` if the cluster does not list it."""
         responder, cluster = await self._discovery.describe(deadline)
         node = cluster.node(node_id)
         if node is None:
@@ -243,48 +269,71 @@ class RequestRouter:
 
     async def _connect_to_node(self, node: Node, deadline: float) -> Connection:
         book = self._discovery.book
-        if node.id == book.leader_id and node in book.nodes and node.address not in book.bootstrap:
-            # A bootstrap address that leads takes precedence here too.
+        is_known_leader = node.id == book.leader_id and node in book.nodes
+        if is_known_leader and node.address not in book.bootstrap:
+            # As for any other call, a bootstrap address of the leader is preferred to its advertised address.
             self._leader.forget()
             connection = await self._leader.connect(deadline)
+            # The lookup may have found a different leader.
             if node.id == book.leader_id:
                 return connection
-        # A static quorum works although all its controllers advertise one address. Real brokers can't share one.
+
+        # A static quorum works even if all its controllers advertise one address. Real brokers can't share an address.
         confirm = book.role == CONTROLLER
         return await self._discovery.connect_to_node(book.role, node.id, [node.address], deadline, confirm=confirm)
 
-    async def _for_writing(self, deadline: float) -> Connection:
-        """A connection to the node that takes changes: the active controller, or any broker."""
+    async def _connect_for_writing(self, deadline: float) -> Connection:
+        """Connect to the node that accepts changes: the active controller, or any broker."""
         if self._endpoint_type == CONTROLLERS:
             return await self._leader.connect(deadline)
-        connection = await self._any(deadline)
+        connection = await self._connect_to_any(deadline)
         require_broker(connection)
         return connection
 
-    async def _describe(self, deadline: float, include_fenced_brokers: bool = False) -> ClusterDescription:
+    async def _read_description(self, deadline: float, *, include_fenced_brokers: bool = False) -> ClusterDescription:
         _, cluster = await self._discovery.describe(deadline, include_fenced_brokers=include_fenced_brokers)
         return cluster
 
     async def _read_quorum(self, deadline: float) -> QuorumInfo:
-        quorum = await read_quorum(await self._for_writing(deadline), deadline)
+        connection = await self._connect_for_writing(deadline)
+        quorum = await read_quorum(connection, deadline)
         self._discovery.book.record_quorum(quorum)
         return quorum
 
 
-def _require_pair(message: Message, answer: type[Message]) -> None:
-    """Raise ``TypeError`` unless this is a request whose response may be an instance of ``answer``."""
-    request = type(message).schema()
-    if request.kind is not MessageKind.REQUEST:
+def _parse_bootstrap(option: str, value: str | Address | Iterable[str | Address]) -> Sequence[Address]:
+    """Parse one or several bootstrap addresses. Raises a ``ConfigError`` that names ``option``."""
+    entries = [value] if isinstance(value, str | Address) else value
+    texts = []
+    for entry in entries:
+        text = str(entry) if isinstance(entry, Address) else entry
+        texts.append(text)
+
+    try:
+        return parse_addresses(texts)
+    except ValueError as error:
+        raise ConfigError(option, str(error)) from None
+
+
+def _check_message_types(message: Message, response_class: type[Message]) -> None:
+    """Raise ``TypeError`` unless the message is a request whose response may be an instance of ``response_class``."""
+    request_schema = type(message).schema()
+    if request_schema.kind is not MessageKind.REQUEST:
         raise ArgumentTypeError(f"message: expected a request, got {message.NAME}")
-    if not is_message_class(answer):
-        # Whatever ``isinstance`` accepts may describe the response, such as a base class or a union. The rest raises.
-        isinstance(message, answer)
+
+    if not is_message_class(response_class):
+        # Anything that ``isinstance`` accepts may describe the response, such as a base class or a union. The call is
+        # made only because it raises TypeError for any other value.
+        isinstance(message, response_class)
         return
-    response = answer.schema()
-    is_of_the_api = response.kind is MessageKind.RESPONSE and response.api_key == request.api_key
+
+    response_schema = response_class.schema()
+    is_same_api = response_schema.kind is MessageKind.RESPONSE and response_schema.api_key == request_schema.api_key
     # The codec never returns an instance of a subclass.
-    if not is_of_the_api or answer is not class_of(response):
-        raise ArgumentTypeError(f"answer: expected the class of the response to {message.NAME}, got {answer.__name__}")
+    if not is_same_api or response_class is not class_of(response_schema):
+        raise ArgumentTypeError(
+            f"answer: expected the class of the response to {message.NAME}, got {response_class.__name__}"
+        )
 
 
 def _require_trio() -> None:
@@ -292,25 +341,27 @@ def _require_trio() -> None:
 
 
 def is_retriable(error: ClientError, final: Collection[int] = ()) -> bool:
+    """Return whether a retry may succeed after this error. Error codes in ``final`` count as not retriable."""
     if isinstance(error, AdminError):
         return error.retriable and error.code not in final
     return isinstance(error, NodeUnreachableError | NotReadyError)
 
 
 def may_have_written(error: ClientError, api: str | None) -> bool:
-    """Whether a request of this API may have made its change in spite of the error."""
+    """Return whether a request of this API may have made its change in spite of the error."""
     if isinstance(error, AdminError):
-        return error.api == api and error.code in _INCONCLUSIVE
+        return error.api == api and error.code in _INCONCLUSIVE_ERRORS
     return isinstance(error, ConnectionLostError | ProtocolError) and error.api == api
 
 
 def report_retries(say: Callable[[str], object], config: ClientConfig) -> Callable[[ClientError], None]:
-    """An ``on_retry`` callback that reports each distinct cause once."""
-    told = set()
+    """Return an ``on_retry`` callback that passes a line to ``say`` once for each distinct error message."""
+    reported_messages = set()
 
-    def tell(error: ClientError) -> None:
-        if str(error) not in told:
-            told.add(str(error))
-            say(f"{error}; trying again for up to {config.default_api_timeout_ms / 1000:g} s")
+    def report(error: ClientError) -> None:
+        message = str(error)
+        if message not in reported_messages:
+            reported_messages.add(message)
+            say(f"{message}; trying again for up to {config.default_api_timeout_ms / 1000:g} s")
 
-    return tell
+    return report

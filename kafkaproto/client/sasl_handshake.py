@@ -20,24 +20,28 @@ R = TypeVar("R", bound=Message)
 
 
 class Send(Protocol):
-    """Sends a request, and returns its response."""
+    """A function that sends a request, and returns its response."""
 
     async def __call__(self, message: Message, response: type[R], /) -> R: ...
 
 
 async def authenticate(login: SaslCredentials, address: Address, send: Send) -> float:
-    """Authenticate, and return the session lifetime in seconds. Raises ``AuthenticationError``."""
+    """Authenticate with the credentials in ``login``, and return the session lifetime in seconds.
+
+    The lifetime is infinite if the server sets no limit. Raises ``AuthenticationError``.
+    """
     handshake = await send(SaslHandshakeRequest(mechanism=login.mechanism), SaslHandshakeResponse)
     if handshake.error_code == ErrorCode.UNSUPPORTED_SASL_MECHANISM:
-        known = ", ".join(handshake.mechanisms) or "none"
-        raise AuthenticationError(address, f"does not enable {login.mechanism}, only {known} (sasl.mechanism)")
+        enabled = ", ".join(handshake.mechanisms) or "none"
+        raise AuthenticationError(address, f"does not enable {login.mechanism}, only {enabled} (sasl.mechanism)")
     if handshake.error_code == ErrorCode.ILLEGAL_SASL_STATE:
         raise AuthenticationError(address, "does not use SASL; security.protocol must be PLAINTEXT or SSL")
     if handshake.error_code:
         raise AuthenticationError(address, f"rejected the SASL handshake ({error_name(handshake.error_code)})")
+
     lifetime_ms = 0
 
-    async def ask(data: bytes) -> bytes:
+    async def exchange(data: bytes) -> bytes:
         nonlocal lifetime_ms
         response = await send(SaslAuthenticateRequest(auth_bytes=data), SaslAuthenticateResponse)
         if response.error_code:
@@ -47,7 +51,10 @@ async def authenticate(login: SaslCredentials, address: Address, send: Send) -> 
         return response.auth_bytes
 
     try:
-        await login.run(ask)
+        await login.run(exchange)
     except SaslError as error:
         raise AuthenticationError(address, f"could not complete authentication: {error}") from None
-    return lifetime_ms / 1000 if lifetime_ms > 0 else float("inf")
+
+    if lifetime_ms <= 0:
+        return float("inf")
+    return lifetime_ms / 1000

@@ -7,14 +7,21 @@ from dataclasses import dataclass, field
 from typing import Final, Protocol
 
 Ask = Callable[[bytes], Awaitable[bytes]]
-"""Sends bytes to the server, and returns its response. Raises ``AuthenticationError`` if the server rejects them."""
+"""A function that sends one SASL message to the server, and returns the server's response.
+
+It raises ``AuthenticationError`` if the server rejects the message.
+"""
 
 PASSWORD_MECHANISMS: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")
 TOKEN_MECHANISM: Final = "OAUTHBEARER"
 
+_OAUTH_HEADER = "n,,"
+"""The GS2 header for no channel binding and no authorization identity."""
+_OAUTH_SEPARATOR = "\1"
+
 
 class SaslError(Exception):
-    """The server's SASL message is invalid, or no token is available. The message has no secret."""
+    """The server's SASL message is invalid, or no token is available. The error message contains no secret."""
 
 
 class SaslCredentials(Protocol):
@@ -26,15 +33,18 @@ class SaslCredentials(Protocol):
         ...
 
     async def run(self, ask: Ask) -> None:
-        """Authenticate a connection. Raises ``SaslError``, and whatever ``ask`` raises."""
+        """Authenticate a connection by exchanging messages through ``ask``.
+
+        Raises ``SaslError``, and any error of ``ask``.
+        """
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class PasswordCredentials:
-    """A user's name and password.
+    """A user's name and password, for PLAIN or SCRAM.
 
-    With SCRAM, the password never leaves this side, and the server has to show that it knows it too.
+    With SCRAM the password is never sent, and the server must prove that it holds the user's credential.
     """
 
     username: str
@@ -42,21 +52,31 @@ class PasswordCredentials:
     mechanism: str = "SCRAM-SHA-512"
 
     async def run(self, ask: Ask) -> None:
+        """Authenticate a connection, as `SaslCredentials.run` describes."""
         if self.mechanism == "PLAIN":
+            # The fields are separated by NUL. The first, the authorization identity, is empty (RFC 4616).
             await ask(f"\0{self.username}\0{self.password}".encode())
-            return
+        else:
+            await self._run_scram(ask)
+
+    async def _run_scram(self, ask: Ask) -> None:
         from scramp import ScramClient, ScramException
 
         try:
-            client = ScramClient([self.mechanism], self.username, "")
-            # Kafka does not apply SASLprep, which the library skips for bytes.
+            client = ScramClient([self.mechanism], self.username, password="")
+            # Kafka does not apply SASLprep to the password, and the library skips it only for bytes.
             client.password = self.password.encode()
-            client.set_server_first((await ask(client.get_client_first().encode())).decode())
-            client.set_server_final((await ask(client.get_client_final().encode())).decode())
-        except (ScramException, UnicodeDecodeError) as error:
-            reason = str(error) if isinstance(error, ScramException) else "it is not UTF-8"
-        else:
+
+            server_first = await ask(client.get_client_first().encode())
+            client.set_server_first(server_first.decode())
+            server_final = await ask(client.get_client_final().encode())
+            client.set_server_final(server_final.decode())
             return
+        except ScramException as error:
+            reason = str(error)
+        except UnicodeDecodeError:
+            reason = "it is not UTF-8"
+        # Raised outside the handlers, so that the error with the server's raw message is not chained to this one.
         raise SaslError(f"its {self.mechanism} message is invalid: {reason}")
 
 
@@ -72,15 +92,20 @@ class TokenCredentials:
 
     @property
     def mechanism(self) -> str:
+        """The SASL mechanism name."""
         return TOKEN_MECHANISM
 
     async def run(self, ask: Ask) -> None:
+        """Authenticate a connection, as `SaslCredentials.run` describes."""
         import trio
 
         token = await trio.to_thread.run_sync(self.retrieve, abandon_on_cancel=True)
-        pairs = [f"auth=Bearer {token}", *(f"{name}={value}" for name, value in self.extensions.items())]
-        rejection = await ask("\1".join(["n,,", *pairs, "", ""]).encode())
+        pairs = [f"auth=Bearer {token}"]
+        pairs.extend(f"{name}={value}" for name, value in self.extensions.items())
+        # The message is a header and the pairs, each followed by a separator, and then one more separator (RFC 7628).
+        fields = "".join(part + _OAUTH_SEPARATOR for part in (_OAUTH_HEADER, *pairs))
+        rejection = await ask((fields + _OAUTH_SEPARATOR).encode())
         if rejection:
-            # The server waits for this byte before it says more.
-            await ask(b"\1")
+            # The server waits for this acknowledgement before it reports the failure.
+            await ask(_OAUTH_SEPARATOR.encode())
             raise SaslError("it rejected the token")

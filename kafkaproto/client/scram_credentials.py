@@ -20,65 +20,78 @@ from kafkaproto.messages.describe_user_scram_credentials_request import UserName
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.scram import ITERATIONS, MECHANISMS, salt_password
 
-_NAMES = {number: name for name, number in MECHANISMS.items()}
+_MECHANISM_NAMES = {number: name for name, number in MECHANISMS.items()}
 
 
 class ScramAdmin(ClusterAdmin):
-    """An admin client that also has the calls about SCRAM credentials."""
+    """Adds the SCRAM credential calls to the admin client."""
 
     @diagnose_arguments
     async def describe_scram_credentials(self, user: str | None = None) -> Mapping[str, Mapping[str, int]]:
-        """The iteration counts by user and mechanism, for one user or all. Needs bootstrap servers."""
-        return await self._call(partial(self._read_credentials, user))
+        """Return the iteration count of each credential, by user and mechanism.
+
+        Without ``user``, all users are described. Requires bootstrap servers.
+        """
+        return await self._call_with_retries(partial(self._read_credentials, user))
 
     @diagnose_arguments
     async def set_scram_credential(self, user: str, mechanism: str, password: str, *, iterations: int = 4096) -> None:
         """Create or replace a credential. ``mechanism`` is SCRAM-SHA-256 or SCRAM-SHA-512."""
-        number = _mechanism_number(mechanism)
+        mechanism_type = _parse_mechanism(mechanism)
         if iterations not in ITERATIONS:
             raise ConfigError(mechanism, f"iterations must be from {ITERATIONS[0]} to {ITERATIONS[-1]}")
         if not password:
             raise ConfigError(mechanism, "the password is empty")
-        salt, salted = salt_password(password, number, iterations)
+
+        salt, salted_password = salt_password(password, mechanism_type, iterations)
         upsertion = ScramCredentialUpsertion(
-            name=user, mechanism=number, iterations=iterations, salt=salt, salted_password=salted
+            name=user, mechanism=mechanism_type, iterations=iterations, salt=salt, salted_password=salted_password
         )
         request = AlterUserScramCredentialsRequest(upsertions=[upsertion])
-        send = partial(self._send, request, AlterUserScramCredentialsResponse, results="results")
-        await self._call(send, writes="AlterUserScramCredentials")
+        send = partial(self._send, request, AlterUserScramCredentialsResponse, results_field="results")
+        await self._call_with_retries(send, writes="AlterUserScramCredentials")
 
     @diagnose_arguments
     async def delete_scram_credential(self, user: str, mechanism: str) -> None:
         """Delete a credential. The error can be RESOURCE_NOT_FOUND."""
 
         async def is_deleted() -> bool:
-            return mechanism not in (await self.describe_scram_credentials(user)).get(user, {})
+            credentials = await self.describe_scram_credentials(user)
+            return mechanism not in credentials.get(user, {})
 
         async def observe(deadline: float) -> Verifier | None:
-            exists = mechanism in (await self._read_credentials(user, deadline)).get(user, {})
-            return partial(self._eventually, is_deleted) if exists else None
+            credentials = await self._read_credentials(user, deadline)
+            if mechanism not in credentials.get(user, {}):
+                return None
+            return partial(self._wait_for_change, is_deleted)
 
-        deletion = ScramCredentialDeletion(name=user, mechanism=_mechanism_number(mechanism))
+        deletion = ScramCredentialDeletion(name=user, mechanism=_parse_mechanism(mechanism))
         request = AlterUserScramCredentialsRequest(deletions=[deletion])
-        rejection = ErrorCode.RESOURCE_NOT_FOUND
-        await self._change(request, AlterUserScramCredentialsResponse, rejection, observe, results="results")
+        await self._send_and_verify(
+            request, AlterUserScramCredentialsResponse, ErrorCode.RESOURCE_NOT_FOUND, observe, results_field="results"
+        )
 
     async def _read_credentials(self, user: str | None, deadline: float) -> dict[str, dict[str, int]]:
-        connection = await self._for_writing(deadline)
-        request = DescribeUserScramCredentialsRequest(users=None if user is None else [UserName(name=user)])
+        connection = await self._connect_for_writing(deadline)
+        users = None if user is None else [UserName(name=user)]
+        request = DescribeUserScramCredentialsRequest(users=users)
         response = await connection.request(request, DescribeUserScramCredentialsResponse, deadline)
         check("DescribeUserScramCredentials", response.error_code, response.error_message, connection)
+
         credentials = {}
         for result in response.results:
-            if result.error_code != ErrorCode.RESOURCE_NOT_FOUND:
-                check("DescribeUserScramCredentials", result.error_code, result.error_message, connection)
-                credentials[result.user] = {
-                    _NAMES.get(info.mechanism, "UNKNOWN"): info.iterations for info in result.credential_infos
-                }
+            # A user without credentials is omitted instead of failing the call.
+            if result.error_code == ErrorCode.RESOURCE_NOT_FOUND:
+                continue
+            check("DescribeUserScramCredentials", result.error_code, result.error_message, connection)
+            credentials[result.user] = {
+                _MECHANISM_NAMES.get(info.mechanism, "UNKNOWN"): info.iterations for info in result.credential_infos
+            }
         return credentials
 
 
-def _mechanism_number(name: str) -> int:
+def _parse_mechanism(name: str) -> int:
+    """Return the number that identifies a SCRAM mechanism on the wire."""
     if name not in MECHANISMS:
         raise ConfigError("mechanism", f"expected {' or '.join(MECHANISMS)}")
     return MECHANISMS[name]

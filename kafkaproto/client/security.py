@@ -1,4 +1,4 @@
-"""How a client's connections are secured, from Kafka's settings ``security.protocol``, ``ssl.*`` and ``sasl.*``."""
+"""Builds a client's TLS context and SASL credentials from ``security.protocol``, ``ssl.*`` and ``sasl.*``."""
 
 from __future__ import annotations
 
@@ -15,46 +15,67 @@ if TYPE_CHECKING:
 
 SETTING: Final = "security.protocol"
 
-_FOR_JAVA = ("sasl.client.callback.handler.class", "sasl.login.class")
+_JAVA_CLASS_SETTINGS = ("sasl.client.callback.handler.class", "sasl.login.class")
 
 
 class Security(NamedTuple):
-    """``tls`` is set with SSL and SASL_SSL, and ``login`` with SASL_PLAINTEXT and SASL_SSL."""
+    """The TLS context and the SASL credentials of a client.
+
+    ``tls`` is set for SSL and SASL_SSL, and ``login`` for SASL_PLAINTEXT and SASL_SSL.
+    """
 
     tls: ssl.SSLContext | None = None
     login: SaslCredentials | None = None
 
 
 def read_security(settings: Mapping[str, str]) -> Security:
-    """Read the settings. As in Kafka, those that the protocol doesn't need are ignored. Raises ``ConfigError``."""
-    text = get_setting(settings, SETTING).upper() or SecurityProtocol.PLAINTEXT.name
-    if text not in SecurityProtocol.__members__:
+    """Read the security settings. Raises ``ConfigError``.
+
+    As in Kafka, the settings that the security protocol doesn't use are ignored.
+    """
+    protocol_name = get_setting(settings, SETTING).upper() or SecurityProtocol.PLAINTEXT.name
+    if protocol_name not in SecurityProtocol.__members__:
         raise ConfigError(SETTING, f"must be one of {', '.join(SecurityProtocol.__members__)}")
-    protocol = SecurityProtocol[text]
-    login = _login(settings) if protocol in (SecurityProtocol.SASL_PLAINTEXT, SecurityProtocol.SASL_SSL) else None
-    if protocol not in (SecurityProtocol.SSL, SecurityProtocol.SASL_SSL):
-        return Security(login=login)
-    from kafkaproto.security.stores import ssl_context
+    protocol = SecurityProtocol[protocol_name]
 
-    return Security(ssl_context(settings, server_side=False), login)
+    credentials = None
+    if protocol in (SecurityProtocol.SASL_PLAINTEXT, SecurityProtocol.SASL_SSL):
+        credentials = _read_credentials(settings)
+
+    tls = None
+    if protocol in (SecurityProtocol.SSL, SecurityProtocol.SASL_SSL):
+        from kafkaproto.security.stores import ssl_context
+
+        tls = ssl_context(settings, server_side=False)
+    return Security(tls=tls, login=credentials)
 
 
-def _login(settings: Mapping[str, str]) -> SaslCredentials:
+def _read_mechanism(settings: Mapping[str, str]) -> str:
+    mechanism = get_setting(settings, "sasl.mechanism")
+    supported_mechanisms = (*PASSWORD_MECHANISMS, TOKEN_MECHANISM)
+    if mechanism not in supported_mechanisms:
+        reason = f"must be one of {', '.join(supported_mechanisms)}"
+        if not mechanism:
+            reason += "; the default, GSSAPI, can't be used here"
+        raise ConfigError("sasl.mechanism", reason)
+    return mechanism
+
+
+def _read_credentials(settings: Mapping[str, str]) -> SaslCredentials:
+    """Build the SASL credentials from ``sasl.jaas.config``, or from the JAAS file that ``KAFKA_OPTS`` names."""
     from kafkaproto.security.jaas import SETTING as JAAS
     from kafkaproto.security.jaas import jaas_from_environment, parse_jaas
 
-    mechanism = get_setting(settings, "sasl.mechanism")
-    known = (*PASSWORD_MECHANISMS, TOKEN_MECHANISM)
-    if mechanism not in known:
-        text = f"must be one of {', '.join(known)}"
-        raise ConfigError("sasl.mechanism", text if mechanism else f"{text}; the default, GSSAPI, can't be used here")
-    for name in _FOR_JAVA:
+    mechanism = _read_mechanism(settings)
+    for name in _JAVA_CLASS_SETTINGS:
         if get_setting(settings, name):
             raise ConfigError(name, "is a Java class, and can't be used here")
+
     jaas = get_setting(settings, JAAS) or jaas_from_environment(["KafkaClient"], mechanism)
     if not jaas:
         raise ConfigError(JAAS, "is missing; set it, or name a JAAS file in KAFKA_OPTS")
     options = parse_jaas(jaas).options
+
     if mechanism == TOKEN_MECHANISM:
         from kafkaproto.client.oauth_tokens import build_token_credentials
 

@@ -1,7 +1,7 @@
 """Runs the admin client in a thread of its own, for programs that don't use trio.
 
-`kafkaproto.client.blocking` and `kafkaproto.client.asyncio` are two ways to wait for what happens in that thread. Their
-calls are written by ``make generate`` from those of the client for trio.
+`kafkaproto.client.blocking` and `kafkaproto.client.asyncio` differ only in how they wait for a call in that thread.
+``make generate`` writes their methods from the methods of the client for trio.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
-class _Run:
-    """A thread in which trio runs, with the client's connections."""
+class _TrioThread:
+    """A thread that runs trio, and that keeps the client's connections open until it is cancelled."""
 
     def __init__(self, admin: AdminClient) -> None:
         self._started: Future[tuple[trio.lowlevel.TrioToken, trio.Nursery]] = Future()
@@ -38,18 +38,25 @@ class _Run:
             await trio.sleep_forever()
 
     def start_soon(self, function: Callable[[], Awaitable[object]]) -> None:
+        """Start a task in the thread, once the thread is ready. May be called from any other thread."""
         token, nursery = self._started.result()
         token.run_sync_soon(nursery.start_soon, function)
 
     def cancel(self, scope: trio.CancelScope | None = None) -> None:
-        """Cancel that scope, or everything."""
+        """Cancel the task with this scope. Without a scope, cancel all tasks and end the thread."""
         token, nursery = self._started.result()
+        if scope is None:
+            scope = nursery.cancel_scope
+        # If trio has already finished, there is nothing left to cancel.
         with suppress(trio.RunFinishedError):
-            token.run_sync_soon((scope or nursery.cancel_scope).cancel)
+            token.run_sync_soon(scope.cancel)
 
 
 class ThreadBridge:
-    """The thread begins with the first call, and ends when the client is closed. A later call begins a new one."""
+    """Runs the calls of an `AdminClient` in a background thread.
+
+    The thread starts with the first call, and ends when the client is closed. A later call starts a new thread.
+    """
 
     def __init__(
         self,
@@ -65,14 +72,16 @@ class ThreadBridge:
             config=config,
             on_retry=on_retry,
         )
-        self._run: _Run | None = None
-        self._turn = Lock()
+        self._trio_thread: _TrioThread | None = None
+        self._lock = Lock()
 
-    def _begin(self, future: Future[T], call: Callable[P, Awaitable[T]], *args: P.args, **kwargs: P.kwargs) -> None:
+    def _start_call(
+        self, future: Future[T], call: Callable[P, Awaitable[T]], *args: P.args, **kwargs: P.kwargs
+    ) -> None:
         """Start a call that resolves the future. Cancelling the future cancels the call."""
         scope = trio.CancelScope()
 
-        async def fulfil() -> None:
+        async def run_call() -> None:
             try:
                 with scope:
                     result = await call(*args, **kwargs)
@@ -82,24 +91,31 @@ class ThreadBridge:
                 if future.set_running_or_notify_cancel():
                     future.set_exception(error)
             finally:
-                # Only has an effect if the client was closed meanwhile.
+                # This has an effect only if the client was closed during the call.
                 future.cancel()
 
-        with self._turn:
-            if self._run is None:
-                self._run = _Run(self._admin)
-                self._run.thread.start()
-            run = self._run
-            future.add_done_callback(lambda done: run.cancel(scope) if done.cancelled() else None)
-            run.start_soon(fulfil)
+        with self._lock:
+            if self._trio_thread is None:
+                self._trio_thread = _TrioThread(self._admin)
+                self._trio_thread.thread.start()
+            trio_thread = self._trio_thread
 
-    def _end(self) -> None:
-        with self._turn:
-            run, self._run = self._run, None
-            if run is not None:
-                run.cancel()
-        if run is not None:
-            run.thread.join()
+            def propagate_cancellation(_future: Future[T]) -> None:
+                if future.cancelled():
+                    trio_thread.cancel(scope)
+
+            future.add_done_callback(propagate_cancellation)
+            trio_thread.start_soon(run_call)
+
+    def _stop_thread(self) -> None:
+        """Cancel all calls, close the connections, and wait for the thread to end."""
+        with self._lock:
+            trio_thread = self._trio_thread
+            if trio_thread is None:
+                return
+            self._trio_thread = None
+            trio_thread.cancel()
+        trio_thread.thread.join()
 
 
 class Blocking(ThreadBridge):
@@ -113,15 +129,16 @@ class Blocking(ThreadBridge):
 
     def close(self) -> None:
         """Close all connections."""
-        self._end()
+        self._stop_thread()
 
     def _do(self, call: Callable[P, Awaitable[T]], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Run a call in the background thread, and block until it returns."""
         future: Future[T] = Future()
         try:
-            self._begin(future, call, *args, **kwargs)
+            self._start_call(future, call, *args, **kwargs)
             return future.result()
         finally:
-            # Only has an effect if the wait was interrupted.
+            # This has an effect only if the wait was interrupted.
             future.cancel()
 
 
@@ -136,9 +153,10 @@ class Asyncio(ThreadBridge):
 
     async def aclose(self) -> None:
         """Close all connections."""
-        await asyncio.to_thread(self._end)
+        await asyncio.to_thread(self._stop_thread)
 
     async def _do(self, call: Callable[P, Awaitable[T]], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Run a call in the background thread, and await its result."""
         future: Future[T] = Future()
-        self._begin(future, call, *args, **kwargs)
+        self._start_call(future, call, *args, **kwargs)
         return await asyncio.wrap_future(future)

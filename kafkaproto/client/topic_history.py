@@ -1,7 +1,8 @@
-"""Settles the errors of retried changes of topics, from the metadata log.
+"""Decides from the metadata log whether a topic change was made, if its retry was rejected.
 
-The log's end is noted before the change, and the log is read only if a result is in doubt. Through a broker the outcome
-stays unknown: a broker's metadata may lag by any amount, so it proves neither the earlier state nor the current one.
+The end of the log is recorded before the change, and the log is read only if a result is in doubt. With bootstrap
+servers the outcome stays unknown: a broker's metadata may lag by any amount, so it proves neither the earlier state nor
+the current state.
 """
 
 from __future__ import annotations
@@ -17,15 +18,20 @@ from kafkaproto.client.topic_states import TopicState
 from kafkaproto.protocol.error_codes import ErrorCode
 
 Judge = Callable[[str, TopicState | None, TopicState | None], bool | None]
-"""Gets a topic's name and both states. `kafkaproto.client.topic_states` explains the result."""
+"""A function that takes a topic's name and its states before and after a change, and returns whether it was made.
 
-_States = Mapping[str, TopicState]
+`kafkaproto.client.topic_states` explains the three possible results.
+"""
+
+_TopicStates = Mapping[str, TopicState]
 
 
 class TopicHistoryAdmin(ItemAdmin):
-    """The part of `TopicsAdmin` that verifies changes."""
+    """The base class of `TopicsAdmin` that verifies changes after a lost response."""
 
     def _observe_log_end(self) -> Observation[int]:
+        """Return an observation of the high watermark, to be read before a change."""
+
         async def observe(deadline: float) -> int:
             if self._endpoint_type == BROKERS:
                 raise ClientError("a broker's metadata may be stale")
@@ -34,37 +40,46 @@ class TopicHistoryAdmin(ItemAdmin):
 
         return Observation(observe, self._config)
 
-    async def _read_history(self, names: Collection[str], log_end: Observation[int]) -> tuple[_States, _States]:
+    async def _read_history(
+        self, names: Collection[str], log_end: Observation[int]
+    ) -> tuple[_TopicStates, _TopicStates]:
+        """Return the states of the topics before and after the change, as `TopicLogReader.read_topics` does."""
         from kafkaproto.client.topic_log import TopicLogReader
 
         if isinstance(log_end.state, ClientError):
             raise log_end.state
-        async with TopicLogReader(**self._arguments()) as reader:
+        async with TopicLogReader(**self._build_client_arguments()) as reader:
             return await reader.read_topics(names, log_end.state)
 
-    async def _settle(
+    async def _resolve_rejected_retries(
         self, results: ItemResults[str, None], rejection: ErrorCode, log_end: Observation[int], judge: Judge
     ) -> Mapping[str, ClientError | None]:
-        """The results, in which each ``rejection`` that an earlier attempt may have caused is replaced by a verdict."""
-        unsettled = find_rejected_repeats(results, rejection)
+        """Return the results, after checking each ``rejection`` that an earlier attempt may have caused.
 
-        async def judge_unsettled() -> bool:
-            before, after = await self._read_history(unsettled, log_end)
-            for name in list(unsettled):
+        The result becomes a success if the earlier attempt made the change, stays the rejection if it did not, and
+        becomes an ``OutcomeUnknownError`` if the log does not show which.
+        """
+        unresolved = find_rejected_repeats(results, rejection)
+        if not unresolved:
+            return results.by_item
+
+        async def resolve_from_log() -> bool:
+            before, after = await self._read_history(unresolved, log_end)
+            for name in list(unresolved):
                 was_made = judge(name, before.get(name), after.get(name))
                 if was_made is None:
                     continue
-                error = unsettled.pop(name)
+                error = unresolved.pop(name)
                 error.outcome_unknown = False
                 results.by_item[name] = None if was_made else error
-            return not unsettled
+            return not unresolved
 
-        if not unsettled:
-            return results.by_item
         try:
-            # The controller may reject a retry because of records that are not committed yet.
-            await self._eventually(judge_unsettled, "the topic is not as requested, or another client has changed it")
+            # The controller may reject a retry because of records that are not committed yet, so this has to wait.
+            await self._wait_for_change(
+                resolve_from_log, failure="the topic is not as requested, or another client has changed it"
+            )
         except ClientError as reason:
-            for name, rejected in unsettled.items():
-                results.by_item[name] = build_unknown_outcome(rejected, reason)
+            for name, rejected_retry in unresolved.items():
+                results.by_item[name] = build_unknown_outcome(rejected_retry, reason)
         return results.by_item

@@ -1,8 +1,9 @@
-"""The states of some topics, read from the metadata log: controllers have no API that describes topics."""
+"""Reads the states of topics from the metadata log, since controllers have no API that describes topics."""
 
 from __future__ import annotations
 
 import copy
+import uuid
 from collections.abc import Collection, Mapping
 from typing import cast
 
@@ -19,8 +20,11 @@ from kafkaproto.records import BatchError, RecordBatch
 from kafkaproto.records.snapshot import SnapshotId
 from kafkaproto.sets import SchemaSet
 
-_RECORDS: tuple[type[Message], ...] = (ConfigRecord, PartitionRecord, RemoveTopicRecord, TopicRecord)
-_PREFIXES = tuple(bytes([METADATA_FRAME_VERSION, cast("int", record.schema().api_key)]) for record in _RECORDS)
+_RECORD_TYPES: tuple[type[Message], ...] = (ConfigRecord, PartitionRecord, RemoveTopicRecord, TopicRecord)
+_PREFIXES = tuple(
+    bytes([METADATA_FRAME_VERSION, cast("int", record_type.schema().api_key)]) for record_type in _RECORD_TYPES
+)
+"""The first two bytes of a record of each type, which identify it without decoding."""
 
 
 class TopicLogReader(MetadataObserver):
@@ -29,45 +33,55 @@ class TopicLogReader(MetadataObserver):
     async def read_topics(
         self, names: Collection[str], offset: int
     ) -> tuple[Mapping[str, TopicState], Mapping[str, TopicState]]:
-        """Those of the topics that existed before the record at ``offset``, and the last of each name since then."""
-        consumer = _TopicConsumer(frozenset(names), offset, self._set)
+        """Return the states of the named topics before and after ``offset``, each by name.
+
+        The first mapping has the topics that existed before the record at ``offset``. The second has the latest topic
+        of each name that has existed since then, even if that topic has been deleted.
+        """
+        consumer = _TopicConsumer(frozenset(names), offset, self._schema_set)
         try:
             await read_committed(self, consumer)
         except (BatchError, DecodeError) as error:
             raise ClientError(f"invalid metadata log: {error}") from error
-        if consumer.snapshot_end > offset:
+
+        if consumer.snapshot_end_offset > offset:
             raise ClientError("a snapshot has replaced that part of the log")
-        earlier = consumer.topics if consumer.earlier is None else consumer.earlier
-        return earlier, consumer.topics
+        if consumer.topics_before is None:
+            # The log has no record from the offset on, so nothing has changed.
+            return consumer.topics, consumer.topics
+        return consumer.topics_before, consumer.topics
 
 
 class _TopicConsumer:
-    """Keeps only the named topics, so memory use does not grow with the cluster."""
+    """A `BatchConsumer` that tracks topics, and copies their states when it reaches ``offset``.
+
+    Only the named topics are kept, so memory use does not grow with the cluster.
+    """
 
     def __init__(self, names: Collection[str], offset: int, schema_set: SchemaSet) -> None:
         self._names = names
         self._offset = offset
-        self._set = schema_set
+        self._schema_set = schema_set
         self.reset()
 
     def reset(self) -> None:
         self.topics: dict[str, TopicState] = {}
-        self.earlier: dict[str, TopicState] | None = None
-        self.snapshot_end = 0
-        self._names_by_id: dict[object, str] = {}
+        self.topics_before: dict[str, TopicState] | None = None
+        self.snapshot_end_offset = 0
+        self._names_by_id: dict[uuid.UUID, str] = {}
 
     def begin_snapshot(self, snapshot: SnapshotId) -> None:
-        self.snapshot_end = snapshot.end_offset
+        self.snapshot_end_offset = snapshot.end_offset
 
     def apply_snapshot_batch(self, batch: RecordBatch, position: int, snapshot_size: int) -> None:
         self._replay(batch)
 
     def end_snapshot(self) -> None:
-        """The topics are complete as they are."""
+        """Do nothing, since the snapshot's batches have already been applied."""
 
     def apply_batch(self, batch: RecordBatch, high_watermark: int) -> None:
-        if self.earlier is None and batch.last_offset >= self._offset:
-            self.earlier = copy.deepcopy(self.topics)
+        if self.topics_before is None and batch.last_offset >= self._offset:
+            self.topics_before = copy.deepcopy(self.topics)
         self._replay(batch)
 
     def _replay(self, batch: RecordBatch) -> None:
@@ -75,7 +89,7 @@ class _TopicConsumer:
             return
         for record in batch:
             if record.value and record.value.startswith(_PREFIXES):
-                self._apply(decode_metadata_record(self._set, record.value).message)
+                self._apply(decode_metadata_record(self._schema_set, record.value).message)
 
     def _apply(self, record: Message) -> None:
         match record:
@@ -85,7 +99,7 @@ class _TopicConsumer:
             case RemoveTopicRecord() if record.topic_id in self._names_by_id:
                 name = self._names_by_id.pop(record.topic_id)
                 # A topic that is deleted after the offset is kept, since the change may have applied to it.
-                if self.earlier is None:
+                if self.topics_before is None:
                     del self.topics[name]
             case PartitionRecord() if record.topic_id in self._names_by_id:
                 topic = self.topics[self._names_by_id[record.topic_id]]

@@ -11,10 +11,11 @@ from kafkaproto.messages.metadata_response import MetadataResponsePartition, Met
 
 @dataclass(frozen=True, slots=True)
 class NewTopic:
-    """A topic to create. A count that is ``None`` takes the cluster's default.
+    """A topic to create.
 
-    ``assignments`` lists the broker ids of each partition, in place of both counts. The repr omits ``configs``, since
-    a plugin's config may be secret.
+    ``num_partitions`` and ``replication_factor`` take the cluster's default if they are ``None``. ``assignments`` lists
+    the broker ids of each partition, and replaces both counts. The repr omits ``configs``, since a plugin's config may
+    be secret.
     """
 
     name: str
@@ -26,7 +27,7 @@ class NewTopic:
 
 @dataclass(frozen=True, slots=True)
 class PartitionDescription:
-    """A partition's replicas, as broker ids. ``leader`` is ``None`` if it has no leader."""
+    """A partition of a topic. The replicas are broker ids, and ``leader`` is ``None`` if there is no leader."""
 
     index: int
     leader: int | None
@@ -47,15 +48,16 @@ class TopicDescription:
 
 
 def convert_topic(name: str, topic: MetadataResponseTopic) -> TopicDescription:
-    """Convert a topic without an error."""
+    """Convert a topic of a Metadata response. The topic must not have an error."""
     partitions = sorted(map(_convert_partition, topic.partitions), key=lambda partition: partition.index)
     return TopicDescription(name, topic.topic_id, topic.is_internal, tuple(partitions))
 
 
 def _convert_partition(partition: MetadataResponsePartition) -> PartitionDescription:
+    leader = partition.leader_id if partition.leader_id >= 0 else None
     return PartitionDescription(
         index=partition.partition_index,
-        leader=partition.leader_id if partition.leader_id >= 0 else None,
+        leader=leader,
         leader_epoch=partition.leader_epoch,
         replicas=tuple(partition.replica_nodes),
         isr=tuple(partition.isr_nodes),

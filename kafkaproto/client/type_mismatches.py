@@ -1,4 +1,7 @@
-"""Compares values with annotations. It changes no value, and describes types only, since a value may be secret."""
+"""Compares values with type annotations.
+
+No value is changed or consumed. A mismatch describes only the value's type, since the value may be secret.
+"""
 
 from __future__ import annotations
 
@@ -23,11 +26,14 @@ class Mismatch(NamedTuple):
     value: object
 
     def __str__(self) -> str:
-        return f"{self.path}: expected {_describe(self.expected)}, got {_name_type(self.value)}"
+        return f"{self.path}: expected {_describe_annotation(self.expected)}, got {_describe_value_type(self.value)}"
 
 
 def find_named_mismatches(owner: Any, values: Mapping[str, object], prefix: str = "") -> Iterator[Mismatch]:
-    """The mismatches among the arguments of the function ``owner``, or the fields of the class ``owner``."""
+    """Yield the mismatches among ``values``, which are the arguments of a function or the fields of a class.
+
+    ``owner`` is that function or class. ``prefix`` is put before each name in the path of a mismatch.
+    """
     annotations = _read_annotations(owner)
     for name, value in values.items():
         if name in annotations:
@@ -35,44 +41,50 @@ def find_named_mismatches(owner: Any, values: Mapping[str, object], prefix: str 
 
 
 def find_field_mismatches(owner: Any, instance: object, prefix: str = "") -> Iterator[Mismatch]:
-    """The mismatches among the fields that the dataclass ``owner`` declares."""
+    """Return the mismatches among those fields of ``instance`` that the dataclass ``owner`` declares."""
     values = {field.name: getattr(instance, field.name, None) for field in dataclasses.fields(owner)}
     return find_named_mismatches(owner, values, prefix)
 
 
 def find_mismatches(path: str, value: object, expected: Any) -> Iterator[Mismatch]:
-    """The value, or those of its parts, that the annotation ``expected`` does not describe."""
-    choices = get_args(expected) if get_origin(expected) in _UNIONS else (expected,)
-    candidates = [choice for choice in choices if _has_outer_type(value, choice)]
+    """Yield a mismatch for the value, or for each of its parts, that the annotation ``expected`` does not describe."""
+    alternatives = get_args(expected) if get_origin(expected) in _UNIONS else (expected,)
+    candidates = [alternative for alternative in alternatives if _has_outer_type(value, alternative)]
     if not candidates:
         yield Mismatch(path, expected, value)
         return
-    by_candidate = [list(_find_inner_mismatches(path, value, choice)) for choice in candidates]
-    yield from min(by_candidate, key=len)
+
+    # Of the members of a union, report the one that the value comes closest to.
+    mismatches_by_candidate = [list(_find_inner_mismatches(path, value, candidate)) for candidate in candidates]
+    yield from min(mismatches_by_candidate, key=len)
 
 
 def _has_outer_type(value: object, expected: Any) -> bool:
+    """Return whether the value itself has the expected type, regardless of its items or fields."""
     origin = get_origin(expected)
     if origin in _COLLECTIONS:
         # These are iterable, but a caller means them as one value.
-        is_single = isinstance(value, str | bytes | bytearray | Mapping)
-        return isinstance(value, origin) and not is_single
+        is_single_value = isinstance(value, str | bytes | bytearray | Mapping)
+        return isinstance(value, origin) and not is_single_value
     if origin is type:
         return isinstance(value, type) and issubclass(value, _find_base(expected))
     if isinstance(value, bool):
+        # A bool is an int to Python, but is not accepted as a number.
         return expected is bool
     if expected is float:
         return isinstance(value, int | float)
     if Protocol in getattr(expected, "__bases__", ()):
+        # ``isinstance`` rejects a protocol that is not runtime-checkable, so its members are looked up instead.
         return all(hasattr(value, name) for name in vars(expected) if not name.startswith("_"))
     return isinstance(value, origin or expected)
 
 
 def _find_inner_mismatches(path: str, value: Any, expected: Any) -> Iterator[Mismatch]:
+    """Yield the mismatches among the items of a collection or mapping, or the fields of a dataclass."""
     origin = get_origin(expected)
     # Reading an iterator would consume it.
     if origin in _COLLECTIONS and isinstance(value, Collection):
-        (item_type,) = get_args(expected)
+        item_type = get_args(expected)[0]
         for index, item in enumerate(value):
             yield from find_mismatches(f"{path}[{index}]", item, item_type)
     elif origin is Mapping:
@@ -85,25 +97,30 @@ def _find_inner_mismatches(path: str, value: Any, expected: Any) -> Iterator[Mis
 
 
 def _find_base(class_annotation: Any) -> type:
-    """The class in ``type[X]``, or the bound if X is a type variable."""
-    (parameter,) = get_args(class_annotation)
+    """Return the class X in ``type[X]``, or the bound of X if it is a type variable."""
+    parameter = get_args(class_annotation)[0]
     return cast("type", getattr(parameter, "__bound__", parameter))
 
 
-def _name_type(value: object) -> str:
+def _describe_value_type(value: object) -> str:
     if isinstance(value, type):
         return f"the class {value.__name__}"
-    return "None" if value is None else type(value).__name__
+    if value is None:
+        return "None"
+    return type(value).__name__
 
 
-def _describe(expected: Any) -> str:
-    origin, parameters = get_origin(expected), get_args(expected)
+def _describe_annotation(expected: Any) -> str:
+    """Describe an annotation in words, such as ``an iterable of str``."""
+    origin = get_origin(expected)
+    parameters = get_args(expected)
     if origin in _UNIONS:
-        return " or ".join(map(_describe, parameters))
+        return " or ".join(map(_describe_annotation, parameters))
     if origin in _COLLECTIONS:
-        return f"an iterable of {_describe(parameters[0])}"
+        return f"an iterable of {_describe_annotation(parameters[0])}"
     if origin is Mapping:
-        return f"a mapping from {_describe(parameters[0])} to {_describe(parameters[1])}"
+        key_type, item_type = parameters
+        return f"a mapping from {_describe_annotation(key_type)} to {_describe_annotation(item_type)}"
     if origin is type:
         return f"a subclass of {_find_base(expected).__name__}"
     if origin is not None:

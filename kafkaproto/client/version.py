@@ -10,13 +10,14 @@ FALLBACK = "dev"
 
 @cache
 def software_version() -> str:
-    """The version of the installed distribution, or ``dev`` if it isn't installed."""
+    """Return the version of the installed distribution, or ``dev`` if it isn't installed."""
     from importlib import metadata
 
     try:
         version = metadata.version("kafkaproto")
     except metadata.PackageNotFoundError:
         return FALLBACK
-    # Kafka takes only letters, digits, "-" and "." (KIP-511), and returns INVALID_REQUEST for others. A local version
-    # has a plus sign.
+
+    # Kafka accepts only letters, digits, "-" and "." (KIP-511), and returns INVALID_REQUEST for other characters, such
+    # as the plus sign of a local version.
     return re.sub(r"[^a-zA-Z0-9.-]", "-", version).strip("-.") or FALLBACK

@@ -20,9 +20,10 @@ _pinned: ContextVar[tuple[type[Message], int] | None] = ContextVar("pinned_versi
 
 @contextmanager
 def pin_version(request: type[Message], version: int) -> Iterator[None]:
-    """Make this task's connections send such requests in this version.
+    """Make this task's connections send requests of this class in this version.
 
-    It is no argument of ``Connection.request``, because programs override and patch that with its released signature.
+    The version is not an argument of ``Connection.request``, because programs override and patch that method with its
+    released signature.
     """
     token = _pinned.set((request, version))
     try:
@@ -32,53 +33,63 @@ def pin_version(request: type[Message], version: int) -> Iterator[None]:
 
 
 def find_pinned_version(request: type[Message]) -> int | None:
-    """The version that `pin_version` has set for such requests, if any."""
-    pinned_request, version = _pinned.get() or (None, None)
+    """Return the version that `pin_version` has set for this request class, or ``None``."""
+    pinned = _pinned.get()
+    if pinned is None:
+        return None
+    pinned_request, version = pinned
     return version if pinned_request is request else None
 
 
 def choose_version(message: Message, versions: Sequence[int]) -> int:
-    """The highest of these ascending versions that carries all of the message's values, or else the highest."""
+    """Return the highest version that can carry all of the message's values, or the highest version if none can.
+
+    ``versions`` must be in ascending order.
+    """
     for version in reversed(versions):
         try:
             layout = codec_of(message.schema(), version).layout
         except UnsupportedVersionError:
             # An external definition may list a version that has no encoding.
             continue
-        if _carries_struct(layout.root, message):
+        if _can_carry_struct(layout.root, message):
             return version
     return versions[-1]
 
 
-def _carries(node: nodes.Node, value: object) -> bool:
-    """Whether a reader gets this value back. An invalid type or range is left to the encoder: no version accepts it."""
+def _can_carry(node: nodes.Node, value: object) -> bool:
+    """Return whether the value survives encoding with this layout node.
+
+    An invalid type or range is left for the encoder to report, since no version accepts it.
+    """
     if isinstance(node, nodes.NullableStruct):
-        return value is None or _carries(node.struct, value)
+        return value is None or _can_carry(node.struct, value)
     if value is None:
         return isinstance(node, nodes.Text | nodes.Blob | nodes.Array) and node.nullable
     if isinstance(node, nodes.Struct) and isinstance(value, Struct):
-        return _carries_struct(node, value)
+        return _can_carry_struct(node, value)
     if isinstance(node, nodes.Array) and isinstance(value, list | tuple):
-        return all(_carries(node.element, element) for element in value)
+        return all(_can_carry(node.element, element) for element in value)
     return True
 
 
-def _carries_struct(node: nodes.Struct, struct: Struct) -> bool:
+def _can_carry_struct(node: nodes.Struct, struct: Struct) -> bool:
+    # A field that the version lacks loses nothing if it has its default.
     if not all(_is_default(getattr(struct, absent.attribute), absent.default) for absent in node.absent):
         return False
-    if not all(_carries(field.node, getattr(struct, field.attribute)) for field in node.fields):
+    if not all(_can_carry(field.node, getattr(struct, field.attribute)) for field in node.fields):
         return False
     if node.tags is None:
         return not struct.unknown_tagged_fields
-    return _carries_tags(node.tags, struct)
+    return _can_carry_tags(node.tags, struct)
 
 
-def _carries_tags(section: nodes.TagSection, struct: Struct) -> bool:
+def _can_carry_tags(section: nodes.TagSection, struct: Struct) -> bool:
     # Whether an unknown tag collides with a defined one does not depend on the version, so only known tags count.
     for _, field in section.fields:
         value = getattr(struct, field.attribute)
         # A tagged field with its default is not written.
-        if not _is_default(value, field.default) and not _carries(field.node, value):
+        if not _is_default(value, field.default) and not _can_carry(field.node, value):
             return False
     return True
 

@@ -21,14 +21,16 @@ class Node:
 
     @property
     def address(self) -> Address:
+        """The node's advertised host and port."""
         return Address(self.host, self.port)
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterDescription:
-    """The brokers (if a broker was asked) or controllers of a cluster, ordered by id.
+    """The id and the nodes of a cluster.
 
-    ``controller_id`` is the active controller, or an arbitrary broker if a broker was asked; -1 if there is none.
+    ``nodes`` has the brokers if a broker was asked, and otherwise the controllers, ordered by id. ``controller_id`` is
+    the active controller, or an arbitrary broker if a broker was asked. It is -1 if there is none.
     """
 
     cluster_id: str | None
@@ -36,12 +38,13 @@ class ClusterDescription:
     nodes: tuple[Node, ...]
 
     def node(self, node_id: int) -> Node | None:
+        """Return the node with this id, or ``None`` if it is not listed."""
         return next((node for node in self.nodes if node.id == node_id), None)
 
 
 @dataclass(frozen=True, slots=True)
 class ApiRange:
-    """Versions of a request, both ends included."""
+    """The supported versions of an API, from ``min`` to ``max`` inclusive."""
 
     min: int
     max: int
@@ -53,7 +56,7 @@ class NodeApiVersions:
 
     * ``apis`` has the version range of each API, by API key.
     * ``supported_features`` has the lowest and the highest level of each feature, by name.
-    * ``finalized_features`` has the level of each feature that is in force, by name.
+    * ``finalized_features`` has the level of each feature that is in effect, by name.
     """
 
     apis: Mapping[int, ApiRange]
@@ -68,12 +71,14 @@ class NodeApiVersions:
 
     @classmethod
     def of(cls, response: ApiVersionsResponse) -> NodeApiVersions:
-        """Convert a successful response."""
+        """Convert a successful ApiVersions response."""
         return cls(
-            {key.api_key: ApiRange(key.min_version, key.max_version) for key in response.api_keys},
-            {feature.name: (feature.min_version, feature.max_version) for feature in response.supported_features},
-            {feature.name: feature.max_version_level for feature in response.finalized_features},
-            response.finalized_features_epoch,
+            apis={entry.api_key: ApiRange(entry.min_version, entry.max_version) for entry in response.api_keys},
+            supported_features={
+                feature.name: (feature.min_version, feature.max_version) for feature in response.supported_features
+            },
+            finalized_features={feature.name: feature.max_version_level for feature in response.finalized_features},
+            finalized_features_epoch=response.finalized_features_epoch,
         )
 
 
@@ -81,14 +86,15 @@ class NodeApiVersions:
 class Decommission:
     """The result of ``decommission_controller(..., reregister=True)``.
 
-    ``checks`` describes the guards that passed. ``api`` made the change, and is ``None`` if none was needed. ``record``
-    is the stored registration, or ``None`` if it was deleted. A dry run returns the API that would be tried first, and
-    the record that ControllerRegistration would write.
+    A dry run returns the API that would be tried first, and the record that ControllerRegistration would write.
     """
 
     checks: tuple[str, ...]
+    """A description of each guard that passed."""
     api: str | None
+    """The name of the API that made the change, or ``None`` if no change was needed."""
     record: RegisterControllerRecord | None
+    """The stored registration, or ``None`` if it was deleted."""
     not_checked: tuple[str, ...] = ()
-    """What could not be checked, or was overridden by ``assume_stopped``."""
+    """A description of each check that could not be made, or that ``assume_stopped`` has overridden."""
     cluster_id: str | None = None

@@ -1,4 +1,4 @@
-"""Records the changing requests that a program sends, so that it can report them when it is interrupted."""
+"""Records which state-changing requests a program has sent, so that it can report them if it is interrupted."""
 
 from __future__ import annotations
 
@@ -9,20 +9,21 @@ from contextvars import ContextVar
 from kafkaproto.messages.base import Message
 
 SETUP_APIS = ("ApiVersions", "DescribeCluster", "Metadata", "SaslAuthenticate", "SaslHandshake")
-_READS = (*SETUP_APIS, "Describe", "Fetch", "List", "FindCoordinator")
+"""The APIs with which a client sets up a connection and finds a node, before it sends a call's own request."""
+_READ_ONLY_PREFIXES = (*SETUP_APIS, "Describe", "Fetch", "List", "FindCoordinator")
 
 _journal: ContextVar[list[str] | None] = ContextVar("journal", default=None)
 
 
 def find_written_api(message: Message) -> str | None:
-    """The name of the request's API, or ``None`` if the request changes nothing."""
-    read_only = message.NAME.startswith(_READS) or getattr(message, "validate_only", False)
-    return None if read_only else message.NAME.removesuffix("Request")
+    """Return the name of the request's API, or ``None`` if the request changes nothing."""
+    is_read_only = message.NAME.startswith(_READ_ONLY_PREFIXES) or getattr(message, "validate_only", False)
+    return None if is_read_only else message.NAME.removesuffix("Request")
 
 
 @contextmanager
 def record_writes(apis: list[str]) -> Iterator[None]:
-    """Append to ``apis`` each changing API that any client sends in this context, once."""
+    """Append to ``apis`` the name of each state-changing API that any client sends in this context, without repeats."""
     token = _journal.set(apis)
     try:
         yield
@@ -30,7 +31,7 @@ def record_writes(apis: list[str]) -> Iterator[None]:
         _journal.reset(token)
 
 
-def note_sending(message: Message) -> None:
+def record_request(message: Message) -> None:
     """Record a request whose first byte is about to be sent."""
     apis = _journal.get()
     if apis is None:
