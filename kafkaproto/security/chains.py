@@ -1,4 +1,4 @@
-"""Certificate chains, from the unordered certificates of a store."""
+"""Builds certificate chains from the unordered certificates of a store."""
 
 from __future__ import annotations
 
@@ -9,16 +9,19 @@ from cryptography.x509 import Certificate
 
 
 def build_chain(leaf: Certificate, certificates: Sequence[Certificate]) -> Sequence[Certificate]:
-    """``leaf``, its issuer, and so on, as far as ``certificates`` has them. TLS sends them in this order."""
+    """Return the chain of ``leaf``, in the order in which TLS sends it: each certificate followed by its issuer.
+
+    The chain ends at a self-issued certificate, or where ``certificates`` lacks the next issuer.
+    """
     chain = [leaf]
     while chain[-1].issuer != chain[-1].subject:
-        last = chain[-1]
-        issuers = [issuer for issuer in certificates if issuer.subject == last.issuer and issuer not in chain]
+        certificate = chain[-1]
+        issuers = [issuer for issuer in certificates if issuer.subject == certificate.issuer and issuer not in chain]
         if not issuers:
             break
         # A renewed CA often keeps its name. The name alone decides only if no signature can be verified.
-        verified = (issuer for issuer in issuers if _is_signed_by(last, issuer))
-        chain.append(next(verified, issuers[0]))
+        verified_issuers = (issuer for issuer in issuers if _is_signed_by(certificate, issuer))
+        chain.append(next(verified_issuers, issuers[0]))
     return chain
 
 

@@ -18,13 +18,17 @@ _SHARED_ATTRIBUTES = ("check_hostname", "verify_mode", "verify_flags", "minimum_
 
 
 class ClientContext(ssl.SSLContext):
-    """An ordinary context that presents the first key, if there is one."""
+    """A client's TLS context that presents the first key, if there is one, and holds contexts for the other keys."""
 
     warnings: tuple[str, ...] = ()
-    """Where Kafka's Java client may behave differently with the same settings. Each begins with a setting's name."""
+    """Warnings about settings with which Kafka's Java client may behave differently, each led by the setting's name."""
     other_keys: Sequence[ssl.SSLContext] = ()
+    """A context for each further key of the key store."""
     without_key: ssl.SSLContext | None = None
-    """For ``ssl.client.auth=requested``, where Java presents no key if the server trusts none of their CAs."""
+    """A context without a key, for servers with ``ssl.client.auth=requested``.
+
+    Java presents no key to such a server if the server trusts none of the keys' CAs.
+    """
     certificates: Sequence[Certificate] = ()
     """The leaf certificates of all keys."""
 
@@ -33,21 +37,23 @@ class ClientContext(ssl.SSLContext):
         self._accepted: dict[Hashable, ssl.SSLContext] = {}
 
     def list_candidates(self, server: Hashable) -> list[ssl.SSLContext]:
-        """The contexts to try in order, beginning with the key that ``server`` accepted last."""
+        """Return the contexts to try in order, beginning with the one whose key ``server`` accepted last."""
         alternatives = list(self.other_keys)
         # Java presents an expired certificate and fails. Connecting anonymously would hide the expiry.
         if self.without_key is not None and self._are_certificates_current():
             alternatives.append(self.without_key)
+
         # The caller may have changed how this context verifies servers, and that must hold for every attempt.
         for alternative in alternatives:
             for attribute in _SHARED_ATTRIBUTES:
                 setattr(alternative, attribute, getattr(self, attribute))
+
         preferred = self._accepted.get(server, self)
-        others = [context for context in (self, *alternatives) if context is not preferred]
-        return [preferred, *others]
+        fallbacks = [context for context in (self, *alternatives) if context is not preferred]
+        return [preferred, *fallbacks]
 
     def remember(self, server: Hashable, accepted: ssl.SSLContext) -> None:
-        """Begin the next connection to ``server`` with this key."""
+        """Record the context that ``server`` has accepted, so that the next connection tries it first."""
         # A client that began without a key would stay anonymous even after the server starts to trust its CA.
         if accepted is not self.without_key:
             self._accepted[server] = accepted

@@ -1,7 +1,7 @@
 """Reads a PKCS12 store as Java does: with all its keys, and with its trusted certificate entries.
 
 ``cryptography`` verifies the store and decrypts its certificates, but returns only one key and no attributes.
-``asn1crypto`` finds the rest.
+``asn1crypto`` finds the other keys and the attributes, in the store's "bags".
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from cryptography.x509 import Certificate, load_der_x509_certificate
 
 from kafkaproto.security.chains import build_chain
 
-_UNREADABLE = (UnsupportedAlgorithm, KeyError, TypeError, ValueError)
+_PARSE_ERRORS = (UnsupportedAlgorithm, KeyError, TypeError, ValueError)
 
 
 class KeyEntry(NamedTuple):
@@ -34,35 +34,43 @@ class KeyEntry(NamedTuple):
 
 
 class Pkcs12Store:
-    """An opened store. Raises ``ValueError`` for an incorrect password or damage, or ``UnsupportedAlgorithm``."""
+    """A decrypted PKCS12 store.
+
+    The constructor raises ``ValueError`` for an incorrect password or a damaged store, or ``UnsupportedAlgorithm``.
+    """
 
     def __init__(self, data: bytes, password: str) -> None:
         self._password = password.encode()
         loaded = load_pkcs12(data, self._password or None)
         self._first_key = loaded.key
-        self._entries = [entry for entry in (loaded.cert, *loaded.additional_certs) if entry is not None]
-        self.certificates = [entry.certificate for entry in self._entries]
+        self._certificate_entries = [entry for entry in (loaded.cert, *loaded.additional_certs) if entry is not None]
+        self.certificates = [entry.certificate for entry in self._certificate_entries]
+
         self._bags: list[SafeBag] = []
         self._has_all_bags = True
         for section in Pfx.load(data).authenticated_safe:
             try:
                 self._bags += SafeContents.load(self._decrypt(section))
-            except _UNREADABLE:
+            except _PARSE_ERRORS:
+                # ``cryptography`` has read the store, so it stays usable without the bags of this section.
                 self._has_all_bags = False
 
     def read_key_entries(self) -> list[KeyEntry]:
-        """The keys that have a certificate, in the store's order. A key that two CAs certified has two entries."""
+        """Return the keys that have a certificate, in the store's order.
+
+        A key that two CAs have certified has two entries.
+        """
         entries: dict[Certificate, KeyEntry] = {}
         for key in self._read_keys():
             for certificate in self.certificates:
                 # An unrelated certificate may have a key type that cryptography lacks.
-                with suppress(*_UNREADABLE):
+                with suppress(*_PARSE_ERRORS):
                     if certificate.public_key() == key.public_key():
                         entries[certificate] = KeyEntry(key, build_chain(certificate, self.certificates))
         return list(entries.values())
 
     def find_untrusted_in_java(self) -> list[Certificate]:
-        """The certificates that Java would not trust, either directly or through an issuer."""
+        """Return the certificates that Java would not trust, either directly or through an issuer."""
         chains = [entry.chain for entry in self.read_key_entries()]
         # Of a key's chain, Java trusts only the leaf.
         anchors = {chain[0] for chain in chains}
@@ -70,27 +78,37 @@ class Pkcs12Store:
             anchors |= self._read_trusted_entries()
         else:
             anchors |= self._infer_trusted_entries(chains)
-        others = [certificate for certificate in self.certificates if certificate not in anchors]
-        return [other for other in others if anchors.isdisjoint(build_chain(other, self.certificates))]
+
+        untrusted = []
+        for certificate in self.certificates:
+            if certificate in anchors:
+                continue
+            chain = build_chain(certificate, self.certificates)
+            if anchors.isdisjoint(chain):
+                untrusted.append(certificate)
+        return untrusted
 
     def _read_keys(self) -> list[PrivateKeyTypes]:
+        """Return the readable private keys. The first key may occur twice."""
         keys = []
         if self._first_key is not None:
             keys.append(self._first_key)
-        passwords = {"key_bag": None, "pkcs8_shrouded_key_bag": self._password}
-        key_bags = [bag for bag in self._bags if bag["bag_id"].native in passwords]
+
+        password_by_bag_type = {"key_bag": None, "pkcs8_shrouded_key_bag": self._password}
+        key_bags = [bag for bag in self._bags if bag["bag_id"].native in password_by_bag_type]
         if keys and len(key_bags) == 1:
             # Loading an RSA key again would repeat its slow validation.
             return keys
+
         for bag in key_bags:
             # One unreadable key must not make the others unusable.
-            with suppress(*_UNREADABLE):
-                password = passwords[bag["bag_id"].native]
+            with suppress(*_PARSE_ERRORS):
+                password = password_by_bag_type[bag["bag_id"].native]
                 keys.append(load_der_private_key(bag["bag_value"].untag().dump(), password))
         return keys
 
     def _read_trusted_entries(self) -> set[Certificate]:
-        """The certificates with the attribute that ``keytool -importcert`` sets."""
+        """Return the certificates with the attribute that ``keytool -importcert`` sets."""
         trusted = set()
         for bag in self._bags:
             attributes = [attribute["type"].native for attribute in bag["bag_attributes"]]
@@ -99,21 +117,33 @@ class Pkcs12Store:
         return trusted
 
     def _infer_trusted_entries(self, chains: Sequence[Sequence[Certificate]]) -> set[Certificate]:
-        """Without the attributes: keytool writes a trusted entry with an alias, in addition to one copy per chain."""
-        with_alias = Counter(entry.certificate for entry in self._entries if entry.friendly_name)
-        in_chains = Counter(certificate for chain in chains for certificate in chain)
-        return set(with_alias - in_chains)
+        """Return the trusted certificates of a store whose attributes can't be read.
+
+        keytool writes a trusted entry with an alias, in addition to one copy for each chain that has the certificate.
+        So a certificate is trusted if it has more copies with an alias than the chains account for.
+        """
+        copies_with_alias = Counter(entry.certificate for entry in self._certificate_entries if entry.friendly_name)
+        copies_in_chains: Counter[Certificate] = Counter()
+        for chain in chains:
+            copies_in_chains.update(chain)
+        return set(copies_with_alias - copies_in_chains)
 
     def _decrypt(self, section: ContentInfo) -> bytes:
-        """The bags of a section, in DER. Raises ``UnsupportedAlgorithm`` for legacy encryption (RC2 or 3DES)."""
+        """Return the bags of a section in DER. Raises ``UnsupportedAlgorithm`` for legacy encryption (RC2 or 3DES)."""
         if section["content_type"].native == "data":
             return bytes(section["content"])
+
         content = section["content"]["encrypted_content_info"]
         scheme = content["content_encryption_algorithm"]
         if scheme.kdf != "pbkdf2" or scheme.encryption_cipher != "aes":
             raise UnsupportedAlgorithm("expected PBKDF2 and AES")
+
         key = hashlib.pbkdf2_hmac(
-            scheme.kdf_hmac, self._password, scheme.kdf_salt, scheme.kdf_iterations, scheme.key_length
+            hash_name=scheme.kdf_hmac,
+            password=self._password,
+            salt=scheme.kdf_salt,
+            iterations=scheme.kdf_iterations,
+            dklen=scheme.key_length,
         )
         decryptor = Cipher(algorithms.AES(key), modes.CBC(scheme.encryption_iv)).decryptor()
         # The padding can stay, because DER has its own length.

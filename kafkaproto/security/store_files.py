@@ -28,19 +28,25 @@ if TYPE_CHECKING:
     from kafkaproto.security.pkcs12 import Pkcs12Store
 
 Warn = Callable[[str, str], None]
-"""Receives a setting's name and a warning about it. The warning has no values, which may come from config providers."""
+"""A function that receives a setting's name and a warning about it.
 
+The warning never quotes a value, since values may come from config providers.
+"""
+
+_KEY_PASSWORD = "ssl.key.password"
 _TRUST_STORE_PROPERTY = "javax.net.ssl.trustStore"
-_PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----([^-]*+)-----END \1-----")
+_PEM_BLOCK = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----([^-]*+)-----END \1-----")
 _JCEKS_MAGIC = b"\xce\xce\xce\xce"
+_DER_SEQUENCE_TAG = b"\x30"
+"""The first byte of a PKCS12 file."""
 
 
 def ignore_warning(setting: str, warning: str) -> None:
-    """The `Warn` of a caller that reports no warnings."""
+    """Discard a warning. This is the `Warn` function for callers that report no warnings."""
 
 
 def get_setting(settings: Mapping[str, str], name: str) -> str:
-    """The trimmed value of a setting. As in Kafka, an empty one counts as unset."""
+    """Return the trimmed value of a setting, or an empty string if it is unset. As in Kafka, empty counts as unset."""
     return settings.get(name, "").strip(TRIMMED)
 
 
@@ -51,12 +57,15 @@ class Source(NamedTuple):
     file: str = ""
 
     def error(self, reason: str) -> ConfigError:
-        return ConfigError(self.setting, f"{self.file} {reason}" if self.file else reason)
+        """Build an error about this source. ``reason`` completes a sentence that begins with the setting or file."""
+        if self.file:
+            return ConfigError(self.setting, f"{self.file} {reason}")
+        return ConfigError(self.setting, reason)
 
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Identity:
-    """A private key and its certificates. The key's own comes first, then the one that signed it, and so on."""
+    """A private key and its chain, which begins with the key's own certificate and continues with its issuers."""
 
     source: Source
     key: PrivateKeyTypes
@@ -73,7 +82,10 @@ class TrustedCertificates:
 
 @contextmanager
 def _tolerate_old_encodings() -> Iterator[None]:
-    """Silence ``cryptography`` about what Java accepts and users can't change, such as public CAs with serial 0."""
+    """Suppress the warnings of ``cryptography`` about encodings that Java accepts and users can't change.
+
+    An example is a public CA whose certificate has the serial number 0.
+    """
     with warnings.catch_warnings():
         warnings.filterwarnings("ignore", "Parsed a (negative )?serial number")
         warnings.filterwarnings("ignore", "PKCS#12 bundle could not be parsed as DER")
@@ -81,26 +93,33 @@ def _tolerate_old_encodings() -> Iterator[None]:
 
 
 def load_identity(settings: Mapping[str, str]) -> Identity | None:
-    """The first of `load_identities`. ``None`` without a key store."""
+    """Return the first key that `load_identities` finds, or ``None`` without a key store."""
     return next(iter(load_identities(settings)), None)
 
 
 @_tolerate_old_encodings()
 def load_identities(settings: Mapping[str, str], warn: Warn = ignore_warning) -> Sequence[Identity]:
-    """The keys of this side, from ``ssl.keystore.*`` and ``ssl.key.password``. Empty without a key store."""
-    key, chain = "ssl.keystore.key", "ssl.keystore.certificate.chain"
-    if key_text := get_setting(settings, key):
-        chain_text = get_setting(settings, chain)
-        if not chain_text:
-            raise ConfigError(chain, f"is missing, though {key} is set")
-        return [_pem_identity(settings, Source(key), key_text, Source(chain), chain_text)]
-    store = _Store.of(settings, "ssl.keystore")
+    """Load the keys from ``ssl.keystore.*`` and ``ssl.key.password``. The result is empty without a key store."""
+    key_source = Source("ssl.keystore.key")
+    key_pem = get_setting(settings, key_source.setting)
+    if key_pem:
+        chain_source = Source("ssl.keystore.certificate.chain")
+        chain_pem = get_setting(settings, chain_source.setting)
+        if not chain_pem:
+            raise chain_source.error(f"is missing, though {key_source.setting} is set")
+        key = _load_pem_key(settings, key_source, key_pem)
+        return [Identity(key_source, key, _load_pem_chain(chain_source, chain_pem))]
+
+    store = _Store.from_settings(settings, "ssl.keystore")
     if store is None:
         return []
-    if store.text is not None:
-        return [_pem_identity(settings, store.source, store.text, store.source, store.text)]
+    if store.pem is not None:
+        key = _load_pem_key(settings, store.source, store.pem)
+        return [Identity(store.source, key, _load_pem_chain(store.source, store.pem))]
+
     if store.data.startswith(jks.MAGIC):
-        identities = _load_jks_identities(store, get_setting(settings, "ssl.key.password"), warn)
+        key_password = get_setting(settings, _KEY_PASSWORD)
+        identities = _load_jks_identities(store, key_password, warn)
     else:
         entries = _open_pkcs12(store).read_key_entries()
         identities = [Identity(store.source, entry.key, entry.chain) for entry in entries]
@@ -110,15 +129,21 @@ def load_identities(settings: Mapping[str, str], warn: Warn = ignore_warning) ->
 
 
 def load_trusted(settings: Mapping[str, str], warn: Warn = ignore_warning) -> TrustedCertificates | None:
-    """What this side trusts, from ``ssl.truststore.*`` or else ``KAFKA_OPTS``. ``None`` without a trust store."""
-    name = "ssl.truststore.certificates"
-    if get_setting(settings, name):
-        return TrustedCertificates(Source(name), _pem_certificates(Source(name), get_setting(settings, name)))
-    store = _Store.of(settings, "ssl.truststore") or _read_jvm_trust_store(warn)
+    """Load the trusted certificates from ``ssl.truststore.*``, or else from the trust store in ``KAFKA_OPTS``.
+
+    Returns ``None`` without a trust store.
+    """
+    inline_source = Source("ssl.truststore.certificates")
+    inline_pem = get_setting(settings, inline_source.setting)
+    if inline_pem:
+        return TrustedCertificates(inline_source, _read_pem_certificates(inline_source, inline_pem))
+
+    store = _Store.from_settings(settings, "ssl.truststore") or _read_jvm_trust_store(warn)
     if store is None:
         return None
-    if store.text is not None:
-        certificates = _pem_certificates(store.source, store.text)
+
+    if store.pem is not None:
+        certificates = _read_pem_certificates(store.source, store.pem)
     elif store.data.startswith(jks.MAGIC):
         certificates = [entry.chain[0] for entry in _open_jks(store)]
     else:
@@ -129,7 +154,7 @@ def load_trusted(settings: Mapping[str, str], warn: Warn = ignore_warning) -> Tr
 
 
 def _read_jvm_trust_store(warn: Warn) -> _Store | None:
-    """The store that ``-Djavax.net.ssl.trustStore`` names. ``None`` if the system's CAs apply."""
+    """Read the store that ``-Djavax.net.ssl.trustStore`` names. Returns ``None`` if the system's CAs apply."""
     properties = read_system_properties()
     source = Source(f"{_TRUST_STORE_PROPERTY} in KAFKA_OPTS", properties.get(_TRUST_STORE_PROPERTY, ""))
     if not source.file:
@@ -138,10 +163,11 @@ def _read_jvm_trust_store(warn: Warn) -> _Store | None:
         # Java falls back to its default CAs too, so an error would reject a working configuration.
         warn(source.setting, "is not a readable file; the system's CAs are trusted instead")
         return None
+
     password_property = f"{_TRUST_STORE_PROPERTY}Password"
     store = _Store.read(source, password_property, properties.get(password_property, ""))
     store_type = properties.get(f"{_TRUST_STORE_PROPERTY}Type", "PKCS12")
-    if store.text is not None:
+    if store.pem is not None:
         warn(source.setting, "Java rejects a PEM file here; use ssl.truststore.location and ssl.truststore.type=PEM")
     elif store_type.upper() not in ("JKS", "PKCS12"):
         warn(f"{_TRUST_STORE_PROPERTY}Type in KAFKA_OPTS", "Java may reject this type; the file is JKS or PKCS12")
@@ -150,6 +176,7 @@ def _read_jvm_trust_store(warn: Warn) -> _Store | None:
 
 @_tolerate_old_encodings()
 def _load_pkcs12_certificates(store: _Store, warn: Warn) -> Sequence[bytes]:
+    """Return all certificates of a PKCS12 trust store in DER, and warn if Java would not trust one of them."""
     from cryptography.hazmat.primitives.serialization import Encoding
 
     contents = _open_pkcs12(store)
@@ -164,17 +191,21 @@ def _load_pkcs12_certificates(store: _Store, warn: Warn) -> Sequence[bytes]:
 
 @dataclass(frozen=True, slots=True, repr=False)
 class _Store:
-    """A file with keys or certificates. ``text`` is set for PEM, and ``None`` for JKS and PKCS12."""
+    """The content of a key store or trust store file, with its password.
+
+    ``pem`` is the decoded text of a PEM file, and ``None`` for JKS and PKCS12. ``password_setting`` is the name by
+    which errors refer to the password.
+    """
 
     source: Source
     data: bytes
-    text: str | None
+    pem: str | None
     password_setting: str
     password: str
 
     @classmethod
-    def of(cls, settings: Mapping[str, str], prefix: str) -> _Store | None:
-        """The store that ``<prefix>.location`` names."""
+    def from_settings(cls, settings: Mapping[str, str], prefix: str) -> _Store | None:
+        """Read the store that ``<prefix>.location`` names. Returns ``None`` if that setting is unset."""
         source = Source(f"{prefix}.location", get_setting(settings, f"{prefix}.location"))
         if not source.file:
             return None
@@ -183,12 +214,15 @@ class _Store:
 
     @classmethod
     def read(cls, source: Source, password_setting: str, password: str) -> _Store:
+        """Read the file of ``source``. Raises ``ConfigError`` if it is unreadable or a JCEKS store."""
         try:
             data = read_small_file(source.file)
             text = decode_text(data, "ISO-8859-1")
-        except (OSError, ValueError) as error:
-            reason = error.strerror if isinstance(error, OSError) else None
-            raise source.error(f"can't be read: {reason or error}") from None
+        except OSError as error:
+            raise source.error(f"can't be read: {error.strerror or error}") from None
+        except ValueError as error:
+            raise source.error(f"can't be read: {error}") from None
+
         if data.startswith(_JCEKS_MAGIC):
             file = shlex.quote(source.file)
             target = shlex.quote(f"{source.file.removesuffix('.jks')}.p12")
@@ -196,10 +230,13 @@ class _Store:
                 "is a JCEKS key store, which only Java reads; convert it: keytool -importkeystore "
                 f"-srckeystore {file} -srcstoretype JCEKS -destkeystore {target} -deststoretype PKCS12"
             )
-        return cls(source, data, text if "-----BEGIN " in text else None, password_setting, password)
+
+        pem = text if "-----BEGIN " in text else None
+        return cls(source=source, data=data, pem=pem, password_setting=password_setting, password=password)
 
 
 def _open_jks(store: _Store) -> list[jks.Entry]:
+    """Return the entries of a JKS store that have a certificate."""
     try:
         return [entry for entry in jks.read_entries(store.data, store.password) if entry.chain]
     except jks.JksError as error:
@@ -208,29 +245,41 @@ def _open_jks(store: _Store) -> list[jks.Entry]:
 
 
 def _load_jks_identities(store: _Store, key_password: str, warn: Warn) -> Sequence[Identity]:
+    """Decrypt the keys of a JKS store. An unreadable key is an error only if no other key can be read."""
     from cryptography import x509
     from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives.serialization import load_der_private_key
 
     identities = []
     problems = []
-    for encrypted_key, chain in _open_jks(store):
+    for encrypted_key, der_chain in _open_jks(store):
         if encrypted_key is None:
             continue
         try:
-            key = load_der_private_key(jks.decrypt_key(encrypted_key, key_password or store.password), None)
-            identities.append(Identity(store.source, key, [*map(x509.load_der_x509_certificate, chain)]))
+            der_key = jks.decrypt_key(encrypted_key, key_password or store.password)
+            key = load_der_private_key(der_key, password=None)
+            chain = [x509.load_der_x509_certificate(der_certificate) for der_certificate in der_chain]
+            identities.append(Identity(store.source, key, chain))
         except jks.JksError:
-            missing = "ssl.key.password" if store.password else store.password_setting
-            problem = "ssl.key.password is wrong" if key_password else f"{missing} is missing"
-            problems.append(f"has an encrypted private key, and {problem}")
+            problems.append(f"has an encrypted private key, and {_describe_password_problem(store, key_password)}")
         except (UnsupportedAlgorithm, ValueError, x509.InvalidVersion):
             problems.append("has a private key or certificate that can't be read")
+
     if problems and not identities:
         raise store.source.error(problems[0])
     if problems:
         warn(store.source.setting, f"{problems[0]}; this client skips that key, but Java may reject the store")
     return identities
+
+
+def _describe_password_problem(store: _Store, key_password: str) -> str:
+    """Return which setting is the likely reason why a key of a JKS store can't be decrypted."""
+    if key_password:
+        return f"{_KEY_PASSWORD} is wrong"
+    if store.password:
+        # The store's password has passed the integrity check, so the key has a different one.
+        return f"{_KEY_PASSWORD} is missing"
+    return f"{store.password_setting} is missing"
 
 
 def _open_pkcs12(store: _Store) -> Pkcs12Store:
@@ -239,8 +288,9 @@ def _open_pkcs12(store: _Store) -> Pkcs12Store:
 
     from kafkaproto.security.pkcs12 import Pkcs12Store
 
-    if not store.data.startswith(b"\x30"):
+    if not store.data.startswith(_DER_SEQUENCE_TAG):
         raise store.source.error("is not PEM, PKCS12 or JKS")
+
     try:
         return Pkcs12Store(store.data, store.password)
     except UnsupportedAlgorithm:
@@ -248,53 +298,62 @@ def _open_pkcs12(store: _Store) -> Pkcs12Store:
     except InvalidVersion:
         reason = "has a certificate that can't be read"
     except ValueError:
-        state = "is wrong" if store.password else "is missing"
-        reason = f"can't be opened: {store.password_setting} {state}, or the file is damaged"
+        problem = "wrong" if store.password else "missing"
+        reason = f"can't be opened: {store.password_setting} is {problem}, or the file is damaged"
     raise store.source.error(reason)
 
 
-def _pem_identity(
-    settings: Mapping[str, str], key_source: Source, key: str, chain_source: Source, chain: str
-) -> Identity:
-    from cryptography import x509
+def _load_pem_key(settings: Mapping[str, str], source: Source, pem: str) -> PrivateKeyTypes:
+    """Load the first private key in a PEM text. ``ssl.key.password`` is used only if the key is encrypted."""
     from cryptography.exceptions import UnsupportedAlgorithm
     from cryptography.hazmat.primitives.serialization import load_der_private_key
 
+    der_keys = [data for label, data in _read_pem_blocks(source, pem) if label.endswith("PRIVATE KEY")]
+    if not der_keys:
+        raise source.error("has no private key in the form PKCS #8")
+
+    password = get_setting(settings, _KEY_PASSWORD)
+    is_encrypted = "-----BEGIN ENCRYPTED PRIVATE KEY-----" in pem
+    try:
+        password_bytes = password.encode() if is_encrypted and password else None
+        return load_der_private_key(der_keys[0], password_bytes)
+    except (UnsupportedAlgorithm, TypeError, ValueError):
+        if not is_encrypted:
+            raise source.error("has a private key that can't be read") from None
+        problem = "wrong" if password else "missing"
+        raise source.error(f"has an encrypted private key, and {_KEY_PASSWORD} is {problem}") from None
+
+
+def _load_pem_chain(source: Source, pem: str) -> Sequence[Certificate]:
+    """Load the chain of the first certificate in a PEM text. Its issuers may follow in any order."""
+    from cryptography import x509
+
     from kafkaproto.security.chains import build_chain
 
-    keys = [data for label, data in _pem_blocks(key_source, key) if label.endswith("PRIVATE KEY")]
-    if not keys:
-        raise key_source.error("has no private key in the form PKCS #8")
-    name = "ssl.key.password"
-    password = get_setting(settings, name)
-    encrypted = "-----BEGIN ENCRYPTED PRIVATE KEY-----" in key
     try:
-        private = load_der_private_key(keys[0], password.encode() if encrypted and password else None)
-    except (UnsupportedAlgorithm, TypeError, ValueError):
-        reason = "has a private key that can't be read"
-        if encrypted:
-            reason = f"has an encrypted private key, and {name} is {'wrong' if password else 'missing'}"
-        raise key_source.error(reason) from None
-    try:
-        first, *others = map(x509.load_der_x509_certificate, _pem_certificates(chain_source, chain))
+        leaf, *issuers = map(x509.load_der_x509_certificate, _read_pem_certificates(source, pem))
     except (ValueError, x509.InvalidVersion):
-        raise chain_source.error("has a certificate that can't be read") from None
-    return Identity(key_source, private, build_chain(first, others))
+        raise source.error("has a certificate that can't be read") from None
+    return build_chain(leaf, issuers)
 
 
-def _pem_certificates(source: Source, text: str) -> Sequence[bytes]:
-    found = [data for label, data in _pem_blocks(source, text) if label == "CERTIFICATE"]
-    if not found:
+def _read_pem_certificates(source: Source, pem: str) -> Sequence[bytes]:
+    """Return the certificates of a PEM text in DER. Raises ``ConfigError`` if there are none."""
+    certificates = [data for label, data in _read_pem_blocks(source, pem) if label == "CERTIFICATE"]
+    if not certificates:
         raise source.error("has no certificate in the form PEM")
-    return found
+    return certificates
 
 
-def _pem_blocks(source: Source, text: str) -> Sequence[tuple[str, bytes]]:
-    """The label and data of each block. In a setting, spaces may replace line breaks."""
-    try:
-        return [
-            (found[1], binascii.a2b_base64("".join(found[2].split()), strict_mode=True))
-            for found in _PEM.finditer(text)
-        ]
-    except binascii.Error:
-        raise source.error("has PEM whose base64 is broken") from None
+def _read_pem_blocks(source: Source, pem: str) -> Sequence[tuple[str, bytes]]:
+    """Return the label and the decoded data of each block of a PEM text."""
+    blocks = []
+    for label, body in _PEM_BLOCK.findall(pem):
+        # In the value of a setting, spaces may replace the line breaks.
+        encoded = "".join(body.split())
+        try:
+            data = binascii.a2b_base64(encoded, strict_mode=True)
+        except binascii.Error:
+            raise source.error("has PEM whose base64 is broken") from None
+        blocks.append((label, data))
+    return blocks

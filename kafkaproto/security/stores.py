@@ -1,4 +1,4 @@
-"""TLS from Kafka's settings ``ssl.*``, for clients and for servers.
+"""Builds TLS contexts for clients and servers from Kafka's ``ssl.*`` settings.
 
 Settings that only tune Java's own implementation, such as ``ssl.provider``, have no effect.
 """
@@ -33,11 +33,11 @@ _CLIENT_AUTH: Mapping[str, ssl.VerifyMode] = {
 
 
 def ssl_context(settings: Mapping[str, str], *, server_side: bool) -> ssl.SSLContext:
-    """The context that these settings describe. Names without the prefix ``ssl.`` are ignored.
+    """Build the TLS context that these settings describe. Raises ``ConfigError``.
 
-    Without a trust store here or in ``KAFKA_OPTS``, the system's CAs are trusted. A client gets a `ClientContext`,
-    which compares the server's name with its certificate unless ``ssl.endpoint.identification.algorithm`` is empty.
-    Raises ``ConfigError``.
+    Names without the prefix ``ssl.`` are ignored. Without a trust store in the settings or in ``KAFKA_OPTS``, the
+    system's CAs are trusted. A client gets a `ClientContext`, which compares the server's name with its certificate
+    unless ``ssl.endpoint.identification.algorithm`` is empty.
     """
     if get_setting(settings, "ssl.engine.factory.class"):
         raise ConfigError("ssl.engine.factory.class", "is a class for Java, and can't be used here")
@@ -48,14 +48,16 @@ def ssl_context(settings: Mapping[str, str], *, server_side: bool) -> ssl.SSLCon
 
 def _build_server_context(settings: Mapping[str, str]) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.verify_mode = _client_auth(settings)
+    context.verify_mode = _read_verify_mode(settings)
     configure_negotiation(context, settings, ignore_warning)
+
     identity = load_identity(settings)
     if identity is None:
         raise ConfigError("ssl.keystore.location", "is missing; a server needs a key and its certificate")
-    _use_identity(context, identity)
+    _install_identity(context, identity)
+
     if context.verify_mode != ssl.CERT_NONE:
-        _use_trusted(context, load_trusted(settings), server_side=True)
+        _install_trusted(context, load_trusted(settings), server_side=True)
     return context
 
 
@@ -78,44 +80,48 @@ class _ClientContextBuilder:
 
     def _build_without_key(self) -> ClientContext:
         context = ClientContext(ssl.PROTOCOL_TLS_CLIENT)
-        context.check_hostname = _checks_names(self._settings)
+        context.check_hostname = _should_check_hostname(self._settings)
         configure_negotiation(context, self._settings, self._warn)
-        _use_trusted(context, self._trusted, server_side=False)
+        _install_trusted(context, self._trusted, server_side=False)
         return context
 
     def _build_with_keys(self) -> ClientContext:
-        contexts, errors = [], []
+        """Return the context of the first usable key, with the contexts of the other keys as its alternatives."""
+        contexts = []
+        errors = []
         for identity in self._identities:
             context = self._build_without_key()
             try:
-                _use_identity(context, identity)
+                _install_identity(context, identity)
             except ConfigError as error:
                 errors.append(error)
             else:
                 contexts.append(context)
         if not contexts:
             raise errors[0]
-        first = contexts[0]
-        first.other_keys = contexts[1:]
-        first.certificates = [identity.chain[0] for identity in self._identities]
+
+        primary = contexts[0]
+        primary.other_keys = contexts[1:]
+        primary.certificates = [identity.chain[0] for identity in self._identities]
         if errors:
-            # Java might authenticate with the skipped key, so an anonymous connection is no substitute.
+            # Java might authenticate with the skipped key, so an anonymous connection is not a valid fallback.
             self._warn(errors[0].config, "has a key that OpenSSL rejects, such as RSA-1024; only the others are used")
         else:
-            first.without_key = self._build_without_key()
-        return first
+            primary.without_key = self._build_without_key()
+        return primary
 
 
-def _client_auth(settings: Mapping[str, str]) -> ssl.VerifyMode:
+def _read_verify_mode(settings: Mapping[str, str]) -> ssl.VerifyMode:
     name = "ssl.client.auth"
-    found = _CLIENT_AUTH.get(get_setting(settings, name).lower() or "none")
-    if found is None:
+    verify_mode = _CLIENT_AUTH.get(get_setting(settings, name).lower() or "none")
+    if verify_mode is None:
         raise ConfigError(name, f"must be one of {', '.join(_CLIENT_AUTH)}")
-    return found
+    return verify_mode
 
 
-def _checks_names(settings: Mapping[str, str]) -> bool:
+def _should_check_hostname(settings: Mapping[str, str]) -> bool:
     name = "ssl.endpoint.identification.algorithm"
+    # For this setting, an empty value differs from an unset one: it disables the check.
     if name not in settings:
         return True
     algorithm = get_setting(settings, name).lower()
@@ -124,33 +130,38 @@ def _checks_names(settings: Mapping[str, str]) -> bool:
     return bool(algorithm)
 
 
-def _use_identity(context: ssl.SSLContext, own: Identity) -> None:
-    """Python takes keys only from files. So there is one for this moment, which only its owner can read.
+def _install_identity(context: ssl.SSLContext, identity: Identity) -> None:
+    """Make the context present this key and its certificate chain.
 
-    The key in it is encrypted with a random password, in case the process is killed meanwhile.
+    Python's ``ssl`` loads keys only from files, so the key is written to a temporary file that only its owner can read.
+    The key is encrypted with a random password, in case the process is killed before it deletes the file.
     """
     from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, Encoding, PrivateFormat
 
     password = secrets.token_hex()
     encryption = BestAvailableEncryption(password.encode())
-    parts = [own.key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption)]
-    parts += [certificate.public_bytes(Encoding.PEM) for certificate in own.chain]
-    descriptor, name = tempfile.mkstemp(suffix=".pem")
+    parts = [identity.key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, encryption)]
+    parts += [certificate.public_bytes(Encoding.PEM) for certificate in identity.chain]
+
+    descriptor, path = tempfile.mkstemp(suffix=".pem")
     try:
         with os.fdopen(descriptor, "wb") as file:
             file.write(b"".join(parts))
-        context.load_cert_chain(name, password=password)
+        context.load_cert_chain(path, password=password)
     except ssl.SSLError as error:
-        raise own.source.error(f"has a key or certificate that OpenSSL rejects: {_reason(error)}") from None
+        raise identity.source.error(f"has a key or certificate that OpenSSL rejects: {_format_reason(error)}") from None
     finally:
-        Path(name).unlink()
+        Path(path).unlink()
 
 
-def _use_trusted(context: ssl.SSLContext, store: TrustedCertificates | None, *, server_side: bool) -> None:
+def _install_trusted(context: ssl.SSLContext, store: TrustedCertificates | None, *, server_side: bool) -> None:
+    """Make the context trust the store's certificates, or the system's CAs if there is no store."""
     if store is None:
-        context.load_default_certs(ssl.Purpose.CLIENT_AUTH if server_side else ssl.Purpose.SERVER_AUTH)
+        purpose = ssl.Purpose.CLIENT_AUTH if server_side else ssl.Purpose.SERVER_AUTH
+        context.load_default_certs(purpose)
         return
-    # As in Java, whatever is in the trust store is trusted, and not only authorities at the end of a chain.
+
+    # As in Java, every certificate in the trust store is trusted, even if it is not a root CA.
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     try:
         context.load_verify_locations(cadata=b"".join(store.certificates))
@@ -158,6 +169,6 @@ def _use_trusted(context: ssl.SSLContext, store: TrustedCertificates | None, *, 
         raise store.source.error("has a certificate that can't be read") from None
 
 
-def _reason(error: ssl.SSLError) -> str:
-    """OpenSSL's reason, such as ``ee key too small``."""
+def _format_reason(error: ssl.SSLError) -> str:
+    """Return OpenSSL's reason in lowercase words, such as ``ee key too small``."""
     return (error.reason or "unknown reason").replace("_", " ").lower()

@@ -8,8 +8,11 @@ import re
 _DEFINITION = re.compile(
     r"""
     (?<!\S)
-    (?: (["']) -D (?P<quoted_name> [^\s=]+ ) = (?P<quoted_value> .*? ) \1
-      | -D (?P<name> [^\s=]+ ) = (?: (["']) (?P<value_in_quotes> .*? ) \5 | (?P<value> \S* ) )
+    # either a quoted option, "-Dname=value" ...
+    (?: (?P<option_quote> ["'] ) -D (?P<quoted_name> [^\s=]+ ) = (?P<quoted_value> .*? ) (?P=option_quote)
+      # ... or -Dname="value", or -Dname=value
+      | -D (?P<name> [^\s=]+ ) =
+        (?: (?P<value_quote> ["'] ) (?P<value_in_quotes> .*? ) (?P=value_quote) | (?P<value> \S* ) )
     )
     (?!\S)
     """,
@@ -18,7 +21,7 @@ _DEFINITION = re.compile(
 
 
 def read_system_properties() -> dict[str, str]:
-    """The ``-DNAME=VALUE`` options. As in Java, the last definition of a name wins.
+    """Return the ``-DNAME=VALUE`` options in ``KAFKA_OPTS``. As in Java, the last definition of a name applies.
 
     Quotes may enclose a value or a whole option. Other quotes and backslashes are literal, as in Kafka's scripts, so
     ``shlex`` would damage passwords.

@@ -1,4 +1,4 @@
-"""TLS versions and cipher suites, from ``ssl.enabled.protocols``, ``ssl.cipher.suites`` and ``ssl.protocol``."""
+"""Sets TLS versions and cipher suites from ``ssl.enabled.protocols``, ``ssl.cipher.suites`` and ``ssl.protocol``."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from kafkaproto.config.values import ConfigError
 from kafkaproto.security.store_files import Warn, get_setting
 
 _VERSIONS: Mapping[str, ssl.TLSVersion] = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_3}
-_SWITCHED_OFF = frozenset({"SSLv2Hello", "SSLv3", "TLSv1", "TLSv1.1"})
-"""Java knows these versions too, but no longer uses them, even if they are enabled here."""
+_DISABLED_VERSIONS = frozenset({"SSLv2Hello", "SSLv3", "TLSv1", "TLSv1.1"})
+"""Versions that ``ssl.enabled.protocols`` may list without effect. Java knows them too, but no longer uses them."""
 
-_SUITES = "ssl.cipher.suites"
-_SUITES_OF_1_3: Final = frozenset({"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"})
+_SUITES_SETTING = "ssl.cipher.suites"
+_TLS_1_3_SUITES: Final = frozenset({"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"})
 
 _STANDARD_NAME = re.compile(r"(TLS|SSL)_\w+")
 _JAVA_SUITE = re.compile(
@@ -27,7 +27,7 @@ _JAVA_SUITE = re.compile(
     """,
     re.VERBOSE,
 )
-"""The form of Java's names up to TLS 1.2. It distinguishes a suite that OpenSSL has dropped from a misspelled one."""
+"""The form of Java's suite names up to TLS 1.2. It distinguishes a suite that OpenSSL has dropped from a typo."""
 
 
 def configure_negotiation(context: ssl.SSLContext, settings: Mapping[str, str], warn: Warn) -> None:
@@ -37,17 +37,21 @@ def configure_negotiation(context: ssl.SSLContext, settings: Mapping[str, str], 
     _check_protocol(context, settings, warn)
 
 
-def _names(settings: Mapping[str, str], name: str) -> Sequence[str]:
+def _read_list(settings: Mapping[str, str], name: str) -> Sequence[str]:
+    """Return the non-empty entries of a comma-separated setting."""
     return [entry.strip() for entry in get_setting(settings, name).split(",") if entry.strip()]
 
 
 def _set_versions(context: ssl.SSLContext, settings: Mapping[str, str]) -> None:
-    name = "ssl.enabled.protocols"
-    names = _names(settings, name) or list(_VERSIONS)
+    setting = "ssl.enabled.protocols"
+    names = _read_list(settings, setting) or list(_VERSIONS)
     versions = [_VERSIONS[name] for name in names if name in _VERSIONS]
-    if not versions or not {*names} <= _VERSIONS.keys() | _SWITCHED_OFF:
-        raise ConfigError(name, f"must have {' or '.join(_VERSIONS)}, or both")
-    context.minimum_version, context.maximum_version = min(versions), max(versions)
+    has_unknown_name = any(name not in _VERSIONS and name not in _DISABLED_VERSIONS for name in names)
+    if not versions or has_unknown_name:
+        raise ConfigError(setting, f"must have {' or '.join(_VERSIONS)}, or both")
+
+    context.minimum_version = min(versions)
+    context.maximum_version = max(versions)
 
 
 def _check_protocol(context: ssl.SSLContext, settings: Mapping[str, str], warn: Warn) -> None:
@@ -60,7 +64,7 @@ def _check_protocol(context: ssl.SSLContext, settings: Mapping[str, str], warn: 
         warn(name, "has no effect here, but Java may reject this value; use TLSv1.2 or TLSv1.3")
         return
     # In Java the protocol selects only the default suites, so an explicit list overrides it.
-    if context.maximum_version == ssl.TLSVersion.TLSv1_3 and not _names(settings, _SUITES):
+    if context.maximum_version == ssl.TLSVersion.TLSv1_3 and not _read_list(settings, _SUITES_SETTING):
         warn(
             name,
             "limits Java to TLS 1.2, but this client also uses TLS 1.3; "
@@ -69,59 +73,72 @@ def _check_protocol(context: ssl.SSLContext, settings: Mapping[str, str], warn: 
 
 
 def _set_ciphers(context: ssl.SSLContext, settings: Mapping[str, str], warn: Warn) -> None:
-    """Allow only the listed suites that OpenSSL has. Of those for TLS 1.3, Python can only allow all or none."""
-    suites = _names(settings, _SUITES)
+    """Allow only the listed cipher suites that OpenSSL has.
+
+    Python can't select among the suites of TLS 1.3, so listing any one of them allows them all.
+    """
+    suites = _read_list(settings, _SUITES_SETTING)
     if not suites:
         return
-    has_1_3_suite = not _SUITES_OF_1_3.isdisjoint(suites)
+
+    # A TLS version for which no suite is listed is disabled.
+    has_1_3_suite = not _TLS_1_3_SUITES.isdisjoint(suites)
     available, skipped = _split_by_availability(suites, warn)
     if available:
-        context.set_ciphers(":".join(map(_openssl_name, available)))
+        context.set_ciphers(":".join(map(_to_openssl_name, available)))
     else:
         context.minimum_version = ssl.TLSVersion.TLSv1_3
     if not has_1_3_suite:
         context.maximum_version = ssl.TLSVersion.TLSv1_2
+
     if context.minimum_version > context.maximum_version:
         reason = "has no suite for the versions in ssl.enabled.protocols"
         if skipped:
             reason += f"; OpenSSL doesn't have {', '.join(skipped)}"
-        raise ConfigError(_SUITES, reason)
+        raise ConfigError(_SUITES_SETTING, reason)
 
 
 def _split_by_availability(suites: Sequence[str], warn: Warn) -> tuple[list[str], list[str]]:
-    """The suites up to TLS 1.2 that OpenSSL has, and those that only Java has. Any other is a ``ConfigError``."""
-    available, skipped = [], []
+    """Return the suites up to TLS 1.2 in two lists: the suites that OpenSSL has, and the suites that only Java has.
+
+    Any other name raises ``ConfigError``.
+    """
+    available = []
+    skipped = []
     for position, suite in enumerate(suites, start=1):
-        if suite in _SUITES_OF_1_3:
+        if suite in _TLS_1_3_SUITES:
             continue
         is_java_suite = _JAVA_SUITE.fullmatch(suite) is not None
         if _is_available(suite):
             available.append(suite)
             if not is_java_suite:
-                warn(_SUITES, "has a name that OpenSSL accepts and Java rejects; use Java's TLS_… names")
+                warn(_SUITES_SETTING, "has a name that OpenSSL accepts and Java rejects; use Java's TLS_… names")
         elif is_java_suite:
             skipped.append(suite)
         elif _STANDARD_NAME.fullmatch(suite):
-            raise ConfigError(_SUITES, f"has a suite that OpenSSL doesn't have: {suite}")
+            raise ConfigError(_SUITES_SETTING, f"has a suite that OpenSSL doesn't have: {suite}")
         else:
             # A stray line continuation can join a password to this value, so other text is not quoted.
-            raise ConfigError(_SUITES, f"has a suite that OpenSSL doesn't have: entry {position}")
+            raise ConfigError(_SUITES_SETTING, f"has a suite that OpenSSL doesn't have: entry {position}")
     return available, skipped
 
 
 def _is_available(suite: str) -> bool:
     try:
-        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).set_ciphers(_openssl_name(suite))
+        ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).set_ciphers(_to_openssl_name(suite))
     except (ssl.SSLError, ValueError):
         return False
     return True
 
 
-def _openssl_name(suite: str) -> str:
-    """OpenSSL's name of a suite for TLS 1.2, from the standard one that Java uses.
+def _to_openssl_name(suite: str) -> str:
+    """Convert the standard name of a TLS 1.2 suite, which Java uses, to OpenSSL's name.
 
-    ``TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`` is ``ECDHE-RSA-AES128-GCM-SHA256``.
+    For example, ``TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256`` becomes ``ECDHE-RSA-AES128-GCM-SHA256``.
     """
-    name = suite.removeprefix("TLS_").removeprefix("RSA_WITH_").replace("_WITH_", "_").replace("_CBC", "")
-    name = re.sub(r"AES_(\d+)", r"AES\1", name).replace("POLY1305_SHA256", "POLY1305")
+    # OpenSSL's names omit the plain RSA key exchange, the CBC mode, and the hash of ChaCha20 suites.
+    name = suite.removeprefix("TLS_").removeprefix("RSA_WITH_")
+    name = name.replace("_WITH_", "_").replace("_CBC", "")
+    name = re.sub(r"AES_(\d+)", r"AES\1", name)
+    name = name.replace("POLY1305_SHA256", "POLY1305")
     return name.replace("_", "-")

@@ -61,4 +61,4 @@ def test_errors_have_no_part_of_the_text(text: str, rule: str) -> None:
 
 def test_the_repr_has_no_values() -> None:
     """C8."""
-    assert repr(parse_jaas("M required user_a=canary;")) == "Login(module='M', options=['user_a'])"
+    assert repr(parse_jaas("M required user_a=canary;")) == "LoginModule(module='M', options=['user_a'])"
