@@ -421,7 +421,7 @@ NOT_FOR_A_START = (
     "mockcontroller.security",
     "mockcontroller.storage",
 )
-MOST_OF_OURS = 80
+MOST_OF_OURS = 83
 
 
 def test_nothing_is_imported_before_the_ready_line_that_it_does_not_need() -> None:
