@@ -1,14 +1,14 @@
-"""Opens what fields hold as mere bytes: record batches, the records in them, and messages within messages.
+"""Expands the content of byte fields: record batches, their records, and messages that are embedded in messages.
 
-``expand_nested`` puts that into an explanation. ``expand`` knows which fields hold what, ``batches`` reads record
-batches, and ``messages`` reads the messages. ``bare_batches`` explains batches without a message around them,
-and ``metadata_detection`` decides whether those are cluster metadata.
+``expand_nested`` adds this content to an explanation. The module ``expand`` knows the content of each field,
+``batches`` reads record batches, and ``messages`` reads embedded messages. ``bare_batches`` explains batches that are
+not part of a message, and ``metadata_detection`` decides whether such batches are cluster metadata.
 """
 
 from __future__ import annotations
 
 from kafkaproto.contents.expand import expand_nested
 
-opened = expand_nested  # its released name
+opened = expand_nested  # an alias that earlier releases exported
 
 __all__ = ["expand_nested", "opened"]

@@ -1,4 +1,4 @@
-"""Makes rows of record batches and of the records in them, compressed ones too."""
+"""Builds the explanation rows of record batches and of their records, which may be compressed."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from kafkaproto.records.errors import BatchError
 from kafkaproto.records.fields import LONG_VARINT, FieldReader
 from kafkaproto.records.legacy import LegacyBatch
 
+# Each field of a header has a name, a Kafka type and a ``struct`` format character.
 _HEADER = (
     ("base_offset", "int64", "q"),
     ("length", "int32", "i"),
@@ -43,19 +44,32 @@ _LEGACY_HEADER = (
     ("magic", "int8", "b"),
     ("attributes", "int8", "b"),
 )
-_HEADERS = (_LEGACY_HEADER, (*_LEGACY_HEADER, ("timestamp", "int64", "q")), _HEADER)
-"""By message format."""
+_HEADERS_BY_MAGIC = (_LEGACY_HEADER, (*_LEGACY_HEADER, ("timestamp", "int64", "q")), _HEADER)
+"""The header fields of the message formats 0, 1 and 2."""
+
+_LEGACY_LENGTH_BYTES = 4
+"""The size of the length before a key or value in the message formats 0 and 1."""
+
+_NO_PREFIX = 0
+"""The ``head`` of a row whose value has no length prefix."""
+
+_RECORD_DEPTH = 1
+_RECORD_FIELD_DEPTH = 2
 
 Screen = Callable[[bytes | None, bytes | None, bool], str]
-"""Gets a record's key and value, and whether its checksum is valid. Returns the reason to hide it, or an empty text."""
+"""Decides whether a record is hidden.
+
+The arguments are the record's key and value, and whether its checksum is valid. The result is the reason to hide the
+record, or an empty string to show it.
+"""
 
 
 class BatchReader:
-    """Produces the rows of batches.
+    """Produces the explanation rows of record batches.
 
-    ``open_record`` gets a record's key and value, and whether it is a control record. It returns the rows of the
-    messages in them, or raises ``DecodeError``. If the records are ``secret``, undecoded content is hidden.
-    A record that ``screen`` rejects is hidden completely, and is not expanded.
+    ``open_record`` is called with a record's key and value, and whether it is a control record. It returns the rows of
+    the messages in the key and value, or raises ``DecodeError``. If the records are ``secret``, undecoded content is
+    hidden. A record that ``screen`` rejects is hidden completely, and is not expanded.
 
     ``noted_error`` is the first error in a batch after which the rows continue, such as an invalid checksum.
     """
@@ -70,85 +84,134 @@ class BatchReader:
         self._open_record = open_record
         self._secret = secret
         self._screen = screen
-        # Compressed bytes are shown only if all records in them are. The screen has not seen those after an error.
+        # Compressed bytes are shown only if all of their records are. Records after an error are never screened, so
+        # a screen hides the compressed bytes by default.
         self._hides_compressed = secret or screen is not None
         self.rows: list[Row] = []
         self.fault = ""
         self.noted_error: DecodeError | None = None
 
     def read(self, data: bytes) -> None:
-        """Collect all rows in ``rows``, and in ``fault`` why they end before the bytes do."""
+        """Append the rows of all batches to ``rows``. If an error ends them early, store its text in ``fault``."""
         rows, error = gather_until_error(lambda: self.iter_rows(data))
         self.rows += collect_rows(rows)
         if error is not None:
             self.fault = str(error)
 
     def iter_rows(self, data: bytes) -> Iterator[Row]:
-        """The rows of all batches. Raises ``DecodeError`` where they cannot continue; other errors become notes."""
-        for number, batch in enumerate(iter_batches(data, verify=False, legacy=True)):
-            path = f"[{number}]"
+        """Yield the rows of all batches.
+
+        Raises ``DecodeError`` where the rows cannot continue. Other errors become notes.
+        """
+        for index, batch in enumerate(iter_batches(data, verify=False, legacy=True)):
+            path = f"[{index}]"
             is_valid = self._verify_checksum(batch, batch.position + batch.CRC_AT)
             if isinstance(batch, LegacyBatch):
-                yield from self._legacy_message(batch, path, is_valid=is_valid)
+                yield from self._iter_legacy_rows(batch, path, is_valid=is_valid)
                 continue
-            yield Row(batch.position, b"", 0, path, path, 0, Kind.STRUCT, "RecordBatch", None)
-            yield from _header(batch, path)
-            if batch.compression is Compression.NONE:
-                yield from self._records(batch, path, is_valid=is_valid)
-            else:
-                yield self._compressed_records(batch, path, is_valid=is_valid)
 
-    def _legacy_message(self, message: LegacyBatch, path: str, *, is_valid: bool) -> Iterator[Row]:
-        yield Row(message.position, b"", 0, path, path, 0, Kind.STRUCT, "Message", None)
-        rows = list(_header(message, path))
+            yield Row(
+                offset=batch.position,
+                raw=b"",
+                head=0,
+                path=path,
+                name=path,
+                depth=0,
+                kind=Kind.STRUCT,
+                type="RecordBatch",
+                value=None,
+            )
+            yield from _iter_header_rows(batch, path)
+            if batch.compression is Compression.NONE:
+                yield from self._iter_all_record_rows(batch, path, is_valid=is_valid)
+            else:
+                yield self._build_compressed_row(batch, path, is_valid=is_valid)
+
+    def _iter_legacy_rows(self, message: LegacyBatch, path: str, *, is_valid: bool) -> Iterator[Row]:
+        """Yield the rows of a message of format 0 or 1, whose value may hold compressed messages."""
+        yield Row(
+            offset=message.position,
+            raw=b"",
+            head=0,
+            path=path,
+            name=path,
+            depth=0,
+            kind=Kind.STRUCT,
+            type="Message",
+            value=None,
+        )
+        rows = list(_iter_header_rows(message, path))
         yield from rows
+
         for name, content in zip(("key", "value"), message.key_and_value(), strict=True):
             start = rows[-1].end
-            raw = message.data[start : start + 4 + len(content or b"")]
-            rows.append(replace(self._content_row(start, raw, path, name, content), depth=1))
+            end = start + _LEGACY_LENGTH_BYTES + len(content or b"")
+            content_row = self._build_content_row(start, message.data[start:end], path, name, content)
+            rows.append(replace(content_row, depth=1))
         key, value = rows[-2:]
-        if message.compression is Compression.NONE:
-            reason = self._find_reason_to_hide(key, value, is_valid=is_valid)
-            yield from _hide_contents(key, value, reason) if reason else self._opened(key, value, is_control=False)
-            return
-        yield _hide(key) if self._hides_compressed else key
 
-        def produce() -> Iterator[Row]:
-            for number, inner in enumerate(message.messages()):
-                is_inner_valid = self._verify_checksum(inner, value.offset)
-                yield from self._legacy_message(inner, f"[{number}]", is_valid=is_valid and is_inner_valid)
+        if message.compression is not Compression.NONE:
+            yield _hide(key) if self._hides_compressed else key
+            yield self._expand_legacy_value(message, value, is_valid=is_valid)
+        elif reason := self._find_reason_to_hide(key, value, is_valid=is_valid):
+            yield from _hide_contents(key, value, reason)
+        else:
+            yield from self._expand_contents(key, value, is_control=False)
 
-        inside, error = gather_until_error(produce)
+    def _expand_legacy_value(self, message: LegacyBatch, value: Row, *, is_valid: bool) -> Row:
+        """Return the value row of a compressed message, with the rows of the inner messages nested in it."""
+
+        def iter_inner_rows() -> Iterator[Row]:
+            for index, inner_message in enumerate(message.messages()):
+                is_inner_valid = self._verify_checksum(inner_message, value.offset)
+                yield from self._iter_legacy_rows(inner_message, f"[{index}]", is_valid=is_valid and is_inner_valid)
+
+        inner_rows, error = gather_until_error(iter_inner_rows)
         if error is not None:
             raise error
-        packed = replace(value, kind=Kind.COMPRESSED, note="the next offsets count decompressed bytes")
+
+        compressed_row = replace(value, kind=Kind.COMPRESSED, note="the next offsets count decompressed bytes")
         if self._hides_compressed:
-            packed = _hide(packed)
-        yield self._note_compression(message, packed.holding(inside))
+            compressed_row = _hide(compressed_row)
+        return self._note_unsupported_compression(message, compressed_row.holding(inner_rows))
 
-    def _compressed_records(self, batch: RecordBatch, path: str, *, is_valid: bool) -> Row:
-        _, _, size = batch.record_span()
-        inside, error = gather_until_error(lambda: self._records(batch, path, is_valid=is_valid))
+    def _build_compressed_row(self, batch: RecordBatch, path: str, *, is_valid: bool) -> Row:
+        """Return one row for the compressed bytes of a batch, with the rows of the records nested in it."""
+        _, _, decompressed_size = batch.record_span()
+        record_rows, error = gather_until_error(lambda: self._iter_all_record_rows(batch, path, is_valid=is_valid))
+
         start = batch.position + HEADER.size
-        raw, name = batch.data[start : batch.position + batch.size], batch.compression.name.lower()
-        note = f"{size} bytes when decompressed, in which the next offsets count"
-        packed = Row(
-            start, raw, 0, f"{path}.records", name, 1, Kind.COMPRESSED, "bytes", raw, note, self._hides_compressed
+        raw = batch.data[start : batch.position + batch.size]
+        compressed_row = Row(
+            offset=start,
+            raw=raw,
+            head=0,
+            path=f"{path}.records",
+            name=batch.compression.name.lower(),
+            depth=1,
+            kind=Kind.COMPRESSED,
+            type="bytes",
+            value=raw,
+            note=f"{decompressed_size} bytes when decompressed, in which the next offsets count",
+            hidden=self._hides_compressed,
         )
-        if error is not None:
-            self._note_error(str(error), "records", start)
-        return self._note_compression(batch, packed.holding(inside, "" if error is None else str(error)))
 
-    def _note_compression(self, batch: RecordBatch, packed: Row) -> Row:
-        """The row of compressed records, with a note if Kafka cannot decompress them."""
+        error_text = ""
+        if error is not None:
+            error_text = str(error)
+            self._note_error(error_text, "records", start)
+        return self._note_unsupported_compression(batch, compressed_row.holding(record_rows, error_text))
+
+    def _note_unsupported_compression(self, batch: RecordBatch, compressed_row: Row) -> Row:
+        """Return the row of compressed records, with a note if Kafka cannot decompress them."""
         reason = describe_unsupported_compression(batch)
         if not reason:
-            return packed
-        self._note_error(reason, "records", packed.offset)
-        return replace(packed, note=f"{packed.note}; {reason}")
+            return compressed_row
+        self._note_error(reason, "records", compressed_row.offset)
+        return replace(compressed_row, note=f"{compressed_row.note}; {reason}")
 
     def _verify_checksum(self, batch: RecordBatch, offset: int) -> bool:
-        """Whether the checksum is valid. An invalid one is noted."""
+        """Return whether the checksum is valid. If it is invalid, note an error at ``offset``."""
         try:
             batch.check()
         except DecodeError as error:
@@ -160,34 +223,42 @@ class BatchReader:
         if self.noted_error is None:
             self.noted_error = BatchError(reason, (path, offset))
 
-    def _records(self, batch: RecordBatch, path: str, *, is_valid: bool) -> Iterator[Row]:
+    # The methods below run once per record. They create rows with positional arguments, which is measurably faster.
+
+    def _iter_all_record_rows(self, batch: RecordBatch, path: str, *, is_valid: bool) -> Iterator[Row]:
         data, position, end = batch.record_span()
-        for number in range(batch.count):
-            name = f"records[{number}]"
+        for index in range(batch.count):
+            name = f"records[{index}]"
             # An invalid record gets no rows, since a bad length could expose secrets in the following bytes.
             FieldReader(data, position, name, end).check_record()
             fields = FieldReader(data, position, name, end)
-            yield from self._record(batch, fields, f"{path}.{name}", f"[{number}]", is_valid=is_valid)
+            yield from self._iter_record_rows(batch, fields, f"{path}.{name}", f"[{index}]", is_valid=is_valid)
             position = fields.pos
         batch.check_end(position, end)
 
-    def _record(
+    def _iter_record_rows(
         self, batch: RecordBatch, fields: FieldReader, path: str, name: str, *, is_valid: bool
     ) -> Iterator[Row]:
+        """Read one record from ``fields``, and yield the rows of its start, key, value and headers."""
         start = fields.pos
         fields.varint("length")
-        fields.pos += 1
+        fields.pos += 1  # the attributes byte
         timestamp = batch.base_timestamp + fields.varint("timestampDelta", LONG_VARINT)
-        offset = batch.base_offset + fields.varint("offsetDelta")
-        date = _date(batch.max_timestamp if batch.has_log_append_time else timestamp)
-        yield Row(start, fields.data[start : fields.pos], 0, path, name, 1, Kind.RECORD, "Record", offset, date)
-        key, value = self._sized(fields, path, "key"), self._sized(fields, path, "value")
-        headers = self._headers(fields, path)
+        record_offset = batch.base_offset + fields.varint("offsetDelta")
+        if batch.has_log_append_time:
+            timestamp = batch.max_timestamp
+        raw = fields.data[start : fields.pos]
+        note = _format_timestamp(timestamp)
+        yield Row(start, raw, _NO_PREFIX, path, name, _RECORD_DEPTH, Kind.RECORD, "Record", record_offset, note)
+
+        key = self._read_content_row(fields, path, "key")
+        value = self._read_content_row(fields, path, "value")
+        headers = self._iter_record_header_rows(fields, path)
         if reason := self._find_reason_to_hide(key, value, is_valid=is_valid):
             yield from _hide_contents(key, value, reason)
             yield from map(_hide, headers)
         else:
-            yield from self._opened(key, value, is_control=batch.is_control)
+            yield from self._expand_contents(key, value, is_control=batch.is_control)
             yield from headers
 
     def _find_reason_to_hide(self, key: Row, value: Row, *, is_valid: bool) -> str:
@@ -195,92 +266,132 @@ class BatchReader:
             return ""
         return self._screen(_extract_content(key), _extract_content(value), is_valid)
 
-    def _sized(self, fields: FieldReader, path: str, name: str) -> Row:
-        """A value after its length."""
+    def _read_content_row(self, fields: FieldReader, path: str, name: str) -> Row:
+        """Read a length-prefixed key or value, and return its row."""
         start = fields.pos
-        value = fields.sized(name)
-        return self._content_row(start, fields.data[start : fields.pos], path, name, value)
+        content = fields.sized(name)
+        raw = fields.data[start : fields.pos]
+        return self._build_content_row(start, raw, path, name, content)
 
-    def _content_row(self, start: int, raw: bytes, path: str, name: str, value: bytes | None) -> Row:
-        text = None if value is None else text_in(value)
+    def _build_content_row(self, start: int, raw: bytes, path: str, name: str, content: bytes | None) -> Row:
+        """Return the row of a key or value. ``raw`` is the length prefix followed by the ``content``."""
+        text = None if content is None else text_in(content)
+        type_name = "bytes" if text is None else "text"
+        value = content if text is None else text
+        prefix_size = len(raw) - len(content or b"")
+        field_path = f"{path}.{name}"
+        _, _, label = name.rpartition(".")
+        hidden = self._secret and content is not None
         return Row(
-            start, raw, len(raw) - len(value or b""), f"{path}.{name}", name.rpartition(".")[2], 2, Kind.FIELD,
-            "bytes" if text is None else "text", value if text is None else text,
-            hidden=self._secret and value is not None,
-        )  # fmt: skip
+            start, raw, prefix_size, field_path, label, _RECORD_FIELD_DEPTH, Kind.FIELD, type_name, value, hidden=hidden
+        )
 
-    def _opened(self, key: Row, value: Row, *, is_control: bool) -> Iterator[Row]:
+    def _expand_contents(self, key: Row, value: Row, *, is_control: bool) -> Iterator[Row]:
+        """Yield the key and value rows with their embedded messages. A decode error becomes a note of the value."""
         try:
-            within = self._open_record(_extract_content(key), _extract_content(value), is_control)
+            message_rows = self._open_record(_extract_content(key), _extract_content(value), is_control)
         except DecodeError as error:
             yield key
             yield value.holding((), str(error))
-        else:
-            for row, rows in zip((key, value), within, strict=True):
-                yield row.holding(shift_rows(rows, row.offset + row.head)) if rows else row
+            return
 
-    def _headers(self, fields: FieldReader, path: str) -> Iterator[Row]:
+        for row, inner_rows in zip((key, value), message_rows, strict=True):
+            if inner_rows:
+                yield row.holding(shift_rows(inner_rows, row.offset + row.head))
+            else:
+                yield row
+
+    def _iter_record_header_rows(self, fields: FieldReader, path: str) -> Iterator[Row]:
         start = fields.pos
         count = fields.varint("headers")
+        raw = fields.data[start : fields.pos]
         yield Row(
-            start, fields.data[start : fields.pos], 0, f"{path}.headers", "headers", 2, Kind.COUNT, "[]Header", count
+            start, raw, _NO_PREFIX, f"{path}.headers", "headers", _RECORD_FIELD_DEPTH, Kind.COUNT, "[]Header", count
         )
-        for number in range(count):
+        for index in range(count):
             for name in ("key", "value"):
-                yield self._sized(fields, path, f"headers[{number}].{name}")
+                yield self._read_content_row(fields, path, f"headers[{index}].{name}")
 
 
 def _extract_content(row: Row) -> bytes | None:
-    """The bytes of a key or value, without their length."""
+    """Return the bytes of a key or value, without the length prefix."""
     if row.value is None or isinstance(row.value, bytes):
         return row.value
     return row.raw[row.head :]
 
 
 def _hide_contents(key: Row, value: Row, reason: str) -> tuple[Row, Row]:
+    """Return the key and value rows as hidden rows, with the reason as the note of the value."""
     return _hide(key), replace(_hide(value), note=reason)
 
 
 def _hide(row: Row) -> Row:
-    """The row with its content hidden. Counts and nulls have none."""
+    """Return the row with its content hidden. Counts and nulls have no content, and stay visible."""
     has_content = isinstance(row.value, str | bytes)
     return replace(row, hidden=has_content)
 
 
-def _header(batch: RecordBatch, path: str) -> Iterator[Row]:
+def _iter_header_rows(batch: RecordBatch, path: str) -> Iterator[Row]:
+    """Yield the rows of a batch header. In message format 2, the last one is the record count."""
+    checksum_note = "" if batch.is_valid else f"the bytes have {batch.checksum}"
     notes = {
-        "crc": "" if batch.is_valid else f"the bytes have {batch.checksum}",
-        "attributes": _attributes(batch),
-        "base_timestamp": _date(batch.base_timestamp),
-        "max_timestamp": _date(batch.max_timestamp),
-        "timestamp": _date(batch.base_timestamp),
+        "crc": checksum_note,
+        "attributes": _describe_attributes(batch),
+        "base_timestamp": _format_timestamp(batch.base_timestamp),
+        "max_timestamp": _format_timestamp(batch.max_timestamp),
+        "timestamp": _format_timestamp(batch.base_timestamp),
     }
-    at = batch.position
-    for name, kind, code in _HEADERS[batch.magic]:
-        raw = batch.data[at : at + struct.calcsize(f">{code}")]
-        (value,) = struct.unpack(f">{code}", raw)
-        yield Row(at, raw, 0, f"{path}.{name}", name, 1, Kind.FIELD, kind, value, notes.get(name, ""))
-        at += len(raw)
+
+    offset = batch.position
+    for name, type_name, format_character in _HEADERS_BY_MAGIC[batch.magic]:
+        struct_format = f">{format_character}"
+        raw = batch.data[offset : offset + struct.calcsize(struct_format)]
+        (value,) = struct.unpack(struct_format, raw)
+        yield Row(
+            offset=offset,
+            raw=raw,
+            head=0,
+            path=f"{path}.{name}",
+            name=name,
+            depth=1,
+            kind=Kind.FIELD,
+            type=type_name,
+            value=value,
+            note=notes.get(name, ""),
+        )
+        offset += len(raw)
+
     if not isinstance(batch, LegacyBatch):
-        raw = batch.data[at : batch.position + HEADER.size]
-        yield Row(at, raw, 0, f"{path}.records", "records", 1, Kind.COUNT, "[]Record", batch.count)
+        yield Row(
+            offset=offset,
+            raw=batch.data[offset : batch.position + HEADER.size],
+            head=0,
+            path=f"{path}.records",
+            name="records",
+            depth=1,
+            kind=Kind.COUNT,
+            type="[]Record",
+            value=batch.count,
+        )
 
 
-def _attributes(batch: RecordBatch) -> str:
-    said = {
+def _describe_attributes(batch: RecordBatch) -> str:
+    flags = {
         batch.compression.name.lower(): batch.compression is not Compression.NONE,
         "log append time": batch.has_log_append_time,
         "transactional": batch.is_transactional,
         "control": batch.is_control,
     }
-    return ", ".join(name for name, is_so in said.items() if is_so)
+    return ", ".join(name for name, is_set in flags.items() if is_set)
 
 
 @lru_cache(maxsize=1024)
-def _date(timestamp: int) -> str:
-    """The time in UTC; empty if it is negative or out of range."""
+def _format_timestamp(timestamp_ms: int) -> str:
+    """Return the time in UTC, or an empty string if the timestamp is negative or out of range."""
+    if timestamp_ms < 0:
+        return ""
     try:
-        date = datetime(1970, 1, 1, tzinfo=UTC) + timedelta(milliseconds=timestamp)
+        date = datetime(1970, 1, 1, tzinfo=UTC) + timedelta(milliseconds=timestamp_ms)
     except OverflowError:
         return ""
-    return "" if timestamp < 0 else date.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    return date.isoformat(timespec="milliseconds").replace("+00:00", "Z")

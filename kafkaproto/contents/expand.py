@@ -1,4 +1,4 @@
-"""Knows which fields hold records or messages, and opens them in an explanation."""
+"""Expands the fields of an explanation that hold record batches or embedded messages."""
 
 from __future__ import annotations
 
@@ -18,7 +18,8 @@ from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, pe
 from kafkaproto.removed_versions import explain_request, explain_response
 from kafkaproto.sets import SchemaSet
 
-_SUBSCRIPTION, _ASSIGNMENT = "ConsumerProtocolSubscription", "ConsumerProtocolAssignment"
+_SUBSCRIPTION = "ConsumerProtocolSubscription"
+_ASSIGNMENT = "ConsumerProtocolAssignment"
 
 _OF_CONSUMERS: Mapping[tuple[str, str], str] = {
     ("ClassicProtocol", "metadata"): _SUBSCRIPTION,
@@ -34,7 +35,7 @@ _OF_CONSUMERS: Mapping[tuple[str, str], str] = {
 """The consumer protocol's embedded messages, by struct and field."""
 
 _CONTEXT_FIELDS = frozenset({"name", "protocol_type", "topic", "topic_id"})
-"""The fields that say what later ones hold."""
+"""The fields whose values determine the content of later fields."""
 
 
 def expand_nested(
@@ -44,125 +45,145 @@ def expand_nested(
     topics: Mapping[UUID, str] | None = None,
     request: Explanation | None = None,
 ) -> Explanation:
-    """The explanation with what its fields hold: each such row has more rows ``inside``.
+    """Return the explanation with the content of its byte fields as nested rows, in each field's ``inside``.
 
     ``topics`` maps known topic ids to names. A response within an Envelope is expanded only if ``request`` is given.
     """
-    context = _Context(schemas, {METADATA_TOPIC_ID: METADATA_TOPIC, **(topics or {})}, request)
-    return replace(explanation, rows=_open_rows(context, explanation.message, explanation.stream))
+    topic_names = {METADATA_TOPIC_ID: METADATA_TOPIC, **(topics or {})}
+    context = _Context(schemas, topic_names, request)
+    return replace(explanation, rows=_expand_rows(context, explanation.message, explanation.stream))
 
 
 def build_batch_reader(
     schemas: SchemaSet, topic: str | None, *, secret: bool, screen: Screen | None = None
 ) -> BatchReader:
-    """A reader that expands the messages in the records of this topic. ``None`` is a topic whose name is unknown."""
-    context = _Context(schemas, {}, None)
+    """Return a reader that expands the messages in the records of a topic.
+
+    ``topic`` is ``None`` if the topic's name is unknown.
+    """
+    context = _Context(schemas, topics={}, request=None)
 
     def open_record(key: bytes | None, value: bytes | None, is_control: bool) -> messages.RecordRows:
         if is_control:
             return messages.control_record(schemas, key, value)
-        in_key, in_value = messages.record(schemas, topic, key, value)
-        if not in_value:
-            return in_key, ()
-        head = next(iter(in_value))
-        return in_key, _open_rows(context, head.name, in_value)
+        key_rows, value_rows = messages.record(schemas, topic, key, value)
+        if not value_rows:
+            return key_rows, ()
+        message_row = next(iter(value_rows))
+        return key_rows, _expand_rows(context, message_row.name, value_rows)
 
     return BatchReader(open_record, secret=secret, screen=screen)
 
 
 class _Context(NamedTuple):
+    """The information from outside a message that is needed to expand its fields."""
+
     schemas: SchemaSet
     topics: Mapping[UUID, str]
     request: Explanation | None
 
 
-def _open_rows(context: _Context, message: str, rows: Sequence[Row]) -> Sequence[Row]:
-    """The rows of this message with what their values hold, and what is in that."""
-    return gather_rows(lambda: map(_Opener(context, message).open, rows))
+def _expand_rows(context: _Context, message_name: str, rows: Sequence[Row]) -> Sequence[Row]:
+    """Return the rows of a message, with the content of their values expanded recursively."""
+    return gather_rows(lambda: map(_RowExpander(context, message_name).expand, rows))
 
 
-class _Opener:
-    """Expands the rows of one message, which must come in order."""
+class _RowExpander:
+    """Expands the rows of one message, which must be passed in order."""
 
-    def __init__(self, context: _Context, message: str) -> None:
+    def __init__(self, context: _Context, message_name: str) -> None:
         self._context = context
-        self._message_name = message
-        # A row replaces the last one of its depth, so that these stay small. Those around the current row remain.
-        self._fields: dict[tuple[int, str], Row] = {}
+        self._message_name = message_name
+        # Each row replaces the previous one of its depth. That keeps these dicts small, and they still have the structs
+        # that enclose the current row.
+        self._context_fields: dict[tuple[int, str], Row] = {}
         self._structs: dict[int, Row] = {}
 
-    def open(self, row: Row) -> Row:
-        """The row with what its value holds, if that is known."""
+    def expand(self, row: Row) -> Row:
+        """Return the row with the content of its value as nested rows, if the type of that content is known."""
         if row.kind is Kind.STRUCT:
             self._structs[row.depth] = row
         if row.kind is not Kind.FIELD:
             return row
         if row.name in _CONTEXT_FIELDS:
-            self._fields[row.depth, row.name] = row
+            self._context_fields[row.depth, row.name] = row
+
         data = row.value
         if not isinstance(data, bytes):
             return row
         is_records = row.type.endswith("records")
         if not data:
+            # An empty set of records has no secret to hide.
             return replace(row, hidden=False) if is_records else row
+
         start = row.offset + row.head
         if not is_records:
-            return row.holding(shift_rows(self._message(row, data), start))
-        reader = build_batch_reader(self._context.schemas, self._topic(row.path), secret=row.hidden)
-        rows, fault = gather_until_error(lambda: (inner.shift(start) for inner in reader.iter_rows(data)))
-        return row.holding(rows, "" if fault is None else str(fault))
+            return row.holding(shift_rows(self._explain_embedded_message(row, data), start))
 
-    def _topic(self, path: str) -> str | None:
-        """The name of the topic whose records are at this path, if it is known."""
-        topic_id = self._nearest(path, "topic_id")
-        name = self._nearest(path, "topic") or self._nearest(path, "name")
-        return str(name) if name else self._context.topics.get(topic_id) if isinstance(topic_id, UUID) else None
+        reader = build_batch_reader(self._context.schemas, self._find_topic(row.path), secret=row.hidden)
+        batch_rows, error = gather_until_error(lambda: (batch_row.shift(start) for batch_row in reader.iter_rows(data)))
+        error_text = "" if error is None else str(error)
+        return row.holding(batch_rows, error_text)
 
-    def _message(self, row: Row, data: bytes) -> Sequence[Row]:
-        around, _, field = row.path.rpartition(".")
-        struct = self._find_struct(around)
+    def _find_topic(self, path: str) -> str | None:
+        """Return the name of the topic whose records are at this path, or ``None`` if it is unknown."""
+        name = self._find_context_value(path, "topic") or self._find_context_value(path, "name")
+        if name:
+            return str(name)
+        topic_id = self._find_context_value(path, "topic_id")
+        if isinstance(topic_id, UUID):
+            return self._context.topics.get(topic_id)
+        return None
+
+    def _explain_embedded_message(self, row: Row, data: bytes) -> Sequence[Row]:
+        """Return the rows of the message in a field's bytes, or no rows if the field holds no known message."""
+        schemas = self._context.schemas
+        struct_path, _, field_name = row.path.rpartition(".")
+        field = (self._find_struct_name(struct_path), field_name)
         try:
-            if (struct, field) in _OF_CONSUMERS and self._nearest(row.path, "protocol_type") in (None, "", "consumer"):
-                return messages.versioned(self._context.schemas.schema(_OF_CONSUMERS[struct, field]), data)
-            if (struct, field) == ("EnvelopeRequest", "request_data"):
-                return _without_length(explain_request(self._context.schemas, with_length(data)))
-            if (struct, field) == ("EnvelopeRequest", "request_principal"):
-                return messages.versioned(self._context.schemas.schema("DefaultPrincipalData"), data)
-            if (struct, field) == ("EnvelopeResponse", "response_data") and self._context.request is not None:
-                return self._enveloped_answer(with_length(data))
+            if field in _OF_CONSUMERS:
+                protocol_type = self._find_context_value(row.path, "protocol_type")
+                if protocol_type in (None, "", "consumer"):
+                    return messages.versioned(schemas.schema(_OF_CONSUMERS[field]), data)
+            if field == ("EnvelopeRequest", "request_data"):
+                return _strip_length_row(explain_request(schemas, with_length(data)))
+            if field == ("EnvelopeRequest", "request_principal"):
+                return messages.versioned(schemas.schema("DefaultPrincipalData"), data)
+            if field == ("EnvelopeResponse", "response_data") and self._context.request is not None:
+                return self._explain_enveloped_response(self._context.request, with_length(data))
         except KafkaProtoError:
-            # Other programs put other things there.
+            # Other programs may use these fields for their own formats, which are then shown as bytes.
             pass
         return ()
 
-    def _enveloped_answer(self, frame: bytes) -> Sequence[Row]:
-        assert self._context.request is not None
-        asked = next(row.value for row in self._context.request.stream if row.name == "request_data")
-        assert isinstance(asked, bytes)
-        key, version = peek(with_length(asked))
-        return _without_length(
-            explain_response(self._context.schemas, frame, key, detect_response_version(frame, key, version))
-        )
+    def _explain_enveloped_response(self, envelope_request: Explanation, frame: bytes) -> Sequence[Row]:
+        """Return the rows of a forwarded response, whose API key and version only the forwarded request has."""
+        request_data = next(row.value for row in envelope_request.stream if row.name == "request_data")
+        assert isinstance(request_data, bytes)
+        api_key, request_version = peek(with_length(request_data))
+        response_version = detect_response_version(frame, api_key, request_version)
+        return _strip_length_row(explain_response(self._context.schemas, frame, api_key, response_version))
 
-    def _find_struct(self, path: str) -> str:
-        """The name of the struct at this path, which is around the current row."""
+    def _find_struct_name(self, path: str) -> str:
+        """Return the name of the struct at this path, which must enclose the current row."""
         if not path:
             return self._message_name
         return next((row.type for row in self._structs.values() if row.path == path), "")
 
-    def _nearest(self, path: str, name: str) -> Value:
-        """The value of this earlier field in the nearest struct around the path that has one."""
-        values = {row.path: row.value for row in self._fields.values()}
+    def _find_context_value(self, path: str, field_name: str) -> Value:
+        """Return the value of an earlier field, from the innermost struct around ``path`` in which it is set."""
+        values = {row.path: row.value for row in self._context_fields.values()}
         while path:
-            path = path.rpartition(".")[0]
-            found = values.get(f"{path}.{name}" if path else name)
-            if found is not None:
-                return found
+            path, _, _ = path.rpartition(".")
+            field_path = f"{path}.{field_name}" if path else field_name
+            value = values.get(field_path)
+            if value is not None:
+                return value
         return None
 
 
-def _without_length(frame: Explanation) -> Sequence[Row]:
-    """The rows of a frame without a length prefix."""
+def _strip_length_row(frame: Explanation) -> Sequence[Row]:
+    """Return the rows of a frame without its length prefix. Raises ``DecodeError`` if the frame is invalid."""
     if frame.fault is not None:
         raise DecodeError("no frame")
     return gather_rows(lambda: (row.shift(-LENGTH_BYTES) for row in islice(frame.stream, 1, None)))

@@ -1,6 +1,6 @@
 """Builds the rows of embedded messages, most of which have a type or version prefix.
 
-Each function reads all of the bytes, or raises ``DecodeError``. Offsets of rows count from their begin.
+Each function reads all of the bytes, or raises ``DecodeError``. Row offsets count from the start of those bytes.
 """
 
 from __future__ import annotations
@@ -24,83 +24,121 @@ from kafkaproto.sets import SchemaSet
 RecordRows = tuple[Sequence[Row], Sequence[Row]]
 """The rows of the messages in a record's key and in its value."""
 
-_INT16 = 2
-_METADATA_PREFIX = re.compile(rb"(?:[\x80-\xff]*[\x00-\x7f]){3}")
+_INT16_BYTES = 2
 
-_COORDINATORS: Mapping[str, re.Pattern[str]] = {
+_METADATA_PREFIX = re.compile(rb"(?:[\x80-\xff]*[\x00-\x7f]){3}")
+"""Three unsigned varints: the frame version, type and version of a metadata record."""
+
+_COORDINATOR_MESSAGES: Mapping[str, re.Pattern[str]] = {
     "__consumer_offsets": re.compile(r"(?!TransactionLog|ShareSnapshot|ShareUpdate).*"),
     "__share_group_state": re.compile(r"ShareSnapshot.*|ShareUpdate.*"),
     "__transaction_state": re.compile(r"TransactionLog.*"),
 }
-"""The messages that are records in the topics of coordinators. Each topic has its own numbers for them."""
+"""The names of the messages that each coordinator topic stores. Each topic numbers its record types separately."""
 
 
 def message(schema: MessageSchema, version: int, data: bytes, start: int = 0) -> Sequence[Row]:
-    """The message that begins after a prefix, which ends at ``start``."""
+    """Return the rows of a message that begins at ``start``. The first row covers the prefix before it."""
     if version not in schema.valid_versions:
         raise DecodeError(f"{schema.name} has the versions {schema.valid_versions}, not {version}")
     outline = outline_of(schema, version)
-    end, fault = find_end(outline, data, start)
-    if fault is not None:
-        raise fault
+    end, error = find_end(outline, data, start)
+    if error is not None:
+        raise error
     if end != len(data):
         raise DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
 
-    def produce() -> Iterator[Row]:
-        yield Row(0, data[:start], start, "", schema.name, 0, Kind.MESSAGE, schema.kind.value, version)
+    def iter_message_rows() -> Iterator[Row]:
+        yield Row(
+            offset=0,
+            raw=data[:start],
+            head=start,
+            path="",
+            name=schema.name,
+            depth=0,
+            kind=Kind.MESSAGE,
+            type=schema.kind.value,
+            value=version,
+        )
         yield from iter_rows(outline, data, start, depth=1)
 
-    return gather_rows(produce)
+    return gather_rows(iter_message_rows)
 
 
 def versioned(schema: MessageSchema, data: bytes) -> Sequence[Row]:
-    """A message after its version."""
-    return message(schema, int.from_bytes(data[:_INT16], "big"), data, _INT16)
+    """Return the rows of a message that is prefixed with its version as an int16."""
+    version = int.from_bytes(data[:_INT16_BYTES], "big")
+    return message(schema, version, data, start=_INT16_BYTES)
 
 
 def record(schemas: SchemaSet, topic: str | None, key: bytes | None, value: bytes | None) -> RecordRows:
-    """The messages in key and value of a record. ``topic`` is ``None`` if only its id is known.
+    """Return the rows of the messages in a record's key and value.
 
-    No rows mean that they are just bytes.
+    ``topic`` is ``None`` if only the topic's id is known. A key or value that holds no known message has no rows.
     """
     if topic == METADATA_TOPIC:
-        return (), () if value is None else _metadata(schemas, value)
-    if key is None or len(key) < _INT16 or topic not in (None, *_COORDINATORS):
+        if value is None:
+            return (), ()
+        return (), _explain_metadata_record(schemas, value)
+
+    may_be_coordinator_topic = topic is None or topic in _COORDINATOR_MESSAGES
+    if key is None or len(key) < _INT16_BYTES or not may_be_coordinator_topic:
         return (), ()
-    for schema in coordinator_keys(schemas, topic, coordinator_key_type(key)):
+
+    for key_schema in coordinator_keys(schemas, topic, coordinator_key_type(key)):
         try:
-            opened = message(schema, 0, key, _INT16)
-            return opened, () if value is None else versioned(schemas.schema(f"{schema.name[:-3]}Value"), value)
+            key_rows = message(key_schema, version=0, data=key, start=_INT16_BYTES)
+            if value is None:
+                return key_rows, ()
+            value_schema = schemas.schema(f"{key_schema.name.removesuffix('Key')}Value")
+            return key_rows, versioned(value_schema, value)
         except DecodeError:
+            # Without a topic, each schema is only a guess, so a mismatch is not an error.
             if topic is not None:
                 raise
     return (), ()
 
 
-def _metadata(schemas: SchemaSet, value: bytes) -> Sequence[Row]:
-    found = decode_metadata_record(schemas, value)
+def _explain_metadata_record(schemas: SchemaSet, value: bytes) -> Sequence[Row]:
+    decoded = decode_metadata_record(schemas, value)
     prefix = _METADATA_PREFIX.match(value)
     assert prefix is not None
-    return message(found.message.schema(), found.version, value, prefix.end())
+    return message(decoded.message.schema(), decoded.version, value, start=prefix.end())
 
 
 @lru_cache(maxsize=256)
 def coordinator_keys(schemas: SchemaSet, topic: str | None, key_type: int) -> list[MessageSchema]:
-    """The key definitions of this type in a coordinator's topic, or in any of them."""
-    of_topic = re.compile("") if topic is None else _COORDINATORS[topic]
-    keys = (schemas.schema(name) for name in schemas.definitions if name.endswith("Key") and of_topic.match(name))
+    """Return the key schemas with this record type in a coordinator topic, or in all of them if it is ``None``."""
+    names = [name for name in schemas.definitions if name.endswith("Key")]
+    if topic is not None:
+        pattern = _COORDINATOR_MESSAGES[topic]
+        names = [name for name in names if pattern.match(name)]
+    keys = map(schemas.schema, names)
     return [schema for schema in keys if schema.kind is MessageKind.COORDINATOR_KEY and schema.api_key == key_type]
 
 
 def control_record(schemas: SchemaSet, key: bytes | None, value: bytes | None) -> RecordRows:
-    """The rows of a control record's key and value."""
-    kind = decode_control_record_key(key or b"").kind
-    which = CONTROL_MESSAGES.get(kind)
-    head = Row(0, key or b"", 0, "", kind.name, 0, Kind.MESSAGE, "control record", 0)
-    if which is None or value is None:
-        return (head,), ()
-    schema = schemas.schema(which.NAME)
-    if which is EndTxnMarker:
-        return (head,), versioned(schema, value)
-    # The first field of these messages is their version.
-    return (head,), message(schema, int.from_bytes(value[:_INT16], "big"), value)
+    """Return the rows of a control record's key and value."""
+    control_type = decode_control_record_key(key or b"").kind
+    key_row = Row(
+        offset=0,
+        raw=key or b"",
+        head=0,
+        path="",
+        name=control_type.name,
+        depth=0,
+        kind=Kind.MESSAGE,
+        type="control record",
+        value=0,
+    )
+
+    message_class = CONTROL_MESSAGES.get(control_type)
+    if message_class is None or value is None:
+        return (key_row,), ()
+    schema = schemas.schema(message_class.NAME)
+    if message_class is EndTxnMarker:
+        return (key_row,), versioned(schema, value)
+
+    # The other control messages have no prefix: their first field is their version.
+    version = int.from_bytes(value[:_INT16_BYTES], "big")
+    return (key_row,), message(schema, version, value)

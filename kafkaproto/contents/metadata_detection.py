@@ -16,42 +16,46 @@ from kafkaproto.secrets import may_hold_secrets
 from kafkaproto.sets import SchemaSet
 
 _SAMPLED_RECORDS = 1000
-"""How many records decide whether a log is cluster metadata."""
+"""The number of records at the start of a log that decide whether it is cluster metadata."""
 
-_FRAME = bytes([METADATA_FRAME_VERSION])
+_FRAME_VERSION_BYTE = bytes([METADATA_FRAME_VERSION])
 _PREFIX_BYTES = 3
 """Frame version, type and version take at least a byte each."""
 
 
 def is_metadata_log(schemas: SchemaSet, data: bytes) -> bool:
-    """Whether at least half of the first records are framed as metadata, and one of those decodes.
+    """Return whether at least half of the first records are framed as metadata, and one of those decodes.
 
     One record is not enough, since some ordinary values decode by chance, such as the little-endian int64 7425.
-    Requiring all would exclude the log of a fork or a later release.
+    Requiring all records to decode would exclude the log of a fork or a later release.
     """
-    sampled_count = framed_count = 0
+    sampled_count = 0
+    framed_count = 0
     has_decoded = False
-    # Decompressed records may be far larger than the input, so none is kept.
+    # Decompressed records may be far larger than the input, so they are counted and not stored.
     for record in islice(_iter_verified_records(data), _SAMPLED_RECORDS):
         sampled_count += 1
         value = record.value or b""
-        if _is_framed(record.key, value):
+        if _has_metadata_framing(record.key, value):
             framed_count += 1
             has_decoded = has_decoded or _can_decode(schemas, value)
     return has_decoded and 2 * framed_count >= sampled_count
 
 
 def may_be_secret_metadata(schemas: SchemaSet, key: bytes | None, value: bytes) -> bool:
-    """Whether a single record may be metadata that holds a secret."""
+    """Return whether a single record may be metadata that holds a secret."""
     # A fork or a later release may have secrets in any type and version.
-    if _is_framed(key, value):
+    if _has_metadata_framing(key, value):
         return True
-    # It may also have a key or another frame version. Ordinary records have those too, so more evidence is needed.
-    return _has_secret_type(schemas, value) and _can_decode(schemas, _FRAME + value[1:])
+    # Its metadata may also have a key or another frame version. So do ordinary records, so more evidence is needed.
+    return _has_secret_type(schemas, value) and _can_decode(schemas, _FRAME_VERSION_BYTE + value[1:])
 
 
 def _iter_verified_records(data: bytes) -> Iterator[Record]:
-    """The readable records, without control records. Those of a batch with an invalid checksum prove nothing."""
+    """Yield the readable data records of the batches that have a valid checksum.
+
+    Damaged data proves nothing about the log, so it is skipped without an error.
+    """
     with suppress(BatchError):
         for batch in iter_batches(data, verify=False, legacy=True):
             if batch.is_valid and not batch.is_control:
@@ -59,11 +63,12 @@ def _iter_verified_records(data: bytes) -> Iterator[Record]:
                     yield from batch
 
 
-def _is_framed(key: bytes | None, value: bytes) -> bool:
-    return key is None and len(value) > _PREFIX_BYTES and value.startswith(_FRAME)
+def _has_metadata_framing(key: bytes | None, value: bytes) -> bool:
+    return key is None and len(value) > _PREFIX_BYTES and value.startswith(_FRAME_VERSION_BYTE)
 
 
 def _has_secret_type(schemas: SchemaSet, value: bytes) -> bool:
+    """Return whether the second byte, which is the type in a metadata record, names a type that may hold secrets."""
     return len(value) > _PREFIX_BYTES and _is_secret_type(schemas, value[1])
 
 
