@@ -1,4 +1,4 @@
-"""A dissector for Wireshark, written in Lua: the layouts of all requests and responses, and one interpreter for them.
+"""A Wireshark dissector in Lua, which consists of the layouts of all requests and responses and an interpreter.
 
-``tables`` writes the layouts as tables of Lua. ``dissector.lua`` is the interpreter, and the same for all definitions.
+``tables`` writes the layouts as Lua tables. ``dissector.lua`` is the interpreter, and is the same for any definitions.
 """

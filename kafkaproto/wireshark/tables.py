@@ -1,6 +1,6 @@
-"""Writes the dissector: every version of every request and response as tables of Lua, and the interpreter after them.
+"""Generates the dissector: Lua tables for every version of every request and response, followed by the interpreter.
 
-``dissector.lua`` documents the tables. Equal structs of several versions share a row.
+``dissector.lua`` documents the tables. Identical structs of several versions share a row.
 """
 
 from __future__ import annotations
@@ -20,119 +20,166 @@ from kafkaproto.schema.model import MessageKind, MessageSchema
 from kafkaproto.schema.names import snake_case
 from kafkaproto.sets import SchemaSet
 
-_HEAD = """\
+_FILE_COMMENT = """\
 -- Kafka's protocol for Wireshark, written by "kafkaproto wireshark". Put this file into Wireshark's folder for personal
 -- plugins (Help > About Wireshark > Folders), or name it: tshark -X lua_script:kafkaproto.lua
 """
 
-_NAMES: Mapping[type[IntEnum], str] = {ErrorCode: "errors", ApiKey: "apis"}
+_ENUM_TABLES: Mapping[type[IntEnum], str] = {ErrorCode: "errors", ApiKey: "apis"}
+"""The name of each enum's table within the Lua table ``NAMES``."""
+
+_NO_PARENT = 0
+"""The parent row of messages and of the fields in headers. Real rows count from 1."""
 
 
 def dissector(schemas: SchemaSet) -> str:
-    """The text of ``kafkaproto.lua`` for these definitions."""
+    """Return the text of ``kafkaproto.lua`` for these definitions."""
     tables = _Tables()
-    apis = [_api(tables, schemas, key) for key in sorted(_api_keys(schemas) | _api_keys(removed_schemas()))]
-    names = ", ".join(f"{name} = {_names(which)}" for which, name in _NAMES.items())
+    api_keys = _collect_api_keys(schemas) | _collect_api_keys(removed_schemas())
+    api_rows = [_format_api(tables, schemas, api_key) for api_key in sorted(api_keys)]
+    enums = ", ".join(f"{name} = {_format_enum(enum)}" for enum, name in _ENUM_TABLES.items())
     interpreter = files(__package__).joinpath("dissector.lua").read_text("utf-8")
     return "\n".join(
         [
-            _HEAD,
-            f"local NAMES = {{{names}}}",
-            *_table("FIELDS", tables.fields),
-            *_table("STRUCTS", tables.structs),
-            *_table("APIS", apis),
+            _FILE_COMMENT,
+            f"local NAMES = {_format_table(enums)}",
+            *_declare_table("FIELDS", tables.fields),
+            *_declare_table("STRUCTS", tables.structs),
+            *_declare_table("APIS", api_rows),
             interpreter,
         ]
     )
 
 
-def _table(name: str, rows: Iterable[str]) -> Iterator[str]:
+def _declare_table(name: str, rows: Iterable[str]) -> Iterator[str]:
+    """Yield the lines that declare a local Lua table, with a line for each row."""
     yield f"local {name} = {{"
     yield from (f"{row}," for row in rows)
     yield "}"
 
 
-def _names(which: type[IntEnum]) -> str:
-    return "{" + ",".join(f'[{member.value}]="{member.name}"' for member in which) + "}"
+def _format_table(*items: str | int) -> str:
+    """Return a Lua table constructor. Each item is a number or Lua source text."""
+    return "{" + ",".join(map(str, items)) + "}"
 
 
-def _api_keys(schemas: SchemaSet) -> set[int]:
-    found = (schemas.schema(name) for name in schemas.names)
-    return {
-        definition.api_key
-        for definition in found
-        if definition.kind is MessageKind.REQUEST and definition.api_key is not None and definition.valid_versions
-    }
+def _quote(text: str) -> str:
+    return f'"{text}"'
 
 
-def _api(tables: _Tables, schemas: SchemaSet, key: int) -> str:
-    """One API: its name, the header and body structs of each request and response version, and labels by version."""
-    removed = api_versions(removed_schemas(), key)
-    name, requests, responses = "", list[str](), list[str]()
-    for version in sorted({*removed, *api_versions(schemas, key)}):
-        definitions = schemas_for(schemas, key, version).definitions
-        name = definitions.by_key(MessageKind.REQUEST, key).name.removesuffix("Request")
-        for kind, rows in ((MessageKind.REQUEST, requests), (MessageKind.RESPONSE, responses)):
-            body = definitions.by_key(kind, key)
+def _format_enum(enum: type[IntEnum]) -> str:
+    entries = [f"[{member.value}]={_quote(member.name)}" for member in enum]
+    return _format_table(*entries)
+
+
+def _collect_api_keys(schemas: SchemaSet) -> set[int]:
+    """Return the keys of the APIs whose request has at least one version."""
+    api_keys = set()
+    for name in schemas.names:
+        schema = schemas.schema(name)
+        if schema.kind is MessageKind.REQUEST and schema.api_key is not None and schema.valid_versions:
+            api_keys.add(schema.api_key)
+    return api_keys
+
+
+def _format_api(tables: _Tables, schemas: SchemaSet, api_key: int) -> str:
+    """Return an API's row of ``APIS``, and add the fields and structs of its messages to ``tables``.
+
+    The row has the API's name, the header and body structs of each request and response version, and the labels of the
+    removed versions.
+    """
+    removed_versions = api_versions(removed_schemas(), api_key)
+    name = ""
+    requests: list[str] = []
+    responses: list[str] = []
+    for version in sorted({*removed_versions, *api_versions(schemas, api_key)}):
+        definitions = schemas_for(schemas, api_key, version).definitions
+        name = definitions.by_key(MessageKind.REQUEST, api_key).name.removesuffix("Request")
+        for kind, entries in ((MessageKind.REQUEST, requests), (MessageKind.RESPONSE, responses)):
+            body = definitions.by_key(kind, api_key)
             if version in body.valid_versions:
-                header = tables.message(*frames.header_of(definitions, body, version))
-                rows.append(f"[{version}]={{{header},{tables.message(body, version)}}}")
-    labels = [f'[{version}]="{LABEL}"' for version in removed]
-    columns = ",".join(f"{{{','.join(rows)}}}" for rows in (requests, responses, labels))
-    return f'[{key}]={{"{name}",{columns}}}'
+                header, header_version = frames.header_of(definitions, body, version)
+                header_row = tables.add_message(header, header_version)
+                body_row = tables.add_message(body, version)
+                entries.append(f"[{version}]={_format_table(header_row, body_row)}")
+
+    labels = [f"[{version}]={_quote(LABEL)}" for version in removed_versions]
+    row = _format_table(_quote(name), _format_table(*requests), _format_table(*responses), _format_table(*labels))
+    return f"[{api_key}]={row}"
+
+
+def _format_node(form: str, *items: str | int, is_flexible: bool = False) -> str:
+    """Return a node of the given form, which is a letter. A capital letter selects the flexible encoding."""
+    if is_flexible:
+        form = form.upper()
+    return _format_table(_quote(form), *items)
 
 
 class _Tables:
-    """The fields and structs collected so far, each a row of its table. Rows count from 1, as in Lua."""
+    """Collects the distinct rows of the Lua tables ``FIELDS`` and ``STRUCTS``.
+
+    Row numbers count from 1, as in Lua. A ``parent`` is the row in ``FIELDS`` of the enclosing message or struct.
+    """
 
     def __init__(self) -> None:
+        # Each of these maps the text of a row to its number.
         self._fields: dict[str, int] = {}
         self._structs: dict[str, int] = {}
 
     @property
     def fields(self) -> Iterable[str]:
+        """The rows of ``FIELDS``, in order."""
         return self._fields
 
     @property
     def structs(self) -> Iterable[str]:
+        """The rows of ``STRUCTS``, in order."""
         return self._structs
 
-    def message(self, schema: MessageSchema, version: int) -> int:
-        # The fields of headers have no message before them, so that a filter finds requests and responses alike.
-        is_header = schema.kind is MessageKind.HEADER
-        around = 0 if is_header else self._field(0, snake_case(schema.name), "none")
-        return self._struct(resolve(schema, version).root, around)
+    def add_message(self, schema: MessageSchema, version: int) -> int:
+        """Add one version of a message, and return the row of its root struct."""
+        if schema.kind is MessageKind.HEADER:
+            # Header fields have no message name in their path, so that one filter finds requests and responses.
+            parent = _NO_PARENT
+        else:
+            parent = self._add_field(_NO_PARENT, snake_case(schema.name), "none")
+        return self._add_struct(resolve(schema, version).root, parent)
 
-    def _struct(self, struct: nodes.Struct, around: int) -> int:
-        fields = ",".join(self._node(field.node, field.attribute, around) for field in struct.fields)
-        tagged = () if struct.tags is None else struct.tags.fields
-        tags = ",".join(
-            f"[{tagged_field.tag}]={self._node(tagged_field.field.node, tagged_field.field.attribute, around)}"
-            for tagged_field in tagged
-        )
-        row = f"{{{{{fields}}}}}" if struct.tags is None else f"{{{{{fields}}},{{{tags}}}}}"
-        return self._structs.setdefault(row, len(self._structs) + 1)
+    def _add_struct(self, struct: nodes.Struct, parent: int) -> int:
+        """Add a struct with all of its fields, and return its row."""
+        field_nodes = [self._add_node(field.node, field.attribute, parent) for field in struct.fields]
+        columns = [_format_table(*field_nodes)]
+        if struct.tags is not None:
+            tagged_nodes = []
+            for tagged in struct.tags.fields:
+                node = self._add_node(tagged.field.node, tagged.field.attribute, parent)
+                tagged_nodes.append(f"[{tagged.tag}]={node}")
+            columns.append(_format_table(*tagged_nodes))
+        return self._structs.setdefault(_format_table(*columns), len(self._structs) + 1)
 
-    def _node(self, node: nodes.Node, name: str, around: int) -> str:
+    def _add_node(self, node: nodes.Node, name: str, parent: int) -> str:
+        """Add the fields and structs of a node, and return the node as Lua source text."""
         match node:
             case nodes.Fixed():
-                return f'{{"n",{self._field(around, name, node.scalar.value)}}}'
+                return _format_node("n", self._add_field(parent, name, node.scalar.value))
             case nodes.Text():
-                return f'{{"{"S" if node.compact else "s"}",{self._field(around, name, "string")}}}'
+                return _format_node("s", self._add_field(parent, name, "string"), is_flexible=node.compact)
             case nodes.Blob():
-                return f'{{"{"B" if node.compact else "b"}",{self._field(around, name, "bytes")}}}'
+                return _format_node("b", self._add_field(parent, name, "bytes"), is_flexible=node.compact)
             case nodes.Array():
-                return f'{{"{"A" if node.compact else "a"}",{self._node(node.element, name, around)}}}'
+                return _format_node("a", self._add_node(node.element, name, parent), is_flexible=node.compact)
             case nodes.NullableStruct():
-                field = self._field(around, name, "none")
-                return f'{{"{"O" if node.tagged else "o"}",{field},{self._struct(node.struct, field)}}}'
+                field_row = self._add_field(parent, name, "none")
+                return _format_node("o", field_row, self._add_struct(node.struct, field_row), is_flexible=node.tagged)
             case nodes.Struct():
-                field = self._field(around, name, "none")
-                return f'{{"r",{field},{self._struct(node, field)}}}'
+                field_row = self._add_field(parent, name, "none")
+                return _format_node("r", field_row, self._add_struct(node, field_row))
 
-    def _field(self, around: int, name: str, kind: str) -> int:
-        """The row of a field. ``around`` is that of the struct with this field, and 0 for messages and in headers."""
-        shown = name if around else name.removeprefix("request_")
-        names = f',"{_NAMES[MEANINGS[name]]}"' if name in MEANINGS else ""
-        row = f'{{{around},"{shown}","{kind}"{names}}}'
-        return self._fields.setdefault(row, len(self._fields) + 1)
+    def _add_field(self, parent: int, name: str, field_type: str) -> int:
+        """Add a field, and return its row. The type ``none`` is for messages and structs, which have no value."""
+        # The request header's request_api_key and request_api_version get names that also suit a response.
+        display_name = name.removeprefix("request_") if parent == _NO_PARENT else name
+        columns: list[str | int] = [parent, _quote(display_name), _quote(field_type)]
+        if name in MEANINGS:
+            columns.append(_quote(_ENUM_TABLES[MEANINGS[name]]))
+        return self._fields.setdefault(_format_table(*columns), len(self._fields) + 1)
