@@ -1,1 +1,1 @@
-"""Command-line tools with the names, options, forms of output and exit codes of Kafka's own."""
+"""The command-line tools: ``inspect`` has the ``kafkaproto`` command, and ``kafka`` has equivalents of Kafka's own."""

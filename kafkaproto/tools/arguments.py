@@ -20,42 +20,47 @@ from kafkaproto.tools.connection_options import (
 )
 
 FAILURE = 1
-"""The exit code of Kafka's tools for everything that is not a success. For some tools this includes ``--help``."""
+"""The exit code of Kafka's tools for any failure. Some of them also use it after ``--help``."""
 
 USAGE = 2
-"""The exit code for usage errors, in programs that are not Kafka's."""
+"""The exit code for usage errors in the programs that have no equivalent in Kafka."""
 
 _ADDRESSES = "HOST:PORT,..."
+
+_OPTION_PATTERN = r"--[a-z][a-z0-9-]*|-[A-Za-z]"
+
+_SUGGESTION_CUTOFF = 0.75
+"""The lowest ``difflib`` similarity at which a command or option is suggested for a misspelled one."""
 
 _NEVER_ABBREVIATED = (CONNECT_TO, EXPECT_CLUSTER_ID, FALLBACK, "--assume-stopped")
 """Kafka's tools lack these options, so they must not make an abbreviation such as ``--co`` ambiguous."""
 
 
-class _Commands(dict[str, Any]):
-    """Parsers by subcommand name or unambiguous prefix."""
+class _SubcommandParsers(dict[str, argparse.ArgumentParser]):
+    """Maps the name of a subcommand, or an unambiguous prefix of it, to its parser."""
 
     def __contains__(self, name: object) -> bool:
-        return super().__contains__(self._whole(name))
+        return super().__contains__(self._resolve_prefix(name))
 
-    def __getitem__(self, name: str) -> Any:
-        return super().__getitem__(self._whole(name))
+    def __getitem__(self, name: str) -> argparse.ArgumentParser:
+        return super().__getitem__(self._resolve_prefix(name))
 
-    def _whole(self, name: object) -> str:
+    def _resolve_prefix(self, name: object) -> str:
+        """Return the full name of the subcommand, or an empty string if the prefix is unknown or ambiguous."""
         if super().__contains__(name):
             return str(name)
-        found = [choice for choice in self if choice.startswith(str(name))]
-        return found[0] if len(found) == 1 else ""
-
-
-_OPTION = r"--[a-z][a-z0-9-]*|-[A-Za-z]"
+        matches = [command for command in self if command.startswith(str(name))]
+        return matches[0] if len(matches) == 1 else ""
 
 
 class _VersionAction(argparse.Action):
+    """Prints the parser's version and exits. The version is looked up only if it is requested."""
+
     def __init__(self, option_strings: Sequence[str], dest: str) -> None:
         super().__init__(option_strings, dest=argparse.SUPPRESS, nargs=0, help="show the version and exit")
 
     def __call__(self, parser: argparse.ArgumentParser, *_: object) -> NoReturn:
-        # Imported only on the way out, to keep start-up fast.
+        # Imported here to keep start-up fast.
         from kafkaproto.tools.output_errors import exit_if_output_is_full, flush_output
 
         assert isinstance(parser, DiscreetParser)
@@ -68,175 +73,221 @@ class _VersionAction(argparse.Action):
 class DiscreetParser(argparse.ArgumentParser):
     """A parser whose errors never echo a possible config value.
 
-    That is the text after ``=``, and any unexpected argument, since the shell splits values at spaces. An unknown
-    option is reported first, where argparse would complain about its consequences.
+    Both the text after ``=`` and any unexpected argument may be a value, since the shell splits values at spaces. An
+    unknown option is reported first, where argparse would report only its consequences.
     """
 
-    _parsed: Sequence[str] = ()
+    _current_arguments: Sequence[str] = ()
     in_front: Collection[str] = ()
-    """Options that belong in front of the command whose parser this is."""
+    """The options of the parent parsers, which must come before this parser's command."""
 
     def __init__(self, *args: object, **options: object) -> None:
-        """Keep the line breaks of descriptions and epilogs."""
+        """Create a parser that keeps the line breaks of its description and epilog."""
         options.setdefault("formatter_class", argparse.RawDescriptionHelpFormatter)
         super().__init__(*args, **options)  # type: ignore[arg-type]
+        # Only the program has --version. The ``prog`` of a subcommand contains a space.
         if " " not in self.prog:
-            # Only the program has this option, and not each of its commands.
             self.add_argument("--version", action=_VersionAction)
 
     def version(self) -> str:
-        """What ``--version`` prints."""
+        """Return the text that ``--version`` prints."""
         # Imported only here, since it takes about as long as everything else that happens before the event loop.
         from importlib.metadata import version
 
         return f"{self.prog} {version('kafkaproto')}"
 
     def print_help(self, file: Any = None) -> None:
-        """Tolerate a closed pipe."""
+        """Print the help, and tolerate a closed pipe."""
         from kafkaproto.tools.output_errors import flush_output
 
         super().print_help(file)
         flush_output()
 
     def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]
-        """Report unexpected arguments without their values."""
-        found, unknown = self.parse_known_args(args, namespace)
+        """Parse the arguments, and report unexpected ones without their values."""
+        parsed, unknown = self.parse_known_args(args, namespace)
         if unknown:
             self.error(self.unrecognized(unknown))
-        return found
+        return parsed
 
     def unrecognized(self, words: Sequence[str]) -> str:
-        """The error message for unexpected arguments."""
-        return unrecognized(words, self.options(), (*self.in_front, *self._option_string_actions))
+        """Return the error message for the unexpected arguments ``words``."""
+        return unrecognized(words, self.options(), in_front=(*self.in_front, *self._option_string_actions))
 
     def parse_known_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]
-        """Remember the arguments, so that errors can redact them."""
-        self._parsed = sys.argv[1:] if args is None else list(args)
-        for command in self._commands():
-            command.in_front = (*self.in_front, *self._option_string_actions)
+        """Parse the known arguments. All arguments are stored meanwhile, so that ``error`` can redact them."""
+        self._current_arguments = sys.argv[1:] if args is None else list(args)
+        for subparser in self._iter_subparsers():
+            subparser.in_front = (*self.in_front, *self._option_string_actions)
         try:
-            return super().parse_known_args(attach_values(self._parsed), namespace)
+            return super().parse_known_args(attach_values(self._current_arguments), namespace)
         finally:
-            self._parsed = ()
+            self._current_arguments = ()
 
     def _get_option_tuples(self, option_string: str) -> Any:
-        # argparse has no public hook for this. The second item of each match is the option's full name.
+        # argparse has no public hook for abbreviations. The second item of each match is the option's full name.
         return [match for match in super()._get_option_tuples(option_string) if match[1] not in _NEVER_ABBREVIATED]
 
-    def _commands(self) -> Iterator[DiscreetParser]:
+    def _iter_subparsers(self) -> Iterator[DiscreetParser]:
         for action in self._actions:
             if isinstance(action, argparse._SubParsersAction):  # noqa: SLF001
                 yield from action.choices.values()
 
     def options(self) -> set[str]:
-        """The options of this parser and of its commands."""
-        return {*self._option_string_actions, *(name for command in self._commands() for name in command.options())}
+        """Return the option names of this parser and of its subcommands."""
+        names = set(self._option_string_actions)
+        for subparser in self._iter_subparsers():
+            names |= subparser.options()
+        return names
 
-    def _is_unknown(self, word: str) -> bool:
-        name = word.partition("=")[0]
-        if not name.startswith("--") or not re.fullmatch(_OPTION, name):
+    def _is_unknown_option(self, argument: str) -> bool:
+        name, _, _ = argument.partition("=")
+        if not name.startswith("--") or not re.fullmatch(_OPTION_PATTERN, name):
             return False
-        return not any(option == name or (self.allow_abbrev and option.startswith(name)) for option in self.options())
+        if self.allow_abbrev:
+            return not any(option.startswith(name) for option in self.options())
+        return name not in self.options()
 
-    def _too_early(self) -> list[str]:
-        """Options of a command that were given before it."""
-        options = self.options() - self._option_string_actions.keys()
-        return [word for word in takewhile(lambda word: not self._is_command(word), self._parsed) if word in options]
+    def _find_misplaced_options(self) -> list[str]:
+        """Return the options of a subcommand that were given before the subcommand."""
+        subcommand_options = self.options() - self._option_string_actions.keys()
+        before_command = takewhile(lambda argument: not self._is_command(argument), self._current_arguments)
+        return [argument for argument in before_command if argument in subcommand_options]
 
-    def _is_command(self, word: str) -> bool:
-        return any(word in action.choices for action in self._actions if isinstance(action.choices, dict))
+    def _is_command(self, argument: str) -> bool:
+        return any(argument in action.choices for action in self._actions if isinstance(action.choices, dict))
+
+    def _has_command(self) -> bool:
+        return any(map(self._is_command, self._current_arguments))
 
     def _check_value(self, action: argparse.Action, value: Any) -> None:
-        # argparse has no public hook for this.
+        # argparse has no public hook for an unknown subcommand.
         if isinstance(action, argparse._SubParsersAction) and value not in action.choices:  # noqa: SLF001
             self._suggest_command(value, list(action.choices))
         super()._check_value(action, value)
 
-    def _suggest_command(self, word: str, commands: Sequence[str]) -> None:
+    def _suggest_command(self, unknown_command: str, commands: Sequence[str]) -> None:
         """Exit if the command is misspelled. Its options would otherwise be reported as misplaced."""
         from difflib import get_close_matches
 
-        if any(map(self._is_command, self._parsed)):
+        if self._has_command():
             return
-        for candidate in self._list_command_candidates(word):
-            # Only an argument that is this close to a command is quoted, so it is no secret.
-            near = get_close_matches(candidate, commands, n=1, cutoff=0.75)
-            if near:
-                self.refuse(f"unknown command {candidate!r} (did you mean {near[0]}?)")
+        for candidate in self._list_command_candidates(unknown_command):
+            # The error may quote an argument that is this similar to a command, since it cannot be a secret.
+            suggestions = get_close_matches(candidate, commands, n=1, cutoff=_SUGGESTION_CUTOFF)
+            if suggestions:
+                self.refuse(f"unknown command {candidate!r} (did you mean {suggestions[0]}?)")
 
-    def _list_command_candidates(self, word: str) -> list[str]:
-        """The arguments that may be meant as the command, where argparse took ``word`` for it."""
-        candidates = [word]
-        before = list(takewhile(lambda given: given != word, self._parsed))
-        # argparse takes the value of an option that it does not know for the command, which then comes later.
-        if before and before[-1].startswith("-"):
-            candidates += self._parsed[len(before) + 1 :]
+    def _list_command_candidates(self, unknown_command: str) -> list[str]:
+        """Return the arguments that may be the intended command, starting with the one that argparse chose."""
+        candidates = [unknown_command]
+        preceding = list(takewhile(lambda argument: argument != unknown_command, self._current_arguments))
+        # argparse mistakes the value of an unknown option for the command. The intended command then comes later.
+        if preceding and preceding[-1].startswith("-"):
+            candidates += self._current_arguments[len(preceding) + 1 :]
         return [candidate for candidate in candidates if re.fullmatch(r"\w[\w-]*", candidate)]
 
     def error(self, message: str) -> NoReturn:
-        early = self._too_early()
-        # An argument that was taken for the command is no command, so the options after it are not the mistake.
-        is_unknown_command = "invalid choice" in message and not any(map(self._is_command, self._parsed))
-        if early and not (is_unknown_command and self._parsed[0] not in early):
-            self.refuse(f"{' '.join(early)} must come after the command")
-        unknown = [word for word in takewhile(lambda word: word != "--", self._parsed) if self._is_unknown(word)]
+        """Exit with a misplaced or unknown option as the cause, or else with the redacted message."""
+        misplaced = self._find_misplaced_options()
+        if misplaced:
+            # If the command itself is invalid, the options that follow it are not the mistake.
+            is_unknown_command = "invalid choice" in message and not self._has_command()
+            if not is_unknown_command or self._current_arguments[0] in misplaced:
+                self.refuse(f"{' '.join(misplaced)} must come after the command")
+
+        before_separator = takewhile(lambda argument: argument != "--", self._current_arguments)
+        unknown = [argument for argument in before_separator if self._is_unknown_option(argument)]
         if unknown:
             self.refuse(unrecognized(unknown, self.options(), self.in_front))
 
-        from kafkaproto.secrets import HIDDEN
-
-        # An argument may be a prefix of another, so the longest one is hidden first.
-        texts = [word.partition("=")[2] if word.startswith("-") else word for word in self._parsed]
-        for given in sorted(texts, key=len, reverse=True):
-            name, _, value = given.partition("=")
-            if value:
-                # The message may have the argument verbatim or quoted. Only its value is hidden.
-                for text in (given, repr(given)[1:-1]):
-                    message = message.replace(text, f"{name}={HIDDEN}")
-        self.refuse(message)
+        self.refuse(_redact_values(message, self._current_arguments))
 
     def refuse(self, message: str) -> NoReturn:
-        """Exit with an already redacted message."""
+        """Exit with a usage error whose message is already redacted."""
         super().error(message)
 
 
-def unrecognized(words: Sequence[str], options: Iterable[str], in_front: Collection[str] = ()) -> str:
-    """The error message for unexpected arguments, with a hint for a misspelled or misplaced option."""
-    from difflib import get_close_matches
+def _redact_values(message: str, arguments: Sequence[str]) -> str:
+    """Hide the value of each ``name=value`` that the message quotes from the arguments."""
+    from kafkaproto.secrets import HIDDEN
 
-    names = [word.partition("=")[0] for word in words if word.startswith("--")]
-    misplaced = [name for name in names if name in in_front]
-    if misplaced:
+    assignments = []
+    for argument in arguments:
+        if argument.startswith("-"):
+            _, _, option_value = argument.partition("=")
+            assignments.append(option_value)
+        else:
+            assignments.append(argument)
+
+    # An argument may be a prefix of another, so the longest one is hidden first.
+    for assignment in sorted(assignments, key=len, reverse=True):
+        name, _, value = assignment.partition("=")
+        if value:
+            # The message may contain the argument verbatim, or with the escapes of ``repr``.
+            escaped = repr(assignment)[1:-1]
+            for text in (assignment, escaped):
+                message = message.replace(text, f"{name}={HIDDEN}")
+    return message
+
+
+def unrecognized(words: Sequence[str], options: Iterable[str], in_front: Collection[str] = ()) -> str:
+    """Return the error message for the unexpected arguments ``words``, with a hint if an option is recognizable.
+
+    ``options`` are the valid option names, and ``in_front`` are the options that must come before the command.
+    """
+    names = [argument.partition("=")[0] for argument in words if argument.startswith("--")]
+    hint = ""
+    if misplaced := [name for name in names if name in in_front]:
         hint = f" ({' '.join(misplaced)} must come before the command)"
-    else:
-        others = {*options}.difference(names)
-        near = dict.fromkeys(match for name in names for match in get_close_matches(name, others, n=1, cutoff=0.75))
-        hint = f" (did you mean {' '.join(near)}?)" if near else ""
+    elif suggestions := _suggest_options(names, options):
+        hint = f" (did you mean {' '.join(suggestions)}?)"
     return f"unrecognized arguments: {without_words(words)}{hint}"
 
 
+def _suggest_options(names: Sequence[str], options: Iterable[str]) -> list[str]:
+    """Return the most similar option for each name that has one, without duplicates."""
+    from difflib import get_close_matches
+
+    candidates = set(options).difference(names)
+    suggestions: list[str] = []
+    for name in names:
+        suggestions += get_close_matches(name, candidates, n=1, cutoff=_SUGGESTION_CUTOFF)
+    return list(dict.fromkeys(suggestions))
+
+
 def without_words(words: Sequence[str]) -> str:
-    """The option names among unexpected arguments. Other arguments may be parts of a secret, and are only counted."""
-    options, others, value_comes = [], 0, False
-    for word in words:
-        name, equals, _ = word.partition("=")
-        if re.fullmatch(_OPTION, name):
-            options.append(name)
-            value_comes = not equals
+    """Describe the unexpected arguments ``words`` by their option names.
+
+    The other arguments may be parts of a secret, so they are only counted. The value of an option is not counted.
+    """
+    option_names = []
+    other_count = 0
+    expects_value = False
+    for argument in words:
+        name, equals, _ = argument.partition("=")
+        if re.fullmatch(_OPTION_PATTERN, name):
+            option_names.append(name)
+            expects_value = not equals
+        elif expects_value:
+            expects_value = False
         else:
-            others += not value_comes
-            value_comes = False
-    if not others:
-        return " ".join(options)
-    more = f"{others} {'argument' if others == 1 else 'arguments'}"
-    return f"{' '.join(options)} and {more}" if options else more
+            other_count += 1
+
+    options_text = " ".join(option_names)
+    if not other_count:
+        return options_text
+    noun = "argument" if other_count == 1 else "arguments"
+    if not option_names:
+        return f"{other_count} {noun}"
+    return f"{options_text} and {other_count} {noun}"
 
 
 class OneLineParser(DiscreetParser):
-    """A parser for programs that are not Kafka's.
+    """A parser for the programs that have no equivalent in Kafka.
 
-    A usage error is one line that points to ``--help``, and the exit code is ``USAGE``. ``program`` is the name at the
-    beginning of that line, if it isn't the parser's own.
+    A usage error is one line that points to ``--help``, and the exit code is ``USAGE``. If ``program`` is set, that
+    line begins with it instead of the parser's name.
     """
 
     program = ""
@@ -246,34 +297,39 @@ class OneLineParser(DiscreetParser):
 
 
 class ToolParser(DiscreetParser):
-    """A parser for Kafka's tools: usage errors and help exit with ``FAILURE``. The help says that the tool is ours."""
+    """A parser for the equivalents of Kafka's tools, which exits with ``FAILURE`` after a usage error or help."""
+
+    @property
+    def _tool_name(self) -> str:
+        """The name of the tool, even if this is the parser of a subcommand."""
+        return self.prog.split()[0]
 
     def format_help(self) -> str:
-        tool = self.prog.split()[0]
-        whose = f"This is {tool} of kafkaproto, not Kafka's own. It is also there as: kafkaproto {tool}"
-        return f"{super().format_help()}\n{whose}\n"
+        """Return the help, with a last line that distinguishes this tool from Kafka's tool of the same name."""
+        tool = self._tool_name
+        notice = f"This is {tool} of kafkaproto, not Kafka's own. It is also there as: kafkaproto {tool}"
+        return f"{super().format_help()}\n{notice}\n"
 
     def add_subparsers(self, **options: Any) -> argparse._SubParsersAction[Any]:
-        """Accept unambiguous prefixes of subcommands."""
+        """Add subcommands that may be abbreviated to any unambiguous prefix."""
         commands = super().add_subparsers(**options)
-        # argparse has no public hook for this.
-        commands.choices = commands._name_parser_map = _Commands()  # noqa: SLF001
+        # argparse has no public hook for the lookup of subcommands.
+        commands.choices = commands._name_parser_map = _SubcommandParsers()  # noqa: SLF001
         return commands
 
     def refuse(self, message: str) -> NoReturn:
         self.print_usage(sys.stderr)
-        # Only the name of the tool, even if this is the parser of a command.
-        self.exit(FAILURE, f"{self.prog.split()[0]}: error: {message}\n")
+        self.exit(FAILURE, f"{self._tool_name}: error: {message}\n")
 
     def exit(self, status: int = 0, message: str | None = None) -> NoReturn:
         if message:
             print(message, end="", file=sys.stderr)
-        # argparse ends with 0 after it has printed a help text.
+        # argparse passes 0 after it has printed the help, where Kafka's tool fails.
         sys.exit(status or FAILURE)
 
 
 class HelpfulToolParser(ToolParser):
-    """A parser for those of Kafka's tools that exit with 0 after ``--help``."""
+    """A parser for the tools whose Kafka equivalent exits with 0 after ``--help``."""
 
     def exit(self, status: int = 0, message: str | None = None) -> NoReturn:
         if status == 0:
@@ -282,17 +338,17 @@ class HelpfulToolParser(ToolParser):
 
 
 def int32(text: str) -> int:
-    """An id on the command line. Like Java's Integer, it has at most 32 bits and may have a sign."""
+    """Parse an id on the command line. Like Java's Integer, it has at most 32 bits and may have a sign."""
     from kafkaproto.config.values import whole_number
 
-    number = whole_number(text, 32)
+    number = whole_number(text, bits=32)
     if number is None:
         raise argparse.ArgumentTypeError(f"not a 32-bit integer: {text!r}")
     return number
 
 
 def add_format(parser: argparse._ActionsContainer, json_is: str = "for programs") -> None:
-    """Add ``--format text`` and ``--format json``. ``json_is`` says what the JSON is like."""
+    """Add ``--format`` with the choices text and json, and ``--json``. ``json_is`` describes the JSON in the help."""
     parser.add_argument(
         "--format", choices=("text", "json"), default="text", help=f"json: {json_is}; default: %(default)s"
     )
@@ -306,16 +362,20 @@ def add_bootstrap(
 ) -> argparse._ActionsContainer:
     """Add ``--bootstrap-server/-b`` and ``--bootstrap-controller/-C``, and the other connection options.
 
-    Exactly one of the two must be given; with ``fallback``, ``apply_fallback`` checks that. Returns their group. What
-    is added to it can be given instead.
+    Exactly one of the two must be given. With ``fallback``, ``apply_fallback`` checks that instead of argparse.
+
+    Returns their mutually exclusive group, to which the caller may add further alternatives.
     """
-    server_names, controller_names = ["--bootstrap-server"], ["--bootstrap-controller"]
+    server_names = ["--bootstrap-server"]
+    controller_names = ["--bootstrap-controller"]
     if short_names:
         server_names.append("-b")
         controller_names.append("-C")
+
     add_connection_options(parser)
     if fallback:
         add_fallback(parser)
+
     group = parser.add_mutually_exclusive_group(required=not fallback)
     group.add_argument(*server_names, metavar=_ADDRESSES, help="brokers to connect to first")
     group.add_argument(*controller_names, metavar=_ADDRESSES, help="controllers to connect to first")
@@ -330,5 +390,10 @@ def add_command_config(parser: argparse.ArgumentParser, *, deprecated: bool = Fa
 
 
 def one_line(text: str) -> str:
-    """The text without line breaks and control characters. It may come from a server."""
-    return " ".join("".join(char if char.isprintable() else " " for char in text).split())
+    """Return the text without line breaks and control characters, so that a server's text is safe to print."""
+    printable = "".join(map(_blank_out_unprintable, text))
+    return " ".join(printable.split())
+
+
+def _blank_out_unprintable(char: str) -> str:
+    return char if char.isprintable() else " "

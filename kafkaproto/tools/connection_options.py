@@ -1,11 +1,10 @@
-"""The options that say which cluster a command means and how to reach it, beside Kafka's bootstrap options."""
+"""The options that identify a command's cluster and say how to reach it, in addition to Kafka's bootstrap options."""
 
 from __future__ import annotations
 
 import argparse
 import re
 from collections.abc import Sequence
-from typing import Any
 
 CONNECT_TO = "--connect-to"
 EXPECT_CLUSTER_ID = "--expect-cluster-id"
@@ -19,9 +18,16 @@ EXPECT_CLUSTER_ID_HELP = "fail unless the cluster has this id"
 
 _FALLBACK_OPTIONS = ("--bootstrap-server", "--bootstrap-controller", "--command-config", CONNECT_TO, EXPECT_CLUSTER_ID)
 
+_DASHED_CLUSTER_ID = r"-\w[\w-]{20}"
+"""A cluster id is 22 characters of URL-safe base64, so it may begin with a dash."""
+
 
 class _AppendMapping(argparse.Action):
-    def __call__(self, _: Any, namespace: argparse.Namespace, value: Any, option: str | None = None) -> None:
+    """Appends a ``--connect-to`` mapping, after validating it together with the earlier ones."""
+
+    def __call__(
+        self, parser: argparse.ArgumentParser, namespace: argparse.Namespace, value: object, option: str | None = None
+    ) -> None:
         from kafkaproto.protocol.addresses import AddressMap
 
         entries = [*getattr(namespace, self.dest), value]
@@ -39,10 +45,12 @@ def add_connection_options(parser: argparse.ArgumentParser) -> None:
 
 
 def add_connect_to(parser: argparse.ArgumentParser) -> None:
+    """Add ``--connect-to``, which may be repeated."""
     parser.add_argument(CONNECT_TO, metavar="ADVERTISED=LOCAL", action=_AppendMapping, default=[], help=CONNECT_TO_HELP)
 
 
 def add_expect_cluster_id(parser: argparse.ArgumentParser) -> None:
+    """Add ``--expect-cluster-id``."""
     parser.add_argument(EXPECT_CLUSTER_ID, metavar="ID", help=EXPECT_CLUSTER_ID_HELP)
 
 
@@ -58,14 +66,18 @@ def add_fallback(parser: argparse.ArgumentParser) -> None:
 
 
 def format_option(name: str, value: str) -> tuple[str, ...]:
-    """An option with its value. A separate argument that begins with a dash would be parsed as an option."""
-    return (f"{name}={value}",) if value.startswith("-") else (name, value)
+    """Return the command-line arguments for an option with its value."""
+    # A separate argument that begins with a dash would be parsed as an option.
+    if value.startswith("-"):
+        return (f"{name}={value}",)
+    return (name, value)
 
 
 def format_as_fallback(arguments: Sequence[str]) -> tuple[str, ...]:
-    """Mark connection options, each as `format_option` returns it, so that explicit ones override them.
+    """Put ``--fallback`` before each connection option, so that an explicit option overrides it.
 
-    The options themselves stay as they are, since scripts also replace an address together with its option's name.
+    Each option must be in the form that `format_option` returns. The options themselves are not changed, since scripts
+    search for an option's name together with its address in order to replace both.
     """
     marked: list[str] = []
     for argument in arguments:
@@ -76,12 +88,15 @@ def format_as_fallback(arguments: Sequence[str]) -> tuple[str, ...]:
 
 
 def attach_values(arguments: Sequence[str]) -> list[str]:
-    """Join our options with the values that argparse would take for options: a fallback, or an id with a dash."""
+    """Join options to the values that argparse would mistake for options, using ``=``.
+
+    These values are the option after ``--fallback`` with its own value, and a cluster id that begins with a dash.
+    """
     attached: list[str] = []
     for argument in arguments:
         previous = attached[-1] if attached else ""
         is_in_fallback = re.fullmatch(f"{FALLBACK}(=--[a-z-]+)?", previous)
-        is_cluster_id = previous == EXPECT_CLUSTER_ID and re.fullmatch(r"-\w[\w-]{20}", argument)
+        is_cluster_id = previous == EXPECT_CLUSTER_ID and re.fullmatch(_DASHED_CLUSTER_ID, argument)
         if is_in_fallback or is_cluster_id:
             attached[-1] += f"={argument}"
         else:
@@ -91,16 +106,8 @@ def attach_values(arguments: Sequence[str]) -> list[str]:
 
 def apply_fallback(parser: argparse.ArgumentParser, arguments: argparse.Namespace) -> None:
     """Fill in the connection options that were not given. Exits on a usage error, or without a bootstrap option."""
-    defaults: dict[str, str] = {}
-    mappings: list[str] = []
-    for entry in arguments.fallback:
-        option, equals, value = entry.partition("=")
-        if not equals or option not in _FALLBACK_OPTIONS:
-            parser.error(f"{FALLBACK} must be followed by one of {', '.join(_FALLBACK_OPTIONS)}, and its value")
-        if option == CONNECT_TO:
-            mappings.append(value)
-        else:
-            defaults[option.removeprefix("--").replace("-", "_")] = value
+    defaults, fallback_mappings = _parse_fallback(parser, arguments.fallback)
+
     explicit_addresses: set[str] = set()
     for name in ("bootstrap_server", "bootstrap_controller"):
         if getattr(arguments, name) is not None:
@@ -108,22 +115,45 @@ def apply_fallback(parser: argparse.ArgumentParser, arguments: argparse.Namespac
             # The credentials, mappings and id of one cluster must not be applied to another, such as its rehearsal.
             if explicit_addresses.isdisjoint(_split_addresses(defaults.get(name, ""))):
                 return
+
+    # --config is the deprecated name of --command-config, and giving both is an error.
     if getattr(arguments, "config", None) is not None:
         defaults.pop("command_config", None)
     for name, value in defaults.items():
         if getattr(arguments, name) is None:
             setattr(arguments, name, value)
+
     # A fallback never redirects an address that was given or mapped explicitly.
-    settled = explicit_addresses.union(map(_get_advertised, arguments.connect_to))
-    remaining = [mapping for mapping in mappings if _get_advertised(mapping) not in settled]
-    arguments.connect_to = [*arguments.connect_to, *remaining]
-    if (arguments.bootstrap_server is None) == (arguments.bootstrap_controller is None):
+    explicit_addresses.update(map(_get_advertised_address, arguments.connect_to))
+    mappings = [mapping for mapping in fallback_mappings if _get_advertised_address(mapping) not in explicit_addresses]
+    arguments.connect_to = [*arguments.connect_to, *mappings]
+
+    has_server = arguments.bootstrap_server is not None
+    has_controller = arguments.bootstrap_controller is not None
+    if has_server == has_controller:
         parser.error("one of the arguments --bootstrap-server --bootstrap-controller is required")
+
+
+def _parse_fallback(parser: argparse.ArgumentParser, entries: Sequence[str]) -> tuple[dict[str, str], list[str]]:
+    """Return the fallback values by attribute name, and separately the ``--connect-to`` mappings, which may repeat."""
+    defaults: dict[str, str] = {}
+    mappings: list[str] = []
+    for entry in entries:
+        option, equals, value = entry.partition("=")
+        if not equals or option not in _FALLBACK_OPTIONS:
+            parser.error(f"{FALLBACK} must be followed by one of {', '.join(_FALLBACK_OPTIONS)}, and its value")
+        if option == CONNECT_TO:
+            mappings.append(value)
+        else:
+            attribute = option.removeprefix("--").replace("-", "_")
+            defaults[attribute] = value
+    return defaults, mappings
 
 
 def _split_addresses(text: str) -> set[str]:
     return {address.strip() for address in text.lower().split(",")}
 
 
-def _get_advertised(mapping: str) -> str:
-    return mapping.partition("=")[0].strip().lower()
+def _get_advertised_address(mapping: str) -> str:
+    advertised, _, _ = mapping.partition("=")
+    return advertised.strip().lower()

@@ -1,4 +1,4 @@
-"""What a program does if its output cannot be written: the reader has gone, or the disk is full."""
+"""Handles output that cannot be written, because the pipe is closed or the disk is full."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from pathlib import Path
 from typing import TextIO, TypeGuard
 
 OUTPUT_FAILED = 120
-"""Python's own exit code if it can't flush stdout. Code 1 would be a verdict, such as a blocked upgrade."""
+"""Python's own exit code if it cannot flush stdout. Code 1 would be read as a result, such as a blocked upgrade."""
 
 _NO_SPACE = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EFBIG})
-"""Only writing raises these, so they need no file name to be attributed to the output."""
+"""Only a write causes these errors, so without a file name they are attributed to the output."""
 
 
 def is_output_error(error: BaseException) -> bool:
-    """Whether the error is about the program's output, and not about a file that it reads."""
+    """Return whether the error concerns the program's output, and not a file that it reads."""
     return isinstance(error, BrokenPipeError) or _is_out_of_space(error)
 
 
@@ -28,14 +28,17 @@ def exit_if_output_is_full() -> Iterator[None]:
     try:
         yield
     except (OSError, ExceptionGroup) as raised:
-        error = _unwrap(raised)
+        error = _find_first_error(raised)
         if not _is_out_of_space(error):
             raise
+
         try:
             sys.stdout.flush()
         except OSError:
-            _discard(sys.stdout)
+            _redirect_to_devnull(sys.stdout)
+
         program = Path(sys.argv[0]).name
+        # stderr may be on the same full disk.
         with suppress(OSError):
             print(f"{program}: cannot write the output: {error.strerror}", file=sys.stderr)
         sys.exit(OUTPUT_FAILED)
@@ -43,16 +46,16 @@ def exit_if_output_is_full() -> Iterator[None]:
 
 @exit_if_output_is_full()
 def flush_output() -> None:
-    """Flush, or discard the output if the pipe is closed."""
+    """Flush stdout and stderr. The output of a stream whose pipe is closed is discarded."""
     for stream in (sys.stdout, sys.stderr):
         try:
             stream.flush()
         except BrokenPipeError:
-            _discard(stream)
+            _redirect_to_devnull(stream)
 
 
-def _unwrap(error: Exception) -> Exception:
-    """The first error in a group, such as trio raises for the tasks of ``tap``."""
+def _find_first_error(error: Exception) -> Exception:
+    """Return the first error of a possibly nested group, such as trio raises for the tasks of ``tap``."""
     while isinstance(error, ExceptionGroup):
         error = error.exceptions[0]
     return error
@@ -62,6 +65,6 @@ def _is_out_of_space(error: BaseException) -> TypeGuard[OSError]:
     return isinstance(error, OSError) and error.errno in _NO_SPACE and error.filename is None
 
 
-def _discard(stream: TextIO) -> None:
-    """Python flushes the stream again at exit, and would report the same error."""
+def _redirect_to_devnull(stream: TextIO) -> None:
+    """Discard the stream's output, since Python flushes it again at exit and would report the same error."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())

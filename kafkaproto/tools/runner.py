@@ -20,8 +20,12 @@ if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig
 
 SUCCESS = 0
-INTERRUPTED, NOBODY_READS = 130, 141
-"""128 plus the number of SIGINT or SIGPIPE, as in shells."""
+
+INTERRUPTED = 130
+"""The exit code after an interrupt: 128 plus the number of SIGINT, as in shells."""
+
+NOBODY_READS = 141
+"""The exit code if the output pipe is closed: 128 plus the number of SIGPIPE, as in shells."""
 
 
 class ToolError(Exception):
@@ -29,25 +33,34 @@ class ToolError(Exception):
 
 
 def visible(text: str) -> str:
-    """The text with control characters escaped."""
+    """Return the text with its unprintable characters escaped."""
     if text.isprintable():
         return text
-    return "".join(char if char.isprintable() else char.encode("unicode_escape").decode("ascii") for char in text)
+
+    pieces = []
+    for char in text:
+        if char.isprintable():
+            pieces.append(char)
+        else:
+            pieces.append(char.encode("unicode_escape").decode("ascii"))
+    return "".join(pieces)
 
 
 def json_text(value: object, indent: int | None = None) -> str:
-    """JSON, restricted to ASCII only if ``needs_json_escapes`` says so."""
+    """Return the value as JSON text, which is restricted to ASCII only if ``needs_json_escapes`` requires that."""
     import json
 
     text = json.dumps(value, ensure_ascii=False, indent=indent)
-    return json.dumps(value, indent=indent) if needs_json_escapes(text) else text
+    if needs_json_escapes(text):
+        return json.dumps(value, indent=indent)
+    return text
 
 
 def needs_json_escapes(text: str) -> bool:
-    """Whether JSON text must be restricted to ASCII on stdout.
+    """Return whether JSON text must be restricted to ASCII on stdout.
 
-    A terminal might obey unprintable characters. Readers of JSON expect UTF-8, and the escapes that Python writes for
-    what another encoding lacks are not JSON.
+    A terminal might interpret unprintable characters as commands. JSON parsers expect UTF-8, and if stdout has another
+    encoding, the escapes that Python writes for unencodable characters are not valid JSON.
     """
     if not text.replace("\n", "").isprintable():
         return True
@@ -56,30 +69,31 @@ def needs_json_escapes(text: str) -> bool:
 
 
 def print_error(tool: str, text: str) -> None:
+    """Print the text on stderr as one line, prefixed with the tool's name."""
     print(f"{tool}: {one_line(text)}", file=sys.stderr)
 
 
 def load_config(arguments: argparse.Namespace, tool: str) -> ClientConfig:
-    """The settings in the file of ``--command-config``, or of its old name ``--config`` if the tool has that.
+    """Return the client settings from ``--command-config``, or from ``--config`` if the tool has that old name.
 
-    A warning names the settings that are not known. Raises ``ToolError`` if both options are given, and ``ConfigError``
-    for mistakes in the file.
+    Prints a warning that names unknown settings. Raises ``ToolError`` if both options are given, and ``ConfigError``
+    if the file is invalid.
     """
     from kafkaproto.client import ClientConfig
 
     path: str | None = arguments.command_config
-    old: str | None = getattr(arguments, "config", None)
-    if old is not None:
+    deprecated_path: str | None = getattr(arguments, "config", None)
+    if deprecated_path is not None:
         if path is not None:
             raise ToolError("--config and --command-config are two names of one option; give only the second")
-        # On stdout, as Kafka's tools have it.
+        # Kafka's tools print this warning on stdout too.
         print("The option --config is deprecated; use --command-config.")
-        path = old
+        path = deprecated_path
     return ClientConfig() if path is None else read_config(path, tool)
 
 
 def read_config(path: str, tool: str) -> ClientConfig:
-    """The settings in a file. A warning names those that are not known. Raises ``ConfigError`` for mistakes."""
+    """Read client settings from a file, and warn about unknown ones. Raises ``ConfigError`` if it is invalid."""
     from kafkaproto.client import ClientConfig
 
     config = ClientConfig.from_file(path)
@@ -90,13 +104,13 @@ def read_config(path: str, tool: str) -> ClientConfig:
 
 
 def print_config_warnings(config: ClientConfig, path: str, tool: str) -> None:
-    """Name the settings with which Kafka's Java client may behave differently."""
+    """Warn about the settings with which Kafka's Java client may behave differently."""
     for warning in config.warnings:
         print_error(tool, f"warning: {path}: {warning}")
 
 
 def apply_connection_options(config: ClientConfig, arguments: argparse.Namespace) -> ClientConfig:
-    """The config with ``--connect-to`` and ``--expect-cluster-id``, where they were given."""
+    """Return the config with the values of ``--connect-to`` and ``--expect-cluster-id``, if they were given."""
     from dataclasses import replace
 
     if getattr(arguments, "connect_to", None):
@@ -107,7 +121,7 @@ def apply_connection_options(config: ClientConfig, arguments: argparse.Namespace
 
 
 def client_arguments(arguments: argparse.Namespace, config: ClientConfig, tool: str) -> dict[str, Any]:
-    """The admin client's arguments for the bootstrap options. Retries are reported on stderr."""
+    """Return the keyword arguments of an admin client for the bootstrap options. It reports retries on stderr."""
     from kafkaproto.client.router import report_retries
 
     return {
@@ -118,8 +132,8 @@ def client_arguments(arguments: argparse.Namespace, config: ClientConfig, tool: 
     }
 
 
-class _Output(io.TextIOBase):
-    """stdout for Kafka's tools. Escapes control characters and, like Java, ignores a closed pipe."""
+class _ToolOutput(io.TextIOBase):
+    """Wraps stdout for Kafka's tools: escapes control characters and, like Java, ignores a closed pipe."""
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
@@ -129,9 +143,12 @@ class _Output(io.TextIOBase):
         return self._stream.encoding
 
     def write(self, text: str) -> int:
+        # ``print`` writes the end of a line separately. Tabs are kept, since they separate columns.
+        escaped = text
+        if text != "\n":
+            escaped = "\t".join(map(visible, text.split("\t")))
         with suppress(BrokenPipeError):
-            # ``print`` writes the end of a line separately. Tabs are kept, since they stand between columns.
-            self._stream.write(text if text == "\n" else "\t".join(map(visible, text.split("\t"))))
+            self._stream.write(escaped)
         return len(text)
 
     def flush(self) -> None:
@@ -142,59 +159,63 @@ class _Output(io.TextIOBase):
 
 
 def _escape_unencodable_output() -> None:
-    """Characters that the terminal can't show are escaped, as on stderr. They may come from a server or a file."""
+    """Make stdout escape the characters that it cannot encode, as stderr does. A server or a file may supply any."""
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")
 
 
 @exit_if_output_is_full()
 def run_printing(command: Callable[[], int]) -> int:
-    """Run one of our own programs. A closed pipe or an interrupt ends it with the shell's usual exit code."""
+    """Run a synchronous command, and return its exit code.
+
+    An interrupt or a closed pipe ends the command with the exit code that a shell would report for the signal.
+    """
     _escape_unencodable_output()
     try:
-        code = command()
+        exit_code = command()
         sys.stdout.flush()
     except KeyboardInterrupt:
         return INTERRUPTED
     except BaseExceptionGroup as group:
-        # trio wraps an interrupt that arrives while several nodes are being asked.
+        # trio wraps an interrupt that arrives during concurrent requests to several nodes.
         if group.subgroup(KeyboardInterrupt) is None:
             raise
         return INTERRUPTED
     except BrokenPipeError:
         flush_output()
         return NOBODY_READS
-    return code
+    return exit_code
 
 
 @exit_if_output_is_full()
 def run_tool(tool: str, command: Callable[[], Awaitable[int]], *, changes_cluster: bool = False) -> int:
-    """Run a tool to its end, and return its exit code.
+    """Run an asynchronous command, and return its exit code.
 
     Errors of the tool and of the client are printed, and the exit code is then ``FAILURE``. If a command that
-    ``changes_cluster`` is interrupted, it says whether its request was sent.
+    ``changes_cluster`` is interrupted, a message says whether its request was sent.
     """
     _escape_unencodable_output()
     sent_apis: list[str] = []
-    code = INTERRUPTED
+    exit_code = INTERRUPTED
     try:
-        code = _run_reporting_errors(tool, command, sent_apis)
+        exit_code = _run_reporting_errors(tool, command, sent_apis)
     except* KeyboardInterrupt:
         if changes_cluster:
             print_error(tool, _describe_interruption(sent_apis))
     finally:
         flush_output()
-    return code
+    return exit_code
 
 
 def _run_reporting_errors(tool: str, command: Callable[[], Awaitable[int]], sent_apis: list[str]) -> int:
+    """Run the command under trio. The API name of each write request that it sends is appended to ``sent_apis``."""
     import trio
 
     from kafkaproto.client import ClientError
     from kafkaproto.client.write_journal import record_writes
 
     try:
-        with redirect_stdout(cast("TextIO", _Output(sys.stdout))), record_writes(sent_apis):
+        with redirect_stdout(cast("TextIO", _ToolOutput(sys.stdout))), record_writes(sent_apis):
             return trio.run(command)
     except (ToolError, ClientError) as error:
         print_error(tool, str(error))

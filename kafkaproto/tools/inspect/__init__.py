@@ -1,1 +1,1 @@
-"""The command ``kafkaproto``: bytes explained, messages decoded and encoded, definitions compared, logs dumped."""
+"""The ``kafkaproto`` command, which explains bytes, decodes and encodes messages, compares schemas and dumps logs."""

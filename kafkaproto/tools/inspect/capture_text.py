@@ -1,4 +1,4 @@
-"""Requests with their responses, each as a line or a JSON object."""
+"""Formats each captured request with its response, as a line of text or as a JSON object."""
 
 from __future__ import annotations
 
@@ -15,28 +15,35 @@ from kafkaproto.jsonform import JsonValue
 from kafkaproto.removed_versions import LABEL, is_removed
 
 API_WIDTH = 24
-"""Fits nearly every API name with its version."""
+"""The width of the API column, which fits nearly every API name with its version."""
 
-_PLACE = "%5d %8.3f %3d  "
-"""Number, time and connection. This form takes half the time of an f-string."""
+_PREFIX_FORMAT = "%5d %8.3f %3d  "
+"""The request number, time and connection number. Percent formatting takes half the time of an f-string."""
 
-_NARROW = 100
-"""On a terminal with fewer columns, time and connection have no place."""
+_NARROW_WIDTH = 100
+"""A terminal with fewer columns than this omits the time and the connection."""
+
+_MIN_SUMMARIES_WIDTH = 25
+"""The width that the two summaries get together, however narrow the terminal is."""
 
 
 def capture_lines(
     capture: Capture, teller: ExchangeFormatter, width: int | None = None, begin: float | None = None
 ) -> Iterator[Line]:
-    """The connections, then the requests. Times count from ``begin``, by default from the first request."""
-    for dialogue in capture.dialogues:
-        if dialogue.client is not None:
+    """Yield a line for each connection, and then a line for each request.
+
+    Times count from ``begin``, which defaults to the time of the first request.
+    """
+    for connection in capture.dialogues:
+        if connection.client is not None:
             yield [
-                Segment("place", f"connection {dialogue.number}: "),
-                Segment("title", _describe_connection(dialogue)),
+                Segment("place", f"connection {connection.number}: "),
+                Segment("title", _describe_connection(connection)),
             ]
-    for dialogue, exchange in capture.exchanges:
-        begin = exchange.begin[0] if begin is None else begin
-        yield exchange_line(exchange.number, begin, dialogue, exchange, teller, width)
+    for connection, exchange in capture.exchanges:
+        if begin is None:
+            begin, _ = exchange.begin
+        yield exchange_line(exchange.number, begin, connection, exchange, teller, width)
 
 
 def _describe_connection(connection: CapturedConnection) -> str:
@@ -53,27 +60,35 @@ def exchange_line(
     teller: ExchangeFormatter,
     width: int | None = None,
 ) -> Line:
-    """Number, seconds since ``begin``, connection, API and version, and summaries of request and response.
+    """Return the line for one request and its response.
 
-    To fit ``width``, the request's summary is shortened first.
+    The line has the request's number, the seconds since ``begin``, the connection's number, the API and version, and
+    summaries of the request and the response. To fit ``width``, the request's summary is shortened first.
     """
-    is_narrow = width is not None and width < _NARROW
-    api = _label_api(teller.api(exchange), exchange.api_key, exchange.version)
-    if is_narrow:
-        place = f"{number:5} "
+    api_label = _label_api(teller.api(exchange), exchange.api_key, exchange.version)
+    if width is not None and width < _NARROW_WIDTH:
+        prefix = f"{number:5} "
     else:
-        place = _PLACE % (number, exchange.begin[0] - begin, dialogue.number)
-        api = api.ljust(API_WIDTH)
-    asked, came = teller.asked(exchange), f" → {teller.came(exchange)}"
+        time, _ = exchange.begin
+        prefix = _PREFIX_FORMAT % (number, time - begin, dialogue.number)
+        api_label = api_label.ljust(API_WIDTH)
+
+    request_text = teller.asked(exchange)
+    response_text = f" → {teller.came(exchange)}"
     if width is not None:
-        room = max(width - len(place) - len(api) - 1, _NARROW // 4)
-        asked = _cut(asked, max(room - len(came), room // 3))
-        came = _cut(came, room - len(asked))
+        available = max(width - len(prefix) - len(api_label) - 1, _MIN_SUMMARIES_WIDTH)
+        # The request keeps a third of the available width, however long the response is.
+        request_text = _truncate(request_text, max(available - len(response_text), available // 3))
+        response_text = _truncate(response_text, available - len(request_text))
+    if request_text:
+        request_text = f" {request_text}"
+
+    # This runs once per request, and ``new_tuple`` takes half the time of the constructor.
     return [
-        new_tuple(Segment, ("place", place)),
-        new_tuple(Segment, ("name", api)),
-        new_tuple(Segment, ("value", f" {asked}" if asked else "")),
-        new_tuple(Segment, ("note", came)),
+        new_tuple(Segment, ("place", prefix)),
+        new_tuple(Segment, ("name", api_label)),
+        new_tuple(Segment, ("value", request_text)),
+        new_tuple(Segment, ("note", response_text)),
     ]
 
 
@@ -81,49 +96,66 @@ def exchange_line(
 def _label_api(name: str, api_key: int | None, version: int | None) -> str:
     if version is None:
         return name
-    return f"{name} {version} ({LABEL})" if is_removed(api_key, version) else f"{name} {version}"
+    if is_removed(api_key, version):
+        return f"{name} {version} ({LABEL})"
+    return f"{name} {version}"
 
 
-def _cut(text: str, width: int) -> str:
+def _truncate(text: str, width: int) -> str:
     return text if len(text) <= width else f"{text[: width - 1]}…"
 
 
 def exchange_object(
     number: int, dialogue: CapturedConnection, exchange: Exchange, teller: ExchangeFormatter
 ) -> dict[str, JsonValue]:
-    """The same for programs, with all that the messages have."""
-    return {
+    """Return the JSON object for one request and its response, with the complete messages."""
+    time, _ = exchange.begin
+    client = None if dialogue.client is None else str(dialogue.client)
+    server = None if dialogue.server is None else str(dialogue.server)
+    members: dict[str, JsonValue] = {
         "number": number,
-        "time": exchange.begin[0],
+        "time": time,
         "connection": dialogue.number,
-        "client": None if dialogue.client is None else str(dialogue.client),
-        "server": None if dialogue.server is None else str(dialogue.server),
-        **({} if dialogue.proxy is None else {"proxy": str(dialogue.proxy)}),
-        **({"tunnel": dialogue.tunnel} if dialogue.tunnel else {}),
-        **teller.to_json(exchange),
+        "client": client,
+        "server": server,
     }
+    if dialogue.proxy is not None:
+        members["proxy"] = str(dialogue.proxy)
+    if dialogue.tunnel:
+        members["tunnel"] = dialogue.tunnel
+    members |= teller.to_json(exchange)
+    return members
 
 
 class OutdatedClients:
     """Counts, per client, the requests with API versions that Kafka 4.0 removed."""
 
+    # Clients choose their own ids, so these limits bound the memory.
     _MAX_CLIENTS = 10_000
+    _MAX_CLIENT_ID_LENGTH = 200
 
     def __init__(self, formatter: ExchangeFormatter) -> None:
         self._formatter = formatter
         self._counts: dict[str, Counter[str]] = {}
 
     def add(self, connection: CapturedConnection, exchange: Exchange) -> None:
-        if is_removed(exchange.api_key, exchange.version):
-            host = "" if connection.client is None else f" at {connection.client.host}"
-            client = f"client id {_cut(exchange.client_id or '', 200)!r}{host}"
-            if client not in self._counts and len(self._counts) >= self._MAX_CLIENTS:
-                client = "other clients"
-            self._counts.setdefault(client, Counter())[f"{self._formatter.api(exchange)} {exchange.version}"] += 1
+        """Count the request if its API version was removed."""
+        if not is_removed(exchange.api_key, exchange.version):
+            return
+
+        client_id = _truncate(exchange.client_id or "", self._MAX_CLIENT_ID_LENGTH)
+        host = "" if connection.client is None else f" at {connection.client.host}"
+        client = f"client id {client_id!r}{host}"
+        if client not in self._counts and len(self._counts) >= self._MAX_CLIENTS:
+            client = "other clients"
+
+        counts = self._counts.setdefault(client, Counter())
+        counts[f"{self._formatter.api(exchange)} {exchange.version}"] += 1
 
     def summary(self) -> Iterator[str]:
-        """A heading and a line per client; nothing if there is none."""
+        """Yield a heading and a line per outdated client, or nothing if there is no such client."""
         if self._counts:
             yield f"These clients use API versions {LABEL}, and will fail after an upgrade:"
         for client, counts in self._counts.items():
-            yield f"  {client}: {', '.join(f'{api} ({count}×)' for api, count in counts.items())}"
+            usage = ", ".join(f"{api_version} ({count}×)" for api_version, count in counts.items())
+            yield f"  {client}: {usage}"

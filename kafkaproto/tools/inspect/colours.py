@@ -1,4 +1,4 @@
-"""Print lines of styled segments: on a terminal in colours and through a pager, and plain everywhere else."""
+"""Prints lines of styled segments: in colour and through a pager on a terminal, and as plain text elsewhere."""
 
 from __future__ import annotations
 
@@ -31,6 +31,8 @@ _STYLES = {
     "changed": "yellow",
 }
 
+_BULK_GC_THRESHOLD = 100_000
+
 
 @contextmanager
 def bulk_output() -> Iterator[None]:
@@ -38,7 +40,7 @@ def bulk_output() -> Iterator[None]:
     if isinstance(sys.stdout, io.TextIOWrapper) and sys.stdout is sys.__stdout__:
         sys.stdout.reconfigure(write_through=sys.stdout.isatty())
     thresholds = gc.get_threshold()
-    gc.set_threshold(100_000)
+    gc.set_threshold(_BULK_GC_THRESHOLD)
     try:
         yield
     finally:
@@ -46,61 +48,70 @@ def bulk_output() -> Iterator[None]:
 
 
 def wants_colours() -> bool:
-    """Whether stdout is a terminal that shows colours, and ``NO_COLOR`` does not forbid them."""
+    """Return whether stdout is a terminal that shows colours, and ``NO_COLOR`` does not forbid them."""
     return sys.stdout.isatty() and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
 
 
 def terminal_width() -> int | None:
-    """The width of stdout, or ``None`` if it is not a terminal."""
+    """Return the width of stdout in columns, or ``None`` if it is not a terminal."""
     return shutil.get_terminal_size().columns if sys.stdout.isatty() else None
 
 
 def print_lines(lines: Iterable[Sequence[tuple[str, str]]], *, in_pages: bool = True) -> None:
-    """Print each line of (style, text) segments. What a terminal would obey is escaped.
+    """Print lines of (style, text) segments, with terminal control characters escaped.
 
-    Output longer than the terminal goes through the user's pager, if ``in_pages`` is set.
+    With ``in_pages``, output that fills the terminal goes through the user's pager.
     """
-    lines = iter(lines)
-    height = shutil.get_terminal_size().lines if in_pages and sys.stdout.isatty() else 0
-    first = list(islice(lines, height))
-    with _pager() if height and len(first) == height else _stdout() as output:
-        _write(chain(first, lines), output)
-
-
-def _write(lines: Iterable[Sequence[tuple[str, str]]], output: IO[str]) -> None:
-    if not wants_colours():
-        output.writelines(visible("".join([text for _, text in line])).rstrip() + "\n" for line in lines)
+    if not in_pages or not sys.stdout.isatty():
+        _write_lines(lines, sys.stdout)
         return
+
+    height = shutil.get_terminal_size().lines
+    remaining_lines = iter(lines)
+    first_page = list(islice(remaining_lines, height))
+    all_lines = chain(first_page, remaining_lines)
+    if height and len(first_page) == height:
+        with _open_pager() as pager:
+            _write_lines(all_lines, pager)
+    else:
+        _write_lines(all_lines, sys.stdout)
+
+
+def _write_lines(lines: Iterable[Sequence[tuple[str, str]]], output: IO[str]) -> None:
+    if wants_colours():
+        _write_coloured_lines(lines, output)
+        return
+    for line in lines:
+        plain_text = "".join([text for _, text in line])
+        output.write(visible(plain_text).rstrip() + "\n")
+
+
+def _write_coloured_lines(lines: Iterable[Sequence[tuple[str, str]]], output: IO[str]) -> None:
     from rich.console import Console
     from rich.text import Text
 
     console = Console(file=output, force_terminal=True, highlight=False, soft_wrap=True)
     for line in lines:
-        console.print(Text.assemble(*((visible(text), _STYLES.get(style, "")) for style, text in line)))
+        segments = [(visible(text), _STYLES.get(style, "")) for style, text in line]
+        console.print(Text.assemble(*segments))
 
 
 @contextmanager
-def _stdout() -> Iterator[IO[str]]:
-    yield sys.stdout
-
-
-@contextmanager
-def _pager() -> Iterator[IO[str]]:
-    """The input of ``PAGER`` or less, if installed. The user may quit it early."""
+def _open_pager() -> Iterator[IO[str]]:
+    """Start ``PAGER``, or less by default, and yield its input. Yields stdout if the pager is not installed."""
     command = shlex.split(os.environ.get("PAGER", "less"))
     if not command or shutil.which(command[0]) is None:
         yield sys.stdout
         return
+
     sys.stdout.flush()
-    # As for git: less shows colours, and leaves what it showed on the terminal.
+    # These are git's defaults: less shows colours, and leaves its output on the terminal.
+    environment = {"LESS": "FRX", **os.environ}
+    # The user may quit the pager before the output ends.
     with (
         suppress(BrokenPipeError, KeyboardInterrupt),
         subprocess.Popen(
-            command,
-            stdin=subprocess.PIPE,
-            encoding="utf-8",
-            errors="backslashreplace",
-            env={"LESS": "FRX", **os.environ},
+            command, stdin=subprocess.PIPE, encoding="utf-8", errors="backslashreplace", env=environment
         ) as process,
     ):
         assert process.stdin is not None

@@ -47,6 +47,7 @@ def _check_fork(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
 
 
 async def _run_checks(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
+    """Run all checks, print each result and the totals, and return the exit code."""
     from kafkaproto.client import ClientConfig
     from kafkaproto.client.registrations import RegistrationReader
     from kafkaproto.tools.inspect.fork_checks import ForkChecks, Status
@@ -61,10 +62,14 @@ async def _run_checks(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         if arguments.unauthorized_config is not None:
             config = read_config(arguments.unauthorized_config, TOOL)
             unauthorized = await clients.enter_async_context(create_client(config))
+
         checks = await ForkChecks.prepare(reader, unauthorized)
         async for result in checks.run():
             counts[result.status] += 1
             print(f"{result.status.value:<12} {result.name}: {one_line(result.detail)}", flush=True)
+
     not_checked = counts[Status.NOT_CHECKED] + counts[Status.INTERRUPTED]
     print(f"{counts[Status.PASSED]} passed, {counts[Status.FAILED]} failed, {not_checked} not checked")
-    return FAILURE if counts[Status.FAILED] or counts[Status.INTERRUPTED] else SUCCESS
+    if counts[Status.FAILED] or counts[Status.INTERRUPTED]:
+        return FAILURE
+    return SUCCESS

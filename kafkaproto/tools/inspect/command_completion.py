@@ -1,6 +1,6 @@
 """``kafkaproto completion``: shell completion scripts for all commands of this project.
 
-They are generated from the argument parsers and are static, so they add no startup time.
+The scripts are generated from the argument parsers and are static, so they add no startup time.
 """
 
 from __future__ import annotations
@@ -12,54 +12,69 @@ from importlib import import_module
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.runner import SUCCESS
 
-_KAFKAS_TOOLS = "kafkaproto.tools.kafka."
+_KAFKA_TOOLS_PACKAGE = "kafkaproto.tools.kafka."
 """The package of the programs that are also subcommands of ``kafkaproto``."""
 
 
 def add_completion(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments of the command."""
+    """Add the arguments of ``completion``."""
     parser.add_argument("shell", choices=("bash", "zsh", "fish"))
     parser.set_defaults(command=_print_scripts)
 
 
 def _print_scripts(arguments: argparse.Namespace, _: SchemaSet) -> int:
-    from importlib.metadata import distribution
-
     from shtab import complete
 
-    from kafkaproto.tools.inspect import dump_log
-
-    modules = {
-        script.name: import_module(script.module)
-        for script in distribution("kafkaproto").entry_points.select(group="console_scripts")
-    }
-    parsers: dict[str, argparse.ArgumentParser] = {name: module.build_parser() for name, module in modules.items()}
-    for name, module in modules.items():
-        commands = getattr(module, "COMMANDS", {})
-        _add(parsers[name], {command: import_module(path).build_parser() for command, path in commands.items()})
-    kafkas = {name: parser for name, parser in parsers.items() if modules[name].__name__.startswith(_KAFKAS_TOOLS)}
-    _add(parsers["kafkaproto"], {"dump-log": dump_log.build_parser(), **kafkas})
-    for parser in parsers.values():
-        _mark_files(parser)
+    for parser in _build_parsers().values():
+        _mark_path_options(parser)
         print(complete(parser, arguments.shell))
     return SUCCESS
 
 
-def _add(parser: argparse.ArgumentParser, commands: Mapping[str, argparse.ArgumentParser]) -> None:
-    """Add the subcommands that parse their own arguments, which the main parser does not know."""
-    known = [action for action in parser._actions if isinstance(action, argparse._SubParsersAction)]  # noqa: SLF001
-    action = known[0] if known else parser.add_subparsers()
+def _build_parsers() -> dict[str, argparse.ArgumentParser]:
+    """Return the parser of each installed program by its name, with all of its subcommands."""
+    from importlib.metadata import distribution
+
+    from kafkaproto.tools.inspect import dump_log
+
+    scripts = distribution("kafkaproto").entry_points.select(group="console_scripts")
+    modules = {script.name: import_module(script.module) for script in scripts}
+    parsers: dict[str, argparse.ArgumentParser] = {name: module.build_parser() for name, module in modules.items()}
+
+    kafkaproto_commands = {"dump-log": dump_log.build_parser()}
+    for name, module in modules.items():
+        # A program may list in COMMANDS the modules of the subcommands that it loads on demand.
+        command_modules = getattr(module, "COMMANDS", {})
+        commands = {command: import_module(path).build_parser() for command, path in command_modules.items()}
+        _add_subcommands(parsers[name], commands)
+        if module.__name__.startswith(_KAFKA_TOOLS_PACKAGE):
+            kafkaproto_commands[name] = parsers[name]
+    _add_subcommands(parsers["kafkaproto"], kafkaproto_commands)
+    return parsers
+
+
+def _add_subcommands(parser: argparse.ArgumentParser, commands: Mapping[str, argparse.ArgumentParser]) -> None:
+    """Add the subcommands that parse their own arguments, and whose options the main parser therefore lacks."""
+    subparsers = _find_subparsers(parser) or parser.add_subparsers()
     for name, command in commands.items():
-        if name not in action.choices:
-            action.add_parser(name, help=(command.description or "").partition("\n")[0])
-        action.choices[name] = command
+        if name not in subparsers.choices:
+            summary, _, _ = (command.description or "").partition("\n")
+            subparsers.add_parser(name, help=summary)
+        subparsers.choices[name] = command
 
 
-def _mark_files(parser: argparse.ArgumentParser) -> None:
-    """Tell shtab which options take the name of a file or directory."""
+def _find_subparsers(parser: argparse.ArgumentParser) -> argparse._SubParsersAction[argparse.ArgumentParser] | None:
+    for action in parser._actions:  # noqa: SLF001
+        if isinstance(action, argparse._SubParsersAction):  # noqa: SLF001
+            return action
+    return None
+
+
+def _mark_path_options(parser: argparse.ArgumentParser) -> None:
+    """Mark the options that take a file or directory, so that shtab completes paths for them."""
     for action in parser._actions:  # noqa: SLF001
         if isinstance(action, argparse._SubParsersAction):  # noqa: SLF001
             for command in action.choices.values():
-                _mark_files(command)
+                _mark_path_options(command)
         elif str(action.metavar).startswith(("FILE", "PATH", "DIR")):
             action.complete = "file"  # type: ignore[attr-defined]

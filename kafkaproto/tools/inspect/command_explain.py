@@ -1,4 +1,4 @@
-"""``kafkaproto explain``: show what the bytes of a message, frame, record batch or capture mean.
+"""``kafkaproto explain``: show the meaning of the bytes in a message, frame, record batch or capture.
 
 Unless the arguments specify it, the kind of input is detected. A single request is shown in full. A capture has a line
 per request, and ``--open`` shows one in full.
@@ -9,9 +9,9 @@ from __future__ import annotations
 import argparse
 import shlex
 from collections.abc import Callable, Iterator, Sequence
-from itertools import chain, islice
+from itertools import chain
 
-from kafkaproto.captures.capture import Capture
+from kafkaproto.captures.capture import Capture, CapturedConnection
 from kafkaproto.captures.conversations import Exchange, is_request
 from kafkaproto.captures.formatter import ExchangeFormatter, api_name
 from kafkaproto.captures.response_detection import ResponseCandidate, detect_responses
@@ -20,15 +20,16 @@ from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.contents import expand_nested
 from kafkaproto.contents.bare_batches import explain_batches, resembles_batch, starts_with_batch
 from kafkaproto.explanation.rows import Explanation
-from kafkaproto.explanation.text import lines
+from kafkaproto.explanation.text import Line, lines
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.removed_versions import add_label, explain_request, explain_response
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.arguments import add_format
+from kafkaproto.tools.arguments import FAILURE, add_format
 from kafkaproto.tools.inspect.capture_text import OutdatedClients, capture_lines, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
 from kafkaproto.tools.inspect.command_input import (
+    STDIN,
     TOOL,
     InputError,
     UsageError,
@@ -47,7 +48,7 @@ from kafkaproto.tools.inspect.command_subject import (
 )
 from kafkaproto.tools.inspect.json_stream import Members, print_json
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
-from kafkaproto.tools.runner import json_text, print_error
+from kafkaproto.tools.runner import SUCCESS, json_text, print_error
 
 _EXAMPLES = """\
 a capture, or the output of tcpdump, Wireshark, xxd, hexdump or a log:
@@ -66,14 +67,16 @@ Secrets are [hidden], with their bytes: see --show-secrets. Exit code: 0 valid i
 last lines give the position and reason), 2 invalid arguments."""
 
 _MAX_NOTES = 20
-_LONG = 64
-"""Data of more characters aren't repeated in a command that is proposed."""
+"""The number of notes that are kept while a capture is searched for its first requests."""
+
+_MAX_REPEATED_DATA_LENGTH = 64
+"""Data with more characters than this is not repeated in a suggested command."""
 
 
 def add_explain(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``explain``."""
     parser.epilog = _EXAMPLES
-    add_subject(parser, "")
+    add_subject(parser, "")  # NAME VERSION is optional here, so the usage begins with a line that omits it
     add_input(parser)
     parser.add_argument("--records", action="store_true", help="the input is record batches, however damaged")
     parser.add_argument("--open", type=int, metavar="N", help="show request N of a capture in full, with its response")
@@ -84,175 +87,254 @@ def add_explain(parser: argparse.ArgumentParser) -> None:
 
 
 def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
+    inline_data = data_word(arguments.positionals)
     if arguments.records:
         _check_records_option(arguments, schemas)
-        return _show(arguments, explain_batches(schemas, read_bytes(arguments, data_word(arguments.words))))
+        return _show_explanation(arguments, explain_batches(schemas, read_bytes(arguments, inline_data)))
+
     if arguments.open is None and (arguments.request_frame or arguments.response_frame):
-        explain = _of_frames(arguments, schemas)
-        return _show_message(arguments, schemas, explain(read_bytes(arguments, data_word(arguments.words))))
-    if names_message(arguments.words, schemas):
-        name, version, word = read_subject(arguments)
-        selected, removed = select_schemas(name, version, schemas)
-        explanation = selected.explain(name, version, read_bytes(arguments, word))
-        key = selected.schema(name).api_key if removed else None
-        return _show_message(arguments, schemas, add_label(explanation, key, version))
-    content = read_packets_or_blocks(arguments, data_word(arguments.words))
-    if isinstance(content, Sequence) and _are_batches(schemas, data := b"".join(content)):
-        if arguments.open is not None:
-            raise UsageError(f"--open {arguments.open}: the input is record batches, which have no requests")
-        return _show(arguments, explain_batches(schemas, data))
+        # The options are checked before the user has to paste any input.
+        explain_frame = _select_frame_explainer(arguments, schemas)
+        return _show_message(arguments, schemas, explain_frame(read_bytes(arguments, inline_data)))
+
+    if names_message(arguments.positionals, schemas):
+        return _show_message(arguments, schemas, _explain_named_message(arguments, schemas))
+
+    content = read_packets_or_blocks(arguments, inline_data)
+    if isinstance(content, Sequence):
+        data = b"".join(content)
+        if _is_batch_data(schemas, data):
+            if arguments.open is not None:
+                raise UsageError(f"--open {arguments.open}: the input is record batches, which have no requests")
+            return _show_explanation(arguments, explain_batches(schemas, data))
     return _show_capture(arguments, schemas, parse_traffic(schemas, content))
 
 
 def _check_records_option(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
     selects_frame = arguments.request_frame or arguments.response_frame or arguments.open is not None
-    if selects_frame or names_message(arguments.words, schemas):
+    if selects_frame or names_message(arguments.positionals, schemas):
         raise UsageError("--records cannot be used with NAME VERSION, --request-frame, --response-frame or --open")
 
 
-def _are_batches(schemas: SchemaSet, data: bytes) -> bool:
-    """A checksum is proof. A damaged batch only takes precedence over responses, which almost any bytes can match."""
-    return starts_with_batch(data) or (resembles_batch(data) and not is_request(schemas, with_length(data)))
+def _is_batch_data(schemas: SchemaSet, data: bytes) -> bool:
+    """Return whether input of an unspecified kind should be explained as record batches."""
+    # A valid checksum is proof.
+    if starts_with_batch(data):
+        return True
+    # A damaged batch takes precedence only over responses, which almost any bytes can match.
+    return resembles_batch(data) and not is_request(schemas, with_length(data))
 
 
-def _of_frames(arguments: argparse.Namespace, schemas: SchemaSet) -> Callable[[bytes], Explanation]:
-    """The function that explains the kind of frame in the options, which are checked before input is read."""
+def _select_frame_explainer(arguments: argparse.Namespace, schemas: SchemaSet) -> Callable[[bytes], Explanation]:
+    """Return the function that explains the kind of frame that the options select. Raises ``UsageError``."""
     if arguments.request_frame:
         return lambda data: explain_request(schemas, data)
-    key, version = read_response(arguments, schemas)
-    return lambda data: explain_response(schemas, data, key, version)
+    api_key, version = read_response(arguments, schemas)
+    return lambda data: explain_response(schemas, data, api_key, version)
+
+
+def _explain_named_message(arguments: argparse.Namespace, schemas: SchemaSet) -> Explanation:
+    """Explain the input as the message that NAME and VERSION select."""
+    name, version, inline_data = read_subject(arguments)
+    selected_schemas, is_removed = select_schemas(name, version, schemas)
+    explanation = selected_schemas.explain(name, version, read_bytes(arguments, inline_data))
+    removed_api_key = selected_schemas.schema(name).api_key if is_removed else None
+    return add_label(explanation, removed_api_key, version)
+
+
+# -- Explanations
 
 
 def _show_message(arguments: argparse.Namespace, schemas: SchemaSet, explanation: Explanation) -> int:
-    return _show(arguments, expand_nested(schemas, explanation))
+    return _show_explanation(arguments, expand_nested(schemas, explanation))
 
 
-def _show(arguments: argparse.Namespace, explanation: Explanation) -> int:
+def _show_explanation(arguments: argparse.Namespace, explanation: Explanation) -> int:
+    """Print an explanation in the selected format, and return the exit code."""
     if arguments.format == "json":
         print_json(_stream_json(arguments, explanation))
     else:
-        _print(arguments, [explanation])
-    return _end(arguments, [explanation])
+        print_lines(_iter_text_lines(arguments, [explanation]))
+    return _finish(arguments, [explanation])
 
 
-def _stream_json(arguments: argparse.Namespace, explanation: Explanation) -> Members:
+def _stream_json(arguments: argparse.Namespace, explanation: Explanation | None) -> Members | None:
+    if explanation is None:
+        return None
     return Members(explanation.iter_json(arguments.show_secrets, iter))
 
 
-def _print(arguments: argparse.Namespace, shown: Sequence[Explanation]) -> None:
-    """The explanations as text, with an empty line between them."""
-    options = {"full": arguments.full, "show_secrets": arguments.show_secrets, "width": terminal_width()}
-    views = (lines(explanation, **options) for explanation in shown)
-    print_lines(islice(chain.from_iterable(chain([[]], view) for view in views), 1, None))
+def _iter_text_lines(arguments: argparse.Namespace, explanations: Sequence[Explanation]) -> Iterator[Line]:
+    """Yield the lines of the explanations, with an empty line between two explanations."""
+    width = terminal_width()
+    for index, explanation in enumerate(explanations):
+        if index > 0:
+            yield []
+        yield from lines(explanation, full=arguments.full, show_secrets=arguments.show_secrets, width=width)
 
 
-def _end(arguments: argparse.Namespace, shown: Sequence[Explanation]) -> int:
-    report_hidden(TOOL, 0 if arguments.show_secrets else sum(explanation.hidden for explanation in shown))
-    return int(any(explanation.fault is not None for explanation in shown))
+def _finish(arguments: argparse.Namespace, explanations: Sequence[Explanation]) -> int:
+    """Report the number of hidden values, and return the exit code."""
+    if not arguments.show_secrets:
+        report_hidden(TOOL, sum(explanation.hidden for explanation in explanations))
+    has_error = any(explanation.fault is not None for explanation in explanations)
+    return FAILURE if has_error else SUCCESS
+
+
+# -- Captures
 
 
 def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, parts: Iterator[Capture]) -> int:
+    """List the requests of a capture, or show one in full if it is the only one or ``--open`` selects it."""
     formatter = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
     outdated = OutdatedClients(formatter)
-    first = _read_start(parts)
-    is_single, begin = len(first.exchanges) == 1, first.exchanges[0][1].begin[0]
+    start = _read_start(parts)
+    all_parts = _inspect_parts(chain([start], parts), outdated)
 
-    def all_parts() -> Iterator[Capture]:
-        for part in chain([first], parts):
-            for note in part.notes:
-                print_error(TOOL, note)
-            for connection, exchange in part.exchanges:
-                outdated.add(connection, exchange)
-            yield part
-            part.exchanges.clear()
+    if arguments.open is not None or len(start.exchanges) == 1:
+        number = 1 if arguments.open is None else arguments.open
+        exchange = _find_exchange(all_parts, number, formatter)
+        return _show_exchange(arguments, schemas, formatter, exchange)
 
-    exchanges = (entry for part in all_parts() for entry in part.exchanges)
-    if arguments.open is not None or is_single:
-        wanted, count = 1 if arguments.open is None else arguments.open, 0
-        for _, exchange in exchanges:
-            if exchange.number == wanted:
-                return _show_exchange(arguments, schemas, formatter, exchange)
-            formatter.came(exchange)  # learns topic names
-            count += 1
-        raise UsageError(f"--open {wanted}: the requests are numbered from 1 to {count}")
     if arguments.format == "json":
-        for connection, exchange in exchanges:
+        for connection, exchange in _iter_exchanges(all_parts):
             print(json_text(exchange_object(exchange.number, connection, exchange, formatter)))
         for line in outdated.summary():
             print_error(TOOL, line)
     else:
         width = None if arguments.full else terminal_width()
-        listing = chain.from_iterable(capture_lines(part, formatter, width, begin) for part in all_parts())
-        print_lines(chain(listing, ([("fault", line)] for line in outdated.summary())))
+        _, first_exchange = start.exchanges[0]
+        start_time, _ = first_exchange.begin
+        listing = chain.from_iterable(capture_lines(part, formatter, width, start_time) for part in all_parts)
+        # The summary is evaluated lazily, after the listing has counted all requests.
+        summary = ([("fault", line)] for line in outdated.summary())
+        print_lines(chain(listing, summary))
     report_hidden(TOOL, formatter.hidden)
-    return 0
+    return SUCCESS
 
 
 def _read_start(parts: Iterator[Capture]) -> Capture:
-    """Read until it is clear whether there are no exchanges, one, or more."""
-    start, omitted = Capture(), 0
+    """Merge the first parts of a capture, until they have two exchanges or the capture ends.
+
+    Raises ``InputError`` if the capture has no exchange.
+    """
+    start = Capture()
+    omitted_count = 0
     for part in parts:
         start.extend(part)
         if len(start.exchanges) > 1:
             break
-        omitted += len(start.notes[_MAX_NOTES:])
+        omitted_count += len(start.notes[_MAX_NOTES:])
         del start.notes[_MAX_NOTES:]
-    if omitted:
-        start.notes.append(f"{omitted} more notes omitted")
+
+    if omitted_count:
+        start.notes.append(f"{omitted_count} more notes omitted")
     if not start.exchanges:
         raise InputError("; ".join(["found no Kafka request or response", *start.notes]))
     return start
 
 
+def _inspect_parts(parts: Iterator[Capture], outdated: OutdatedClients) -> Iterator[Capture]:
+    """Yield each part, after printing its notes and counting its outdated requests."""
+    for part in parts:
+        for note in part.notes:
+            print_error(TOOL, note)
+        for connection, exchange in part.exchanges:
+            outdated.add(connection, exchange)
+        yield part
+        # Free the frames of this part before the next one is read.
+        part.exchanges.clear()
+
+
+def _iter_exchanges(parts: Iterator[Capture]) -> Iterator[tuple[CapturedConnection, Exchange]]:
+    for part in parts:
+        yield from part.exchanges
+
+
+def _find_exchange(parts: Iterator[Capture], number: int, formatter: ExchangeFormatter) -> Exchange:
+    """Return the exchange with this number. Raises ``UsageError`` if the capture has none."""
+    count = 0
+    for _, exchange in _iter_exchanges(parts):
+        if exchange.number == number:
+            return exchange
+        # The formatter learns topic names from the earlier responses that it summarizes.
+        formatter.came(exchange)
+        count += 1
+    raise UsageError(f"--open {number}: the requests are numbered from 1 to {count}")
+
+
 def _show_exchange(
-    arguments: argparse.Namespace, schemas: SchemaSet, teller: ExchangeFormatter, exchange: Exchange
+    arguments: argparse.Namespace, schemas: SchemaSet, formatter: ExchangeFormatter, exchange: Exchange
 ) -> int:
+    """Print a request and its response in full, and return the exit code."""
     if exchange.request is None and exchange.answer is not None:
-        data = exchange.answer.data
-        if arguments.response_frame:
-            return _show_message(arguments, schemas, _of_frames(arguments, schemas)(data))
-        return _show_fits(arguments, schemas, list(detect_responses(schemas, data)), data)
-    request, answer = teller.explain(exchange)
-    shown = [explanation for explanation in (request, answer) if explanation is not None]
+        return _show_unmatched_response(arguments, schemas, exchange.answer.data)
+
+    request, response = formatter.explain(exchange)
+    explanations = [explanation for explanation in (request, response) if explanation is not None]
     if arguments.format == "json":
-        names = {"request": request, "answer": answer}
-        print_json({name: None if part is None else _stream_json(arguments, part) for name, part in names.items()})
+        print_json({"request": _stream_json(arguments, request), "answer": _stream_json(arguments, response)})
     else:
-        _print(arguments, shown)
-    return _end(arguments, shown)
+        print_lines(_iter_text_lines(arguments, explanations))
+    return _finish(arguments, explanations)
 
 
-# -- Responses whose requests aren't known
+# -- Responses whose requests are unknown
 
 
-def _show_fits(
-    arguments: argparse.Namespace, schemas: SchemaSet, fits: Sequence[ResponseCandidate], data: bytes
-) -> int:
-    if not fits:
+def _show_unmatched_response(arguments: argparse.Namespace, schemas: SchemaSet, data: bytes) -> int:
+    """Explain a response as ``--response-frame`` says, or else list the APIs and versions that match its bytes."""
+    if arguments.response_frame:
+        explain_frame = _select_frame_explainer(arguments, schemas)
+        return _show_message(arguments, schemas, explain_frame(data))
+
+    candidates = list(detect_responses(schemas, data))
+    if not candidates:
         raise InputError(f"{len(data)} bytes that are neither a request nor a response of a known API")
-    digester = Summarizer(schemas)
     if arguments.format == "json":
-        forms: JsonValue = [
-            {"api": api_name(schemas, fit.api_key), "apiKey": fit.api_key, "versions": list(fit.versions)}
-            for fit in fits
-        ]
-        print(json_text({"answers": forms}, indent=1))
-        return 0
-    print(f"A response does not identify its API. These {len(data)} bytes match {len(fits)}:")
-    for fit in fits:
-        *others, version = fit.versions
-        has_secrets = hide_in_form(fit.answer, schemas.to_json(fit.answer, version)) > 0
-        command = _command(arguments, api_name(schemas, fit.api_key), version, has_secrets)
-        also = f" (or version {', '.join(map(str, others))})" if others else ""
-        print(f"  {command}\n      {digester.outcome(fit.answer)}{also}")
-    return 0
+        _print_candidates_as_json(schemas, candidates)
+    else:
+        print(f"A response does not identify its API. These {len(data)} bytes match {len(candidates)}:")
+        _print_candidates_as_text(arguments, schemas, candidates)
+    return SUCCESS
 
 
-def _command(arguments: argparse.Namespace, api: str, version: int, has_secrets: bool) -> str:
-    """The original command, with the option that selects this API and version."""
-    words: list[str] = arguments.given
-    data = set(arguments.words) - {"-"}
-    if has_secrets or sum(map(len, data)) > _LONG:
-        words = [word for word in words if word not in data] + ["DATA"] * bool(data)
-    at = words.index("explain") + 1
-    return shlex.join([TOOL, *words[:at], "--response-frame", api, str(version), *words[at:]])
+def _print_candidates_as_json(schemas: SchemaSet, candidates: Sequence[ResponseCandidate]) -> None:
+    entries: JsonValue = [
+        {"api": api_name(schemas, candidate.api_key), "apiKey": candidate.api_key, "versions": list(candidate.versions)}
+        for candidate in candidates
+    ]
+    print(json_text({"answers": entries}, indent=1))
+
+
+def _print_candidates_as_text(
+    arguments: argparse.Namespace, schemas: SchemaSet, candidates: Sequence[ResponseCandidate]
+) -> None:
+    """Print the command that explains each candidate, and a summary of the response that it would show."""
+    summarizer = Summarizer(schemas)
+    for candidate in candidates:
+        response = candidate.answer
+        *other_versions, version = candidate.versions
+        has_secrets = hide_in_form(response, schemas.to_json(response, version)) > 0
+        command = _suggest_command(arguments, api_name(schemas, candidate.api_key), version, has_secrets=has_secrets)
+
+        summary = summarizer.outcome(response)
+        if other_versions:
+            summary += f" (or version {', '.join(map(str, other_versions))})"
+        print(f"  {command}\n      {summary}")
+
+
+def _suggest_command(arguments: argparse.Namespace, api: str, version: int, *, has_secrets: bool) -> str:
+    """Return the original command line, with the option that selects this API and version.
+
+    Inline data is replaced by ``DATA`` if it is long or holds a secret.
+    """
+    argv: list[str] = arguments.argv
+    inline_data = set(arguments.positionals) - {STDIN}
+    is_long = sum(map(len, inline_data)) > _MAX_REPEATED_DATA_LENGTH
+    if inline_data and (has_secrets or is_long):
+        argv = [argument for argument in argv if argument not in inline_data]
+        argv.append("DATA")
+
+    options_start = argv.index("explain") + 1
+    return shlex.join([TOOL, *argv[:options_start], "--response-frame", api, str(version), *argv[options_start:]])

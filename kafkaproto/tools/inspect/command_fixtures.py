@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from kafkaproto.schema.model import MessageKind, MessageSchema
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
-from kafkaproto.tools.runner import print_error
+from kafkaproto.tools.runner import SUCCESS, print_error
 
 if TYPE_CHECKING:
     from kafkaproto.fixtures.files import FixtureFile
@@ -25,17 +25,17 @@ The same definitions always give the same files. Those of an earlier export are 
 fixtures.schema.json in DIR defines the format."""
 
 _MAX_VERSIONS = 256
-"""An open range such as ``0+`` would give hundreds of thousands of vectors."""
+"""The limit per message. An open version range such as ``0+`` would give hundreds of thousands of vectors."""
 
 _MARKER_WITHIN_BYTES = 300
-"""Every file of an export names the format in its first lines."""
+"""Every exported file names the format within this many bytes of its start."""
 
 
 def add_fixtures(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``fixtures``."""
     parser.epilog = _EXAMPLES
     parser.add_argument(
-        "words", nargs="*", metavar="API", help="an API's name or key, or one message's name; default: all"
+        "positionals", nargs="*", metavar="API", help="an API's name or key, or one message's name; default: all"
     )
     parser.add_argument("--out", required=True, metavar="DIR", help="the directory to write; created if it is missing")
     parser.set_defaults(command=_export)
@@ -45,19 +45,26 @@ def _export(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     from kafkaproto.fixtures.files import build_files
 
     directory = _parse_directory(arguments.out)
-    selected = _select_messages(arguments.words, schemas)
+    selected = _select_messages(arguments.positionals, schemas)
     for schema in selected:
-        if schema.valid_versions.highest - schema.valid_versions.lowest >= _MAX_VERSIONS:
-            reason = f"validVersions is {schema.valid_versions}, and an export covers at most {_MAX_VERSIONS} versions"
-            raise InputError(f"{schema.file}: {reason}")
+        _check_version_count(schema)
+
     files = list(build_files(schemas, selected, lambda reason: print_error(TOOL, f"skipped {reason}")))
     valid_count = sum(file.valid_count for file in files)
     invalid_count = sum(file.invalid_count for file in files)
     if not valid_count:
         raise InputError("every selected message was skipped, so nothing was written")
+
     _write_files(directory, files)
     print(f"{directory}: {len(files)} files, with {valid_count} valid and {invalid_count} invalid generated vectors")
-    return 0
+    return SUCCESS
+
+
+def _check_version_count(schema: MessageSchema) -> None:
+    versions = schema.valid_versions
+    if versions.highest - versions.lowest >= _MAX_VERSIONS:
+        reason = f"validVersions is {versions}, and an export covers at most {_MAX_VERSIONS} versions"
+        raise InputError(f"{schema.file}: {reason}")
 
 
 def _write_files(directory: Path, files: Sequence[FixtureFile]) -> None:
@@ -70,7 +77,7 @@ def _write_files(directory: Path, files: Sequence[FixtureFile]) -> None:
         for subdirectory in sorted({(directory / file.path).parent for file in files}):
             subdirectory.mkdir(parents=True, exist_ok=True)
         for file in files:
-            # As bytes, since Windows would otherwise change the line ends.
+            # Written as bytes, since Windows would otherwise change the line endings.
             (directory / file.path).write_bytes(file.text.encode("ascii"))
     except OSError as error:
         raise InputError(f"--out: cannot write {error.filename or directory}: {error.strerror}") from None
@@ -86,7 +93,7 @@ def _parse_directory(text: str) -> Path:
 
 
 def _check_replaceable(path: Path, marker: str) -> None:
-    """Raise ``InputError`` if the path has a file that no export wrote. An interrupted one may leave it empty."""
+    """Raise ``InputError`` if the path holds a file that was not written by an export."""
     try:
         with path.open("rb") as existing:
             start = existing.read(_MARKER_WITHIN_BYTES)
@@ -94,47 +101,64 @@ def _check_replaceable(path: Path, marker: str) -> None:
         if path.is_symlink():
             raise InputError(f"--out: {path} is a link to a missing file; remove it") from None
         return
+    # An interrupted export may leave an empty file.
     if start and marker.encode() not in start:
         raise InputError(f"--out: {path} exists and is not a fixture file; move it, or choose another directory")
 
 
-def _select_messages(apis: Sequence[str], schemas: SchemaSet) -> list[MessageSchema]:
-    """Find the messages that the arguments name, in alphabetical order. Raises ``UsageError``."""
+def _select_messages(selectors: Sequence[str], schemas: SchemaSet) -> list[MessageSchema]:
+    """Return the messages that the selectors name, or all without selectors, in alphabetical order.
+
+    Raises ``UsageError`` for a selector that matches no message with fixtures.
+    """
     from kafkaproto.fixtures.files import has_fixtures
 
     definitions = [schemas.schema(name) for name in schemas.names]
     available = list(filter(has_fixtures, definitions))
     if not available:
         raise InputError("the definitions have no request, response or metadata record")
-    for api in apis:
-        if not any(_matches(api, schema) for schema in available):
-            raise UsageError(f"API {api!r}: {_explain_missing(api, definitions, available)}")
-    return [schema for schema in available if not apis or any(_matches(api, schema) for api in apis)]
+    if not selectors:
+        return available
+
+    for selector in selectors:
+        if not any(_matches(selector, schema) for schema in available):
+            raise UsageError(f"API {selector!r}: {_explain_missing(selector, definitions, available)}")
+    return [schema for schema in available if _matches_any(selectors, schema)]
 
 
 def _list_names(schema: MessageSchema) -> list[str]:
-    """List the arguments that select a message. A number is an API key, never the key of a record."""
-    if schema.kind not in (MessageKind.REQUEST, MessageKind.RESPONSE):
-        return [schema.name]
-    api_name = schema.name.removesuffix("Request").removesuffix("Response")
-    return [schema.name, api_name] if schema.api_key is None else [schema.name, api_name, str(schema.api_key)]
+    """List the selectors of a message. A number is an API key, never the key of a record."""
+    names = [schema.name]
+    if schema.kind in (MessageKind.REQUEST, MessageKind.RESPONSE):
+        names.append(schema.name.removesuffix("Request").removesuffix("Response"))
+        if schema.api_key is not None:
+            names.append(str(schema.api_key))
+    return names
 
 
-def _matches(api: str, schema: MessageSchema) -> bool:
-    """Whether an argument selects the message. Case and underscores are ignored, so CREATE_TOPICS works too."""
-    wanted = api.replace("_", "").lower()
-    return any(wanted == name.replace("_", "").lower() for name in _list_names(schema))
+def _matches_any(selectors: Sequence[str], schema: MessageSchema) -> bool:
+    return any(_matches(selector, schema) for selector in selectors)
 
 
-def _explain_missing(api: str, definitions: Sequence[MessageSchema], available: Sequence[MessageSchema]) -> str:
+def _matches(selector: str, schema: MessageSchema) -> bool:
+    """Return whether the selector names the message. Case and underscores are ignored, so CREATE_TOPICS works too."""
+    normalized = selector.replace("_", "").lower()
+    return any(normalized == name.replace("_", "").lower() for name in _list_names(schema))
+
+
+def _explain_missing(selector: str, definitions: Sequence[MessageSchema], available: Sequence[MessageSchema]) -> str:
+    """Return the reason why the selector matches none of the ``available`` messages."""
     for schema in definitions:
-        if _matches(api, schema) and not schema.valid_versions:
-            return "it has no versions in these definitions; --schemas takes those of another release"
-        if _matches(api, schema):
+        if _matches(selector, schema):
+            if not schema.valid_versions:
+                return "it has no versions in these definitions; --schemas takes those of another release"
             return "only requests, responses and metadata records have fixtures"
-        if schema.replaces and api in (schema.replaces, schema.replaces.removesuffix("Request")):
+        if schema.replaces and selector in (schema.replaces, schema.replaces.removesuffix("Request")):
             return f"an overlay replaces it with {schema.name}"
-    known_names = {name for schema in available for name in _list_names(schema) if not name.isdecimal()}
-    similar_names = difflib.get_close_matches(api, sorted(known_names), n=1)
+
+    known_names: set[str] = set()
+    for schema in available:
+        known_names.update(name for name in _list_names(schema) if not name.isdecimal())
+    similar_names = difflib.get_close_matches(selector, sorted(known_names), n=1)
     suggestion = f" (did you mean {similar_names[0]}?)" if similar_names else ""
     return f"these definitions have no such API or message{suggestion}; --overlay adds those of a fork"

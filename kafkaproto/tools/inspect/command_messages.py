@@ -19,7 +19,7 @@ from kafkaproto.tools.inspect.command_input import TOOL, UsageError, add_input, 
 from kafkaproto.tools.inspect.command_subject import add_subject, data_word, read_response, read_subject, select_schemas
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.inspect.unknown_tags import count_unknown_tags, describe_unknown_tags
-from kafkaproto.tools.runner import json_text, print_error
+from kafkaproto.tools.runner import SUCCESS, json_text, print_error
 
 _DECODE_EXAMPLES = """\
   kafkaproto decode UnregisterControllerRequest 0 0000270600
@@ -51,7 +51,9 @@ def add_encode(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``encode``."""
     parser.epilog = _ENCODE_EXAMPLES
     parser.usage = f"{parser.prog} [options] NAME VERSION [JSON | -]"
-    parser.add_argument("words", nargs="*", metavar="NAME VERSION [JSON]", help="message, version, and its JSON form")
+    parser.add_argument(
+        "positionals", nargs="*", metavar="NAME VERSION [JSON]", help="message, version, and its JSON form"
+    )
     parser.add_argument("--file", type=Path, metavar="FILE", help="read the JSON from this file")
     parser.add_argument("--frame", action="store_true", help="the whole frame of a request or a response")
     parser.add_argument("--correlation-id", type=int, default=0, metavar="N", help="of the frame (%(default)s)")
@@ -63,84 +65,133 @@ def add_encode(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(command=_encode)
 
 
-# -- the commands
+# -- decode
+
+
+class _JsonConverter:
+    """Converts messages to Kafka's JSON form, and counts the secrets that it hides."""
+
+    def __init__(self, schemas: SchemaSet, *, show_secrets: bool) -> None:
+        self._schemas = schemas
+        self._show_secrets = show_secrets
+        self.hidden_count = 0
+
+    def convert(self, message: Message, version: int) -> dict[str, JsonValue]:
+        form = self._schemas.to_json(message, version)
+        if not self._show_secrets:
+            self.hidden_count += hide_in_form(message, form)
+        return form
 
 
 def _decode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
-    shown: object
-    hidden = 0
-
-    def form(message: Message, version: int) -> dict[str, JsonValue]:
-        nonlocal hidden
-        found = schemas.to_json(message, version)
-        hidden += 0 if arguments.show_secrets else hide_in_form(message, found)
-        return found
-
     if arguments.request_frame or arguments.response_frame:
-        frame: Request | Response
-        if arguments.request_frame:
-            data = read_bytes(arguments, data_word(arguments.words))
-            check_length(data)
-            key, version = peek(data)
-            frame = schemas_for(schemas, key, version).decode_request(data)
-        else:
-            key, version = read_response(arguments, schemas)
-            data = read_bytes(arguments, data_word(arguments.words))
-            frame = schemas_for(schemas, key, version).decode_response(data, key, version)
-        removed = is_removed(key, version)
-        held: Sequence[Message] = (frame.header, frame.body)
-        shown = {
-            "name": frame.body.schema().name,
-            "version": version,
-            "headerVersion": frame.header_version,
-            "header": form(frame.header, frame.header_version),
-            "body": form(frame.body, version),
-            "trailing": frame.trailing,
-        }
+        _print_frame(arguments, schemas)
     else:
-        name, version, word = read_subject(arguments)
-        schemas, removed = select_schemas(name, version, schemas)
-        message = schemas.decode(name, version, read_bytes(arguments, word))
-        held, shown = (message,), form(message, version)
-    if removed:
-        print_error(TOOL, f"{held[-1].NAME} version {version} was {LABEL}")
-    _report_unknown_tags(held)
-    print(json_text(shown, indent=None if arguments.compact else 2))
-    report_hidden(TOOL, hidden)
-    return 0
+        _print_message(arguments, schemas)
+    return SUCCESS
 
 
-def _encode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
-    name, version, word = read_subject(arguments)
-    schemas, _ = select_schemas(name, version, schemas)
-    kind = schemas.schema(name).kind
-    if arguments.frame and kind not in (MessageKind.REQUEST, MessageKind.RESPONSE):
-        raise UsageError(f"--frame: {name} is neither a request nor a response, so it has none")
-    if not arguments.frame and (arguments.correlation_id or arguments.client_id is not None):
-        raise UsageError("--correlation-id and --client-id go with --frame")
-    if kind is MessageKind.RESPONSE and arguments.client_id is not None:
-        raise UsageError(f"--client-id: {name} is a response, and has none")
-    form = read_json(arguments.file, word)
-    message = schemas.from_json(name, version, form)
-    if count_hidden(message, form):
-        print_error(TOOL, f"written as text: {HIDDEN}, which decode puts in place of a secret without --show-secrets")
-    correlation_id = arguments.correlation_id
-    if not arguments.frame:
-        data = schemas.encode(message, version)
-    elif kind is MessageKind.REQUEST:
-        data = schemas.encode_request(
-            message, version, correlation_id=correlation_id, client_id=arguments.client_id
-        )  # fmt: skip
-    else:
-        data = schemas.encode_response(message, version, correlation_id=correlation_id)
-    if arguments.form == "raw":
-        sys.stdout.buffer.write(data)
-    else:
-        print(base64.b64encode(data).decode("ascii") if arguments.form == "base64" else data.hex())
-    return 0
+def _print_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
+    frame, api_key, version = _read_frame(arguments, schemas)
+    converter = _JsonConverter(schemas, show_secrets=arguments.show_secrets)
+    form = {
+        "name": frame.body.schema().name,
+        "version": version,
+        "headerVersion": frame.header_version,
+        "header": converter.convert(frame.header, frame.header_version),
+        "body": converter.convert(frame.body, version),
+        "trailing": frame.trailing,
+    }
+
+    if is_removed(api_key, version):
+        _report_removed_version(frame.body, version)
+    _report_unknown_tags([frame.header, frame.body])
+    _print_form(arguments, form, converter.hidden_count)
+
+
+def _read_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> tuple[Request | Response, int, int]:
+    """Decode the input as a frame. Returns the frame, its API key and its version."""
+    inline_data = data_word(arguments.positionals)
+    if arguments.request_frame:
+        data = read_bytes(arguments, inline_data)
+        check_length(data)
+        api_key, version = peek(data)
+        request = schemas_for(schemas, api_key, version).decode_request(data)
+        return request, api_key, version
+
+    api_key, version = read_response(arguments, schemas)
+    data = read_bytes(arguments, inline_data)
+    response = schemas_for(schemas, api_key, version).decode_response(data, api_key, version)
+    return response, api_key, version
+
+
+def _print_message(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
+    name, version, inline_data = read_subject(arguments)
+    selected_schemas, is_removed_version = select_schemas(name, version, schemas)
+    message = selected_schemas.decode(name, version, read_bytes(arguments, inline_data))
+    converter = _JsonConverter(selected_schemas, show_secrets=arguments.show_secrets)
+    form = converter.convert(message, version)
+
+    if is_removed_version:
+        _report_removed_version(message, version)
+    _report_unknown_tags([message])
+    _print_form(arguments, form, converter.hidden_count)
+
+
+def _print_form(arguments: argparse.Namespace, form: object, hidden_count: int) -> None:
+    indent = None if arguments.compact else 2
+    print(json_text(form, indent=indent))
+    report_hidden(TOOL, hidden_count)
+
+
+def _report_removed_version(message: Message, version: int) -> None:
+    print_error(TOOL, f"{message.NAME} version {version} was {LABEL}")
 
 
 def _report_unknown_tags(messages: Sequence[Message]) -> None:
     count = sum(map(count_unknown_tags, messages))
     if count:
         print_error(TOOL, f"left out: {describe_unknown_tags(count)}")
+
+
+# -- encode
+
+
+def _encode(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
+    name, version, inline_json = read_subject(arguments)
+    schemas, _ = select_schemas(name, version, schemas)
+    kind = schemas.schema(name).kind
+    _check_frame_options(arguments, name, kind)
+
+    form = read_json(arguments.file, inline_json)
+    message = schemas.from_json(name, version, form)
+    if count_hidden(message, form):
+        print_error(TOOL, f"written as text: {HIDDEN}, which decode puts in place of a secret without --show-secrets")
+
+    correlation_id = arguments.correlation_id
+    if not arguments.frame:
+        data = schemas.encode(message, version)
+    elif kind is MessageKind.REQUEST:
+        data = schemas.encode_request(message, version, correlation_id=correlation_id, client_id=arguments.client_id)
+    else:
+        data = schemas.encode_response(message, version, correlation_id=correlation_id)
+    _write_bytes(data, arguments.form)
+    return SUCCESS
+
+
+def _check_frame_options(arguments: argparse.Namespace, name: str, kind: MessageKind) -> None:
+    if arguments.frame and kind not in (MessageKind.REQUEST, MessageKind.RESPONSE):
+        raise UsageError(f"--frame: {name} is neither a request nor a response, so it has none")
+    if not arguments.frame and (arguments.correlation_id or arguments.client_id is not None):
+        raise UsageError("--correlation-id and --client-id go with --frame")
+    if kind is MessageKind.RESPONSE and arguments.client_id is not None:
+        raise UsageError(f"--client-id: {name} is a response, and has none")
+
+
+def _write_bytes(data: bytes, output_form: str | None) -> None:
+    if output_form == "raw":
+        sys.stdout.buffer.write(data)
+    elif output_form == "base64":
+        print(base64.b64encode(data).decode("ascii"))
+    else:
+        print(data.hex())

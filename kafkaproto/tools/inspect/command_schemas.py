@@ -8,15 +8,19 @@ from pathlib import Path
 
 from kafkaproto.errors import SchemaError
 from kafkaproto.layout.resolve import resolve
+from kafkaproto.schema.model import MessageSchema
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import add_format
 from kafkaproto.tools.inspect.colours import print_lines
 from kafkaproto.tools.inspect.command_input import UsageError
 from kafkaproto.tools.inspect.schema_diff import compare, diff_lines
 from kafkaproto.tools.inspect.schema_text import definition_lines, facts, layout_json, layout_lines, list_lines
-from kafkaproto.tools.runner import json_text
+from kafkaproto.tools.runner import SUCCESS, json_text
 
 BUNDLED = "bundled"
+
+_SETS_DIFFER = 1
+"""The exit code of ``diff`` if it finds a difference."""
 
 _EXAMPLES = """\
   kafkaproto schemas list
@@ -33,76 +37,98 @@ is shown ("new version"). Exit code: 0 no difference, 1 some, 2 invalid argument
 
 
 def load_set(sources: Sequence[str], overlays: Sequence[str]) -> SchemaSet:
-    """The definitions that ``--schemas`` and ``--overlay`` select. Raises ``SchemaError``."""
+    """Load the definitions that ``--schemas`` and ``--overlay`` select. Raises ``SchemaError``."""
     if sources:
         return SchemaSet.from_path(*sources, overlays=overlays)
-    made = SchemaSet.bundled()
+    schemas = SchemaSet.bundled()
     for overlay in overlays:
-        made = made.overlaid(overlay)
-    return made
+        schemas = schemas.overlaid(overlay)
+    return schemas
 
 
 def add_schemas(parser: argparse.ArgumentParser, add_sources: Callable[[argparse.ArgumentParser], None]) -> None:
-    """Add the arguments of ``schemas`` and of its own commands."""
+    """Add the subcommands of ``schemas``. ``add_sources`` adds the options that select definitions to a parser."""
     parser.epilog = _EXAMPLES
     commands = parser.add_subparsers(metavar="list | show | diff", dest="schemas_command", required=True)
-    listed = commands.add_parser("list", help="name, type, API key and versions of each message")
-    listed.set_defaults(command=_list)
-    shown = commands.add_parser("show", help="one message: its definition, or the layout of one version")
-    shown.add_argument("message", metavar="NAME")
-    shown.add_argument("version", metavar="VERSION", nargs="?", type=int)
-    shown.set_defaults(command=_show)
-    for subparser in (listed, shown):
-        add_sources(subparser)
-    compared = commands.add_parser("diff", help="what differs between two sets", epilog=_DIFF_NOTES)
-    compared.add_argument("a", metavar="A")
-    compared.add_argument("b", metavar="B")
-    compared.set_defaults(command=_diff)
-    for subparser in (listed, shown, compared):
-        add_format(subparser)
+
+    list_parser = commands.add_parser("list", help="name, type, API key and versions of each message")
+    add_sources(list_parser)
+    add_format(list_parser)
+    list_parser.set_defaults(command=_list_messages)
+
+    show_parser = commands.add_parser("show", help="one message: its definition, or the layout of one version")
+    show_parser.add_argument("message", metavar="NAME")
+    show_parser.add_argument("version", metavar="VERSION", nargs="?", type=int)
+    add_sources(show_parser)
+    add_format(show_parser)
+    show_parser.set_defaults(command=_show_message)
+
+    diff_parser = commands.add_parser("diff", help="what differs between two sets", epilog=_DIFF_NOTES)
+    diff_parser.add_argument("a", metavar="A")
+    diff_parser.add_argument("b", metavar="B")
+    add_format(diff_parser)
+    diff_parser.set_defaults(command=_compare_sets)
 
 
-def _list(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
+def _list_messages(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     messages = [schemas.schema(name) for name in schemas.names]
     if arguments.format == "json":
         _print_json([facts(message) for message in messages])
     else:
         print_lines(list_lines(messages))
-    return 0
+    return SUCCESS
 
 
-def _show(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
-    schema, version = schemas.schema(arguments.message), arguments.version
-    if version is not None and version not in schema.valid_versions:
-        raise UsageError(f"VERSION: {schema.name} has the versions {schema.valid_versions}, not {version}")
-    if arguments.format == "json":
-        wanted = tuple(schema.valid_versions) if version is None else (version,)
-        layouts = [layout_json(resolve(schema, message_name)) for message_name in wanted]
-        _print_json(layouts[0] if version is not None else {**facts(schema), "layouts": layouts})
-    elif version is None:
-        print_lines(definition_lines(schema))
+def _show_message(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
+    schema = schemas.schema(arguments.message)
+    as_json = arguments.format == "json"
+    if arguments.version is None:
+        _show_all_versions(schema, as_json=as_json)
     else:
-        print_lines(layout_lines(resolve(schema, version)))
-    return 0
+        _show_version(schema, arguments.version, as_json=as_json)
+    return SUCCESS
 
 
-def _diff(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
-    diff = compare(_side(arguments.a), _side(arguments.b))
+def _show_all_versions(schema: MessageSchema, *, as_json: bool) -> None:
+    if as_json:
+        layouts = [layout_json(resolve(schema, version)) for version in schema.valid_versions]
+        _print_json({**facts(schema), "layouts": layouts})
+    else:
+        print_lines(definition_lines(schema))
+
+
+def _show_version(schema: MessageSchema, version: int, *, as_json: bool) -> None:
+    if version not in schema.valid_versions:
+        raise UsageError(f"VERSION: {schema.name} has the versions {schema.valid_versions}, not {version}")
+    layout = resolve(schema, version)
+    if as_json:
+        _print_json(layout_json(layout))
+    else:
+        print_lines(layout_lines(layout))
+
+
+def _compare_sets(arguments: argparse.Namespace, _: SchemaSet) -> int:
+    diff = compare(_load_compared_set(arguments.a), _load_compared_set(arguments.b))
     if arguments.format == "json":
         _print_json(diff.to_json())
     else:
         print_lines(diff_lines(diff))
-    return int(bool(diff))
+    return _SETS_DIFFER if diff else SUCCESS
 
 
-def _side(word: str) -> SchemaSet:
-    """One side of a comparison. An invalid source is a ``UsageError``, since exit code 1 means a difference."""
-    first, *overlays = word.split("+") if word.split("+", maxsplit=1)[0] == BUNDLED else [word]
+def _load_compared_set(source: str) -> SchemaSet:
+    """Load one side of a comparison: a path, or ``bundled`` followed by any number of ``+OVERLAY``.
+
+    An invalid source raises ``UsageError``, since exit code 1 means that the sets differ.
+    """
+    base, *overlays = source.split("+")
     try:
-        return load_set([] if first == BUNDLED else [first], overlays)
+        if base == BUNDLED:
+            return load_set(sources=[], overlays=overlays)
+        return load_set(sources=[source], overlays=[])
     except SchemaError as error:
-        known = "" if Path(word).exists() else f' (a path, or "{BUNDLED}")'
-        raise UsageError(f"{error}{known}") from None
+        hint = "" if Path(source).exists() else f' (a path, or "{BUNDLED}")'
+        raise UsageError(f"{error}{hint}") from None
 
 
 def _print_json(value: object) -> None:

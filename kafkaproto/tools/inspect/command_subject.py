@@ -11,93 +11,120 @@ from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import UsageError
 
+_NAME = re.compile(r"[A-Za-z]\w{0,63}")
+_HEX = re.compile(r"[0-9a-fA-F]+")
+
+_MAX_QUOTED_VERSION_LENGTH = 8
+"""An invalid VERSION that is longer than this may be data with a secret, so the error does not quote it."""
+
+_USAGE_INDENT = " " * len("usage: ")
+
 
 def add_subject(parser: argparse.ArgumentParser, *more_forms: str) -> None:
-    """Add the arguments that identify the bytes. ``more_forms`` come first in the usage line."""
-    parser.usage = "\n       ".join(
-        " ".join(f"{parser.prog} [options] {form} [DATA | - | --file FILE]".split())
-        for form in (*more_forms, "NAME VERSION", "--request-frame", "--response-frame KEY VERSION")
-    )
+    """Add the arguments that identify the message in the input. ``more_forms`` are listed first in the usage."""
+    usage_lines = []
+    for form in (*more_forms, "NAME VERSION", "--request-frame", "--response-frame KEY VERSION"):
+        parts = (parser.prog, "[options]", form, "[DATA | - | --file FILE]")
+        usage_lines.append(" ".join(part for part in parts if part))
+    parser.usage = f"\n{_USAGE_INDENT}".join(usage_lines)
+
     parser.add_argument(
-        "words", nargs="*", metavar="NAME VERSION [DATA]", help="message, version, and its bytes; - is stdin"
+        "positionals", nargs="*", metavar="NAME VERSION [DATA]", help="message, version, and its bytes; - is stdin"
     )
     group = parser.add_mutually_exclusive_group()
     group.add_argument("--request-frame", action="store_true", help="a request frame, which identifies its API")
     group.add_argument(
-        "--response-frame", nargs=2, metavar=("KEY", "VERSION"),
+        "--response-frame",
+        nargs=2,
+        metavar=("KEY", "VERSION"),
         help="the frame of a response to a request of that API key (94, or UnregisterController) and version",
-    )  # fmt: skip
-
-
-_NAME, _HEX = re.compile(r"[A-Za-z]\w{0,63}"), re.compile(r"[0-9a-fA-F]+")
-"""An error may quote an argument only if it could be a name and is not hexadecimal.
-
-Others may hold a secret.
-"""
-
-_MOST_QUOTED = 8
+    )
 
 
 def read_subject(arguments: argparse.Namespace) -> tuple[str, int, str | None]:
-    """Name and version, and the data if given as arguments."""
-    words: list[str] = arguments.words
-    if len(words) < 2:
-        raise UsageError(f"NAME and VERSION are missing{'; only one argument is given' if words else ''}")
-    return _checked_name("NAME", words[0]), _version(words[1]), data_word(words[2:])
+    """Return the message name, the version, and the inline data if there is any. Raises ``UsageError``."""
+    positionals: list[str] = arguments.positionals
+    if len(positionals) < 2:
+        detail = "; only one argument is given" if positionals else ""
+        raise UsageError(f"NAME and VERSION are missing{detail}")
+
+    name, version_text, *data_arguments = positionals
+    _check_name(name, metavar="NAME")
+    return name, _parse_version(version_text), data_word(data_arguments)
 
 
 def names_message(words: Sequence[str], schemas: SchemaSet) -> bool:
-    """Whether the arguments start with a message name rather than data."""
-    if not words or not _NAME.fullmatch(words[0]) or _HEX.fullmatch(words[0]):
+    """Return whether the positional arguments ``words`` start with a message name rather than data."""
+    if not words or not _may_be_name(words[0]):
         return False
-    return words[0] in schemas.definitions or (len(words) > 1 and words[1].isdecimal())
+    is_followed_by_version = len(words) > 1 and words[1].isdecimal()
+    return words[0] in schemas.definitions or is_followed_by_version
 
 
-def _checked_name(what: str, word: str) -> str:
-    """The argument, if it could be a name. Otherwise it may be data, so the error does not quote it."""
-    if not _NAME.fullmatch(word) or _HEX.fullmatch(word):
-        raise UsageError(f"{what}: an argument of {len(word)} characters names no message")
-    return word
+def _may_be_name(argument: str) -> bool:
+    """Return whether the argument has the form of a message name, and is not hexadecimal data."""
+    return _NAME.fullmatch(argument) is not None and _HEX.fullmatch(argument) is None
+
+
+def _check_name(argument: str, *, metavar: str) -> None:
+    """Raise ``UsageError`` unless the argument could be a message name."""
+    if not _may_be_name(argument):
+        # The argument may be data with a secret, so the error does not quote it.
+        raise UsageError(f"{metavar}: an argument of {len(argument)} characters names no message")
 
 
 def data_word(words: Sequence[str]) -> str | None:
-    """The data as one string, since a shell splits grouped bytes into separate arguments."""
+    """Join the data arguments, which a shell splits between groups of bytes. Returns ``None`` if there are none."""
     return " ".join(words) if words else None
 
 
 def read_response(arguments: argparse.Namespace, schemas: SchemaSet) -> tuple[int, int]:
-    key, version_word = arguments.response_frame
-    if not key.isdecimal():
-        name = _checked_name("KEY", key if key.endswith("Response") else f"{key}Response")
-        number = schemas.schema(name).api_key
-        if number is None:
-            raise UsageError(f"KEY {key!r} is not an API")
-        key = number
-    name, version = schemas.response(int(key)).schema().name, _version(version_word)
-    check_version(name, version, schemas_for(schemas, int(key), version))
-    return int(key), version
+    """Return the API key and version that ``--response-frame`` selects. Raises ``UsageError``."""
+    key_text, version_text = arguments.response_frame
+    api_key = _parse_api_key(key_text, schemas)
+    name = schemas.response(api_key).schema().name
+    version = _parse_version(version_text)
+    check_version(name, version, schemas_for(schemas, api_key, version))
+    return api_key, version
+
+
+def _parse_api_key(text: str, schemas: SchemaSet) -> int:
+    """Return the API key for a number, an API's name or its response's name."""
+    if text.isdecimal():
+        return int(text)
+    response_name = text if text.endswith("Response") else f"{text}Response"
+    _check_name(response_name, metavar="KEY")
+    api_key = schemas.schema(response_name).api_key
+    if api_key is None:
+        raise UsageError(f"KEY {text!r} is not an API")
+    return api_key
 
 
 def select_schemas(name: str, version: int, schemas: SchemaSet) -> tuple[SchemaSet, bool]:
-    """The set that has this version of a message, and whether Kafka 4.0 removed it. Raises ``UsageError``."""
+    """Return the schema set that has this version of a message, and whether Kafka 4.0 removed the version.
+
+    Raises ``UsageError`` if no set has the version.
+    """
     schema = schemas.schema(name)
-    key = schema.api_key if schema.kind in (MessageKind.REQUEST, MessageKind.RESPONSE) else None
-    selected = schemas_for(schemas, key, version)
+    is_api_message = schema.kind in (MessageKind.REQUEST, MessageKind.RESPONSE)
+    api_key = schema.api_key if is_api_message else None
+    selected = schemas_for(schemas, api_key, version)
     check_version(name, version, selected)
-    return selected, is_removed(key, version)
+    return selected, is_removed(api_key, version)
 
 
-def _version(word: str) -> int:
+def _parse_version(text: str) -> int:
     try:
-        return int(word)
+        return int(text)
     except ValueError:
         # If the version was omitted, this argument is the data.
-        what = repr(word) if len(word) <= _MOST_QUOTED else f"(an argument of {len(word)} characters)"
-        raise UsageError(f"VERSION {what} is not a number") from None
+        if len(text) > _MAX_QUOTED_VERSION_LENGTH:
+            raise UsageError(f"VERSION (an argument of {len(text)} characters) is not a number") from None
+        raise UsageError(f"VERSION {text!r} is not a number") from None
 
 
 def check_version(name: str, version: int, schemas: SchemaSet) -> None:
     """Raise ``UsageError`` for an unsupported version, before the user has to paste any input."""
-    valid = schemas.schema(name).valid_versions
-    if version not in valid:
-        raise UsageError(f"VERSION: {name} has the versions {valid}, not {version}")
+    valid_versions = schemas.schema(name).valid_versions
+    if version not in valid_versions:
+        raise UsageError(f"VERSION: {name} has the versions {valid_versions}, not {version}")

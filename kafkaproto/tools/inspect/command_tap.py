@@ -24,7 +24,7 @@ from kafkaproto.tools.inspect.capture_text import OutdatedClients, exchange_line
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
 from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
-from kafkaproto.tools.runner import apply_connection_options, json_text, print_error
+from kafkaproto.tools.runner import SUCCESS, apply_connection_options, json_text, print_error
 
 _EXAMPLES = """\
   kafkaproto tap --listen 127.0.0.1:19092 --to 127.0.0.1:9092
@@ -33,6 +33,8 @@ _EXAMPLES = """\
 
 Clients connect to --listen. The tap replaces node addresses in responses by its own, so that clients
 keep using it; each node gets the next free port. Stop it with Ctrl+C."""
+
+_LARGE_BLOCK_BYTES = 16 * 2**20
 
 
 def add_tap(parser: argparse.ArgumentParser) -> None:
@@ -44,23 +46,26 @@ def add_tap(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--save", type=Path, metavar="FILE.pcap", help="save all traffic as a capture")
     add_format(parser, "an object per line, with the complete messages")
     add_show_secrets(parser)
-    parser.set_defaults(command=_tap)
+    parser.set_defaults(command=_run_tap)
 
 
-def _tap(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
+def _run_tap(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     import trio
 
-    # Freeing one large block makes glibc reuse memory for large frames, instead of mapping new pages for each.
-    bytes(16 * 2**20)
-    listen, node = _address(arguments, "listen"), _address(arguments, "to")
-    with _saving(arguments.save) as file:
-        save = None if file is None else CaptureWriter(file)
-        trio.run(_run, arguments, schemas, listen, node, save)
-    return 0
+    # Allocating and freeing one large block makes glibc reuse memory for large frames, instead of mapping new pages
+    # for each frame.
+    bytes(_LARGE_BLOCK_BYTES)
+
+    listen_address = _parse_address("--listen", arguments.listen, remote=False)
+    node_address = _parse_address("--to", arguments.to, remote=True)
+    with _open_capture_file(arguments.save) as file:
+        writer = None if file is None else CaptureWriter(file)
+        trio.run(partial(_proxy_until_signal, arguments, schemas, listen_address, node_address, writer=writer))
+    return SUCCESS
 
 
-def _saving(path: Path | None) -> AbstractContextManager[BinaryIO | None]:
-    """The file to write. Passwords that are sent will be in it, so others may not read it."""
+def _open_capture_file(path: Path | None) -> AbstractContextManager[BinaryIO | None]:
+    """Open the file of ``--save``, if given. Only its owner may read it, since the traffic may include passwords."""
     if path is None:
         return nullcontext()
     try:
@@ -69,16 +74,22 @@ def _saving(path: Path | None) -> AbstractContextManager[BinaryIO | None]:
         raise InputError(f"{path}: {error.strerror}") from None
 
 
-def _address(arguments: argparse.Namespace, option: str) -> Address:
+def _parse_address(option: str, text: str, *, remote: bool) -> Address:
     try:
-        return Address.parse(getattr(arguments, option), remote=option == "to")
+        return Address.parse(text, remote=remote)
     except ValueError as error:
-        raise UsageError(f"--{option}: {error}") from None
+        raise UsageError(f"{option}: {error}") from None
 
 
-async def _run(
-    arguments: argparse.Namespace, schemas: SchemaSet, listen: Address, node: Address, save: CaptureWriter | None
+async def _proxy_until_signal(
+    arguments: argparse.Namespace,
+    schemas: SchemaSet,
+    listen_address: Address,
+    node_address: Address,
+    *,
+    writer: CaptureWriter | None,
 ) -> None:
+    """Run the proxy until SIGTERM or SIGINT arrives. Raises ``InputError`` if it cannot start."""
     import trio
 
     from kafkaproto.client import ClientConfig
@@ -87,56 +98,63 @@ async def _run(
 
     config = apply_connection_options(ClientConfig(), arguments)
     try:
-        await verify_node(config, node)
+        await verify_node(config, node_address)
     except OSError as error:
         raise InputError(str(error)) from None
-    output = _Output(arguments, schemas)
-    failure = None
+
+    printer = _TrafficPrinter(arguments, schemas)
+    listen_error = None
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
         async with trio.open_nursery() as nursery:
             tap = Tap(
                 schemas,
                 nursery,
-                output.exchanged,
-                lambda text: print_error(TOOL, text),
-                save,
+                exchanged=printer.print_exchange,
+                note=partial(print_error, TOOL),
+                save=writer,
                 connect=partial(connect_to_node, config),
             )
             try:
-                address = await tap.listen(listen, node)
+                bound_address = await tap.listen(listen_address, node_address)
             except OSError as error:
-                failure = error
+                # It is raised below, since the nursery would wrap it in an exception group.
+                listen_error = error
             else:
-                output.ready(address)
+                printer.print_ready(bound_address)
                 await anext(aiter(signals))
             nursery.cancel_scope.cancel()
-    if failure is not None:
-        raise InputError(f"--listen {listen}: {failure.strerror or failure}")
-    output.end()
+
+    if listen_error is not None:
+        raise InputError(f"--listen {listen_address}: {listen_error.strerror or listen_error}")
+    printer.print_summary()
 
 
-class _Output:
+class _TrafficPrinter:
+    """Prints the events of the proxy as text or JSON, as soon as they occur."""
+
     def __init__(self, arguments: argparse.Namespace, schemas: SchemaSet) -> None:
         self._is_json = arguments.format == "json"
         self._formatter = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
         self._outdated = OutdatedClients(self._formatter)
-        self._begin = time.time()
+        self._start_time = time.time()
 
-    def ready(self, door: Address) -> None:
-        print(
-            json_text({"event": "ready", "listen": str(door)}) if self._is_json else f"listening on {door}", flush=True
-        )
-
-    def exchanged(self, number: int, dialogue: CapturedConnection, exchange: Exchange) -> None:
-        self._outdated.add(dialogue, exchange)
+    def print_ready(self, address: Address) -> None:
         if self._is_json:
-            print(json_text(exchange_object(number, dialogue, exchange, self._formatter)))
+            print(json_text({"event": "ready", "listen": str(address)}), flush=True)
         else:
-            line = exchange_line(number, self._begin, dialogue, exchange, self._formatter, terminal_width())
+            print(f"listening on {address}", flush=True)
+
+    def print_exchange(self, number: int, connection: CapturedConnection, exchange: Exchange) -> None:
+        self._outdated.add(connection, exchange)
+        if self._is_json:
+            print(json_text(exchange_object(number, connection, exchange, self._formatter)))
+        else:
+            line = exchange_line(number, self._start_time, connection, exchange, self._formatter, terminal_width())
             print_lines([line], in_pages=False)
         sys.stdout.flush()
 
-    def end(self) -> None:
+    def print_summary(self) -> None:
+        """Report the outdated clients and the number of hidden values on stderr."""
         for line in self._outdated.summary():
             print_error(TOOL, line)
         report_hidden(TOOL, self._formatter.hidden)

@@ -1,4 +1,4 @@
-"""``kafkaproto wireshark``: the definitions as a dissector for Wireshark."""
+"""``kafkaproto wireshark``: write a Wireshark dissector for the message definitions."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import sys
 
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import UsageError
+from kafkaproto.tools.runner import SUCCESS
 
 _EXAMPLES = """\
   kafkaproto wireshark > ~/.local/lib/wireshark/plugins/kafkaproto.lua     for Wireshark and tshark from now on
@@ -16,15 +17,15 @@ _EXAMPLES = """\
 
 
 def add_wireshark(parser: argparse.ArgumentParser) -> None:
-    """Add the arguments of ``wireshark``, which has none of its own."""
+    """Set up the ``wireshark`` command, which has no arguments of its own."""
     parser.epilog = _EXAMPLES
-    parser.set_defaults(command=_wireshark)
+    parser.set_defaults(command=_print_dissector)
 
 
-def _wireshark(_: argparse.Namespace, schemas: SchemaSet) -> int:
+def _print_dissector(_: argparse.Namespace, schemas: SchemaSet) -> int:
     from kafkaproto.wireshark.tables import dissector
 
     if sys.stdout.isatty():
         raise UsageError("this is a program in Lua for Wireshark, so write it into a file: … > kafkaproto.lua")
     sys.stdout.write(dissector(schemas))
-    return 0
+    return SUCCESS

@@ -15,13 +15,25 @@ from kafkaproto.records.record import Record
 from kafkaproto.sets import SchemaSet
 
 _TRANSACTION_STATES = {
-    "0": "Empty", "1": "Ongoing", "2": "PrepareCommit", "3": "PrepareAbort", "4": "CompleteCommit",
-    "5": "CompleteAbort", "6": "Dead", "7": "PrepareEpochFence",
-}  # fmt: skip
+    "0": "Empty",
+    "1": "Ongoing",
+    "2": "PrepareCommit",
+    "3": "PrepareAbort",
+    "4": "CompleteCommit",
+    "5": "CompleteAbort",
+    "6": "Dead",
+    "7": "PrepareEpochFence",
+}
+
+_VERSION_BYTES = 2
+"""The size of the version before a consumer's subscription or assignment."""
 
 
 class CoordinatorRecord(NamedTuple):
-    """``value`` is ``None`` for a tombstone. ``trailing_bytes`` counts what follows the messages and is not shown."""
+    """The JSON forms of a coordinator record's key and value.
+
+    ``value`` is ``None`` for a tombstone. ``trailing_bytes`` counts the bytes after the messages, which are not shown.
+    """
 
     key: JsonValue
     value: JsonValue
@@ -31,41 +43,57 @@ class CoordinatorRecord(NamedTuple):
 def decode_coordinator_record(
     schemas: SchemaSet, topic: str, record: Record, hide: Callable[[Message, dict[str, JsonValue]], object]
 ) -> CoordinatorRecord | None:
-    """The decoded record, or ``None`` for an unknown type. Raises ``DecodeError``."""
-    key_type = coordinator_key_type(record.key or b"")
-    name = next((schema.name for schema in coordinator_keys(schemas, topic, key_type)), None)
-    if name is None:
+    """Decode a record of a coordinator topic, or return ``None`` if its type is unknown.
+
+    ``hide`` is called with the value and its JSON form, in order to hide secrets in the form. Raises ``DecodeError``.
+    """
+    key_bytes = record.key or b""
+    key_type = coordinator_key_type(key_bytes)
+    key_schemas = coordinator_keys(schemas, topic, key_type)
+    if not key_schemas:
         return None
-    key = decode_coordinator_key(schemas, schemas.message(name), record.key or b"")
-    key_form: JsonValue = {"type": str(key_type), "data": schemas.to_json(key.message, 0)}
+
+    key_name = key_schemas[0].name
+    key = decode_coordinator_key(schemas, schemas.message(key_name), key_bytes)
+    key_form: JsonValue = {"type": str(key_type), "data": schemas.to_json(key.message, version=0)}
     if record.value is None:
-        return CoordinatorRecord(key_form, None, key.trailing)
-    value = decode_versioned(schemas, schemas.message(f"{name.removesuffix('Key')}Value"), record.value)
+        return CoordinatorRecord(key_form, value=None, trailing_bytes=key.trailing)
+
+    value_class = schemas.message(f"{key_name.removesuffix('Key')}Value")
+    value = decode_versioned(schemas, value_class, record.value)
     form = schemas.to_json(value.message, value.version)
     hide(value.message, form)
+
     trailing_bytes = key.trailing + value.trailing
-    if name == "GroupMetadataKey" and form["protocolType"] == "consumer":
+    if key_name == "GroupMetadataKey" and form["protocolType"] == "consumer":
         trailing_bytes += _expand_members(schemas, value.message, form)
-    elif name == "TransactionLogKey":
+    elif key_name == "TransactionLogKey":
         status = str(form["transactionStatus"])
         form["transactionStatus"] = _TRANSACTION_STATES.get(status, status)
+
     # Kafka prints tagged fields at their place in the definition.
-    order = (field.json_name for field in value.message.schema().root.fields)
-    form = {json_name: form[json_name] for json_name in order if json_name in form}
-    return CoordinatorRecord(key_form, {"version": str(value.version), "data": form}, trailing_bytes)
+    json_names = (field.json_name for field in value.message.schema().root.fields)
+    ordered_form = {json_name: form[json_name] for json_name in json_names if json_name in form}
+    return CoordinatorRecord(key_form, {"version": str(value.version), "data": ordered_form}, trailing_bytes)
 
 
-def _expand_members(schemas: SchemaSet, group: Any, form: Any) -> int:
-    """Decode the subscriptions and assignments in ``form``. Returns the number of bytes after their messages."""
+def _expand_members(schemas: SchemaSet, group: Any, group_form: Any) -> int:
+    """Replace each member's subscription and assignment in ``group_form`` by the decoded message.
+
+    ``group`` is a GroupMetadataValue, whose class depends on the schema set. Returns the total number of bytes that
+    follow the decoded messages.
+    """
     trailing_bytes = 0
-    for member, shown in zip(group.members, form["members"], strict=True):
+    for member, member_form in zip(group.members, group_form["members"], strict=True):
         for field in ("subscription", "assignment"):
-            kind, data = schemas.message(f"ConsumerProtocol{field.title()}"), getattr(member, field)
-            # Later versions only append fields. Undecodable bytes stay base64.
-            version = min(int.from_bytes(data[:2]), kind.schema().valid_versions.highest)
+            message_class = schemas.message(f"ConsumerProtocol{field.title()}")
+            data = getattr(member, field)
+            body = data[_VERSION_BYTES:]
+            # Later versions only append fields, so the highest known version can read them.
+            version = min(int.from_bytes(data[:_VERSION_BYTES]), message_class.schema().valid_versions.highest)
+            # Bytes that do not decode stay base64.
             with suppress(DecodeError):
-                body = data[2:]
-                message, consumed = schemas.decode_prefix(kind, version, body)
-                shown[field] = schemas.to_json(message, version)
+                message, consumed = schemas.decode_prefix(message_class, version, body)
+                member_form[field] = schemas.to_json(message, version)
                 trailing_bytes += len(body) - consumed
     return trailing_bytes

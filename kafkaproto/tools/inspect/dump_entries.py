@@ -1,4 +1,4 @@
-"""The entries of the files beside a segment, under the names that Kafka's ``kafka-dump-log`` gives their fields."""
+"""Reads the entries of indexes and producer snapshots, with the field names of Kafka's ``kafka-dump-log``."""
 
 from __future__ import annotations
 
@@ -41,14 +41,15 @@ def _read_producers(path: Path, omissions: Omissions) -> Iterator[Entry]:
     state = read_producer_snapshot(path)
     for producer in state.producers:
         has_open_transaction = producer.current_txn_first_offset >= 0
+        open_transaction_offset = producer.current_txn_first_offset if has_open_transaction else None
         entry = {
             "producerId": producer.producer_id,
             "producerEpoch": producer.epoch,
             "coordinatorEpoch": producer.coordinator_epoch,
-            OPEN_TRANSACTION: producer.current_txn_first_offset if has_open_transaction else None,
+            OPEN_TRANSACTION: open_transaction_offset,
             "lastTimestamp": producer.timestamp,
         }
-        # A producer of which only a transaction marker was written has no last batch.
+        # A producer that has written only a transaction marker has no last batch.
         if producer.last_offset >= 0:
             entry |= {
                 "firstSequence": compute_first_sequence(producer),
@@ -67,4 +68,4 @@ ENTRY_READERS: Mapping[str, Callable[[Path, Omissions], Iterator[Entry]]] = {
     TRANSACTION_INDEX_SUFFIX: _read_aborted_transactions,
     PRODUCER_SNAPSHOT_SUFFIX: _read_producers,
 }
-"""By the suffix of the file's name."""
+"""The reader of each file type, by file name suffix. A reader reports the bytes that it skips to the ``Omissions``."""

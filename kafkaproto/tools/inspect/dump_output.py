@@ -1,4 +1,4 @@
-"""The two forms of a dump: lines like those of Kafka's tool, and JSON."""
+"""The two output formats of ``dump-log``: text lines like those of Kafka's tool, and JSON."""
 
 from __future__ import annotations
 
@@ -22,55 +22,75 @@ Entry = Mapping[str, int | None]
 OPEN_TRANSACTION = "currentTxnFirstOffset"
 """The only field of an entry that may be ``None``."""
 
+_CODEC_NAMES = {codec.value: codec.name.lower() for codec in Compression}
+
+_encode_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
+
 
 class Output(Protocol):
-    """What is shown, in the order of the file."""
+    """Prints the parts of a dump. The methods are called in the order of the file's content."""
 
-    def file(self, path: Path) -> None: ...
-    def batch(self, position: int, batch: RecordBatch) -> None: ...
-    def record(self, batch: RecordBatch, shown: RenderedRecord) -> None: ...
-    def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None: ...
-    def index_entry(self, entry: Entry) -> None: ...
-    def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None: ...
+    def file(self, path: Path) -> None:
+        """Print the heading of a file."""
+
+    def batch(self, position: int, batch: RecordBatch) -> None:
+        """Print the header of the batch that starts at byte ``position`` of the file."""
+
+    def record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
+        """Print one rendered record of the batch."""
+
+    def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
+        """Print metadata records with their JSON payloads, as ``Renderer.plain_payloads`` returns them.
+
+        These records have no key, headers or sequence, and their payloads need no escaping.
+        """
+
+    def index_entry(self, entry: Entry) -> None:
+        """Print one entry of an index or of a producer snapshot."""
+
+    def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:
+        """Print the end of a file of batches. ``faults`` are the errors that were found in it."""
 
 
-_CODEC_NAMES = {codec.value: codec.name.lower() for codec in Compression}
-_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).encode
-
-
-def _codec_name(batch: RecordBatch) -> str:
+def _get_codec_name(batch: RecordBatch) -> str:
     return _CODEC_NAMES.get(batch.attributes & COMPRESSION_MASK, "unknown")
 
 
-def _time_kind(batch: RecordBatch) -> str:
-    return "LogAppendTime" if batch.attributes & LOG_APPEND_TIME else "CreateTime" if batch.magic else "NoTimestampType"
+def _get_timestamp_type(batch: RecordBatch) -> str:
+    if batch.attributes & LOG_APPEND_TIME:
+        return "LogAppendTime"
+    if batch.magic == 0:
+        return "NoTimestampType"
+    return "CreateTime"
 
 
-def _size(data: bytes | None) -> int:
+def _get_size(data: bytes | None) -> int:
     return -1 if data is None else len(data)
 
 
-def _bool(value: bool) -> str:
+def _format_bool(value: bool) -> str:
     return "true" if value else "false"
 
 
-def _optional(value: int | None) -> str:
+def _format_optional(value: int | None) -> str:
+    """Format the value as Java prints an ``OptionalLong``."""
     return "OptionalLong.empty" if value is None else f"OptionalLong[{value}]"
 
 
 class TextOutput:
-    """Lines like those of ``kafka-dump-log`` 4.4, but with escapes for what a terminal would obey."""
+    """Prints lines like those of ``kafka-dump-log`` 4.4, but with terminal control characters escaped."""
 
     def __init__(self, *, with_metadata: bool) -> None:
         self._with_metadata = with_metadata
 
     def _print(self, text: str) -> None:
-        # Keys and values may hold any bytes. These must neither break a line nor control the terminal.
+        # The text may hold any character, which must neither break the line nor control the terminal.
         sys.stdout.write(f"{visible(text)}\n")
 
     def file(self, path: Path) -> None:
         self._print(f"Dumping {path}")
-        base_offset, snapshot = segment_base_offset(path), snapshot_id(path)
+        base_offset = segment_base_offset(path)
+        snapshot = snapshot_id(path)
         if base_offset is not None:
             self._print(f"Log starting offset: {base_offset}")
         elif snapshot is not None:
@@ -79,55 +99,71 @@ class TextOutput:
             self._print("KRaft bootstrap snapshot")
 
     def batch(self, position: int, batch: RecordBatch) -> None:
-        horizon = batch.delete_horizon_ms
-        start = f"offset: {batch.last_offset} " if batch.magic != MAGIC else (
-            f"baseOffset: {batch.base_offset} lastOffset: {batch.last_offset} count: {batch.count} "
-            f"baseSequence: {batch.base_sequence} lastSequence: {batch.last_sequence} "
-            f"producerId: {batch.producer_id} producerEpoch: {batch.producer_epoch} "
-            f"partitionLeaderEpoch: {batch.leader_epoch} isTransactional: {_bool(batch.is_transactional)} "
-            f"isControl: {_bool(batch.is_control)} "
-            f"deleteHorizonMs: {_optional(horizon)} "
-        )  # fmt: skip
+        if batch.magic == MAGIC:
+            prefix = (
+                f"baseOffset: {batch.base_offset} lastOffset: {batch.last_offset} count: {batch.count} "
+                f"baseSequence: {batch.base_sequence} lastSequence: {batch.last_sequence} "
+                f"producerId: {batch.producer_id} producerEpoch: {batch.producer_epoch} "
+                f"partitionLeaderEpoch: {batch.leader_epoch} isTransactional: {_format_bool(batch.is_transactional)} "
+                f"isControl: {_format_bool(batch.is_control)} "
+                f"deleteHorizonMs: {_format_optional(batch.delete_horizon_ms)} "
+            )
+        else:
+            prefix = f"offset: {batch.last_offset} "
         sys.stdout.write(
-            f"{start}position: {position} {_time_kind(batch)}: {batch.max_timestamp} size: {batch.size} "
-            f"magic: {batch.magic} compresscodec: {_codec_name(batch)} crc: {batch.crc} "
-            f"isvalid: {_bool(batch.is_valid)}\n"
+            f"{prefix}position: {position} {_get_timestamp_type(batch)}: {batch.max_timestamp} size: {batch.size} "
+            f"magic: {batch.magic} compresscodec: {_get_codec_name(batch)} crc: {batch.crc} "
+            f"isvalid: {_format_bool(batch.is_valid)}\n"
         )
 
     def record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
-        record, start, content = shown.record, "", ""
+        record = shown.record
+        metadata = ""
         if self._with_metadata:
             if shown.message is None:
-                keys = visible(",".join(header.key for header in record.headers)) if record.headers else ""
-                end = f"sequence: {shown.sequence} headerKeys: [{keys}]"
+                header_keys = ""
+                if record.headers:
+                    header_keys = visible(",".join(header.key for header in record.headers))
+                format_fields = f"sequence: {shown.sequence} headerKeys: [{header_keys}]"
             else:
-                end = f"isValid: {_bool(shown.message.is_valid)} crc: {shown.message.crc}"
-            start = (
-                f" offset: {record.offset} {_time_kind(batch)}: {record.timestamp} keySize: {_size(record.key)} "
-                f"valueSize: {_size(record.value)} {end}"
+                format_fields = f"isValid: {_format_bool(shown.message.is_valid)} crc: {shown.message.crc}"
+            metadata = (
+                f" offset: {record.offset} {_get_timestamp_type(batch)}: {record.timestamp} "
+                f"keySize: {_get_size(record.key)} valueSize: {_get_size(record.value)} {format_fields}"
             )
-            content = shown.control and f" {shown.control}"
+
+        content = ""
+        if self._with_metadata and shown.control:
+            content = f" {shown.control}"
         if shown.key is not None:
             content += f" key: {shown.key}"
         if shown.payload is not None:
             content += f" payload: {shown.payload}"
         if shown.marker:
             content += f" {shown.marker}"
-        sys.stdout.write(f"|{start}{visible(content)}\n" if start or content else "\n")
+
+        if metadata or content:
+            sys.stdout.write(f"|{metadata}{visible(content)}\n")
+        else:
+            sys.stdout.write("\n")
 
     def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
-        lines = [
-            f"| offset: {record.offset} CreateTime: {record.timestamp} keySize: -1 "
-            f"valueSize: {len(record.value or b'')} sequence: -1 headerKeys: [] payload: {payload}\n"
-            if self._with_metadata
-            else f"| payload: {payload}\n"
-            for record, payload in payloads
-        ]
+        if self._with_metadata:
+            lines = [
+                f"| offset: {record.offset} CreateTime: {record.timestamp} keySize: -1 "
+                f"valueSize: {len(record.value or b'')} sequence: -1 headerKeys: [] payload: {payload}\n"
+                for record, payload in payloads
+            ]
+        else:
+            lines = [f"| payload: {payload}\n" for _, payload in payloads]
         sys.stdout.write("".join(lines))
 
     def index_entry(self, entry: Entry) -> None:
-        texts = {key: _optional(value) if key == OPEN_TRANSACTION else value for key, value in entry.items()}
-        self._print(" ".join(f"{key}: {text}" for key, text in texts.items()))
+        fields = []
+        for name, value in entry.items():
+            text = _format_optional(value) if name == OPEN_TRANSACTION else value
+            fields.append(f"{name}: {text}")
+        self._print(" ".join(fields))
 
     def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:
         if invalid_bytes:
@@ -135,23 +171,27 @@ class TextOutput:
 
 
 class JsonOutput:
-    """One object on each line: ``{"file": …}``, ``{"batch": …}``, ``{"record": …}``, ``{"entry": …}`` or ``{"end":
-    …}``.
+    """Prints one JSON object on each line.
+
+    The only key of each object is its kind: ``file``, ``batch``, ``record``, ``entry`` or ``end``.
     """
 
     def _print(self, kind: str, value: object) -> None:
-        sys.stdout.write(f"{_json({kind: value})}\n")
+        sys.stdout.write(f"{_encode_json({kind: value})}\n")
 
     def file(self, path: Path) -> None:
-        found = snapshot_id(path)
-        names = {} if found is None else {"endOffset": found.end_offset, "epoch": found.epoch}
+        fields: dict[str, object] = {"path": str(path)}
+        snapshot = snapshot_id(path)
+        if snapshot is not None:
+            fields["endOffset"] = snapshot.end_offset
+            fields["epoch"] = snapshot.epoch
         base_offset = segment_base_offset(path)
-        self._print(
-            "file", {"path": str(path), **names, **({} if base_offset is None else {"baseOffset": base_offset})}
-        )
+        if base_offset is not None:
+            fields["baseOffset"] = base_offset
+        self._print("file", fields)
 
     def batch(self, position: int, batch: RecordBatch) -> None:
-        shown = {
+        fields = {
             "baseOffset": batch.base_offset,
             "lastOffset": batch.last_offset,
             "count": batch.count,
@@ -164,36 +204,42 @@ class JsonOutput:
             "deleteHorizonMs": batch.delete_horizon_ms,
             "position": position,
             "size": batch.size,
-            "timestampType": _time_kind(batch),
+            "timestampType": _get_timestamp_type(batch),
             "maxTimestamp": batch.max_timestamp,
             "magic": batch.magic,
-            "compression": _codec_name(batch),
+            "compression": _get_codec_name(batch),
             "crc": batch.crc,
             "isValid": batch.is_valid,
         }
         if batch.magic != MAGIC and batch.attributes & COMPRESSION_MASK:
-            shown |= {"baseOffset": None, "count": None}  # not in the header of a compressed legacy message
-        self._print("batch", shown)
+            # The header of a compressed legacy message has neither of these.
+            fields |= {"baseOffset": None, "count": None}
+        self._print("batch", fields)
 
     def record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
         record = shown.record
-        value: dict[str, object] = {
+        fields: dict[str, object] = {
             "offset": record.offset,
             "timestamp": record.timestamp,
-            "keySize": _size(record.key),
-            "valueSize": _size(record.value),
+            "keySize": _get_size(record.key),
+            "valueSize": _get_size(record.value),
             "sequence": shown.sequence,
             "headerKeys": [header.key for header in record.headers],
         }
-        value |= {"control" if batch.is_control else "payload": shown.data} if shown.data is not None else {}
-        value |= {"marker": shown.marker} if shown.marker else {}
-        value |= {"error": shown.error} if shown.error else {}
-        self._print("record", value)
+        if shown.data is not None:
+            data_key = "control" if batch.is_control else "payload"
+            fields[data_key] = shown.data
+        if shown.marker:
+            fields["marker"] = shown.marker
+        if shown.error:
+            fields["error"] = shown.error
+        self._print("record", fields)
 
     def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
+        # The payloads are JSON text already, so the lines are assembled without the encoder.
         sys.stdout.writelines(
             f'{{"record":{{"offset":{record.offset},"timestamp":{record.timestamp},"keySize":-1,'
-            f'"valueSize":{_size(record.value)},"sequence":-1,"headerKeys":[],"payload":{payload}}}}}\n'
+            f'"valueSize":{_get_size(record.value)},"sequence":-1,"headerKeys":[],"payload":{payload}}}}}\n'
             for record, payload in payloads
         )
 
@@ -201,5 +247,5 @@ class JsonOutput:
         self._print("entry", dict(entry))
 
     def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:
-        shown = {"path": str(path), "validBytes": valid_bytes, "invalidBytes": invalid_bytes, "faults": list(faults)}
-        self._print("end", shown)
+        fields = {"path": str(path), "validBytes": valid_bytes, "invalidBytes": invalid_bytes, "faults": list(faults)}
+        self._print("end", fields)

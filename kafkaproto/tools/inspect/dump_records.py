@@ -31,7 +31,7 @@ from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.unknown_tags import count_unknown_tags
 
 _CONTROL_NAMES = {
-    # The colon is Kafka's.
+    # Kafka's tool prints a colon after this name only.
     ControlRecordType.LEADER_CHANGE: "LeaderChange:",
     ControlRecordType.SNAPSHOT_HEADER: "SnapshotHeader",
     ControlRecordType.SNAPSHOT_FOOTER: "SnapshotFooter",
@@ -39,37 +39,45 @@ _CONTROL_NAMES = {
     ControlRecordType.KRAFT_VOTERS: "KRaftVoters",
 }
 
-
 _METADATA_FRAME = bytes([METADATA_FRAME_VERSION])
+
 _PREFIX_BYTES = 3
-"""Frame version, type and version of a metadata record, if each is below 128."""
+"""The size of a metadata record's frame version, type and version, if each is below 128."""
+
+_SEQUENCE_MASK = 0x7FFFFFFF
+"""A producer's sequence number wraps to 0 after the largest int32."""
+
+_encode_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
 
 if backend == "native":
     from kafkaproto.native._native import plain_json
 else:
 
     def plain_json(value: object, /) -> str:
-        """Compact JSON, or an empty string unless that is printable ASCII."""
-        text = _json(value)
+        """Return the value as compact JSON, or an empty string if that is not printable ASCII."""
+        text = _encode_json(value)
         return text if text.isascii() and text.isprintable() else ""
 
 
-_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
+_FastPathEntry = tuple[Read, Callable[[Message], dict[str, JsonValue]], str, bool]
+"""The fast path's data for one type and version of metadata record.
 
-
-_RecordType = tuple[Read, Callable[[Message], dict[str, JsonValue]], str, bool]
-"""For a type and version of metadata record: its converters, the start of its payload, and whether it has secrets."""
+The items are its reader, its JSON converter, the start of its payload, and whether it may hold secrets. It is a plain
+tuple because it is unpacked once per record.
+"""
 
 
 @dataclass(slots=True)
 class RenderedRecord:
-    """A record, and what to show of it.
+    """A record with the texts that are shown for it.
 
     * ``sequence`` is -1 without a producer.
-    * ``control`` is the content of a control record, shown with the metadata.
+    * ``control`` is the content of a control record, which is shown with the metadata.
     * ``key`` and ``payload`` are text, or ``None`` if absent.
-    * ``data`` is the same content as JSON.
-    * ``marker`` is that of a decommissioned controller.
+    * ``data`` is the same content as a JSON value.
+    * ``marker`` is the decommission marker, if the record registers a decommissioned controller.
+    * ``error`` is the reason why the record could not be decoded.
+    * ``message`` is the message of format 0 or 1 that holds the record, with its own checksum.
     """
 
     record: Record
@@ -81,155 +89,196 @@ class RenderedRecord:
     marker: str = ""
     error: str = ""
     message: RecordBatch | None = None
-    """The message of format 0 or 1 that holds the record, with its own checksum."""
 
 
 class Renderer:
-    """Renders the records of one file: bytes, or with a ``codec`` metadata or the records of an internal ``topic``."""
+    """Renders the records of one file.
+
+    Without a ``codec``, keys and values are shown as text. With a ``codec``, they are decoded as records of the
+    internal ``topic``, or as cluster metadata if no topic is given.
+    """
 
     def __init__(self, codec: SchemaSet | None, *, show_secrets: bool = False, topic: str | None = None) -> None:
-        self._codec, self._topic = codec, topic
-        self._types: dict[bytes, _RecordType] = {}
+        self._schemas = codec
+        self._topic = topic
         self._show_secrets = show_secrets
+        self._fast_path_by_prefix: dict[bytes, _FastPathEntry] = {}
         self.hidden = 0
-        """How many values were hidden so far."""
+        """The number of values that were hidden so far."""
         self.unknown_tags = 0
-        """How many unknown tagged fields were skipped so far."""
+        """The number of unknown tagged fields that were skipped so far."""
         self.trailing_bytes = 0
-        """How many bytes after the messages of control and coordinator records were skipped so far."""
+        """The number of bytes after the messages of control and coordinator records that were skipped so far."""
 
     def render(self, batch: RecordBatch, number: int, record: Record, *, contents: bool) -> RenderedRecord:
-        """Render one record, with key and value only if ``contents`` is set.
+        """Render one record, with its key and value only if ``contents`` is set.
 
-        If it can't be decoded, ``error`` has the reason.
+        If the record cannot be decoded, the result's ``error`` has the reason. ``number``, the record's index in the
+        batch, does not affect the result.
         """
         sequence = -1
         if batch.base_sequence >= 0:
-            sequence = (batch.base_sequence + record.offset - batch.base_offset) & 0x7FFFFFFF
+            sequence = (batch.base_sequence + record.offset - batch.base_offset) & _SEQUENCE_MASK
+
         if batch.attributes & CONTROL:
-            return self._control(record, sequence)
+            return self._render_control(record, sequence)
         if not contents:
             return RenderedRecord(record, sequence)
-        if self._codec is not None:
+        if self._schemas is not None:
             if self._topic is not None:
-                return self._coordinator(self._codec, self._topic, record, sequence)
-            return self._metadata(self._codec, record, sequence)
-        key, value = _text(record.key), _text(record.value)
-        if self._is_secret(record.value):
+                return self._render_coordinator(self._schemas, self._topic, record, sequence)
+            return self._render_metadata(self._schemas, record, sequence)
+
+        key = _decode_text(record.key)
+        value = _decode_text(record.value)
+        if self._count_metadata_secrets(record.value):
             value = HIDDEN
         return RenderedRecord(record, sequence, key=key, payload=value, data={"key": key, "value": value})
 
-    def _control(self, record: Record, sequence: int) -> RenderedRecord:
-        codec = self._codec or SchemaSet.bundled()
+    def _render_control(self, record: Record, sequence: int) -> RenderedRecord:
+        schemas = self._schemas or SchemaSet.bundled()
         try:
-            found, trailing_bytes = read_control_record(record, codec)
+            control, trailing_bytes = read_control_record(record, schemas)
         except KafkaProtoError as error:
             return RenderedRecord(record, sequence, control=f"Error: {error}", error=str(error))
-        if found.message is None:
-            text = f"controlType: {found.kind.name}({found.type})"
-            return RenderedRecord(record, sequence, control=text, data={"type": found.kind.name, "id": found.type})
-        value = codec.to_json(found.message, found.version)
-        self.trailing_bytes += trailing_bytes
-        self.unknown_tags += count_unknown_tags(found.message)
-        if isinstance(found.message, EndTxnMarker):
-            text = f"endTxnMarker: {found.kind.name} coordinatorEpoch: {found.message.coordinator_epoch}"
-        else:
-            text = f"{_CONTROL_NAMES[found.kind]} {_json(value)}"
-        return RenderedRecord(record, sequence, control=text, data={"type": found.kind.name, "data": value})
 
-    def _metadata(self, codec: SchemaSet, record: Record, sequence: int) -> RenderedRecord:
+        type_name = control.kind.name
+        if control.message is None:
+            text = f"controlType: {type_name}({control.type})"
+            return RenderedRecord(record, sequence, control=text, data={"type": type_name, "id": control.type})
+
+        form = schemas.to_json(control.message, control.version)
+        self.trailing_bytes += trailing_bytes
+        self.unknown_tags += count_unknown_tags(control.message)
+        if isinstance(control.message, EndTxnMarker):
+            text = f"endTxnMarker: {type_name} coordinatorEpoch: {control.message.coordinator_epoch}"
+        else:
+            text = f"{_CONTROL_NAMES[control.kind]} {_encode_json(form)}"
+        return RenderedRecord(record, sequence, control=text, data={"type": type_name, "data": form})
+
+    def _render_metadata(self, schemas: SchemaSet, record: Record, sequence: int) -> RenderedRecord:
+        """Render a metadata record, and make its type and version known to the fast path."""
         value = record.value or b""
         try:
-            found = decode_metadata_record(codec, value)
-            message, version = found.message, found.version
-            form = codec.to_json(message, version)
+            decoded = decode_metadata_record(schemas, value)
+            form = schemas.to_json(decoded.message, decoded.version)
         except KafkaProtoError as error:
             text = f"Error at {record.offset}, skipping. {error}"
             return RenderedRecord(record, sequence, payload=text, error=str(error))
-        self._hide_and_count(message, form)
-        name, prefix = snake_case(message.NAME).upper(), value[:_PREFIX_BYTES]
+
+        message = decoded.message
+        version = decoded.version
+        self._account_for_omissions(message, form)
+        type_name = snake_case(message.NAME).upper()
+
+        # The fast path needs a prefix of fixed size, and never shows the marker that a registration may have.
+        prefix = value[:_PREFIX_BYTES]
         if prefix.isascii() and not isinstance(message, RegisterControllerRecord):
-            fast, start = codec_of(message.schema(), version), f'{{"type":"{name}","version":{version},"data":'
-            self._types[prefix] = fast.read, fast.to_json, start, may_hold_secrets(message.NAME)
-        data: JsonValue = {"type": name, "version": version, "data": form}
-        return RenderedRecord(record, sequence, payload=_json(data), data=data, marker=decommission_marker(message))
+            codec = codec_of(message.schema(), version)
+            payload_start = f'{{"type":"{type_name}","version":{version},"data":'
+            has_secrets = may_hold_secrets(message.NAME)
+            self._fast_path_by_prefix[prefix] = (codec.read, codec.to_json, payload_start, has_secrets)
+
+        data: JsonValue = {"type": type_name, "version": version, "data": form}
+        marker = decommission_marker(message)
+        return RenderedRecord(record, sequence, payload=_encode_json(data), data=data, marker=marker)
 
     def plain_payloads(self, batch: RecordBatch) -> list[tuple[Record, str]]:
-        """The fast path: each record of an ordinary metadata batch, with its payload as printable ASCII.
+        """Return each record of an ordinary metadata batch with its payload as printable ASCII, on the fast path.
 
-        Empty if a record needs `render`: it is invalid, unusual, the first of its type, or may have a marker.
+        The list is empty if any record needs `render`, because it is invalid, unusual, the first of its type, or may
+        have a marker.
         """
-        types, payloads, hidden = self._types, [], self.hidden
-        unknown_tags = 0
-        if not types or batch.attributes or batch.base_sequence >= 0 or batch.magic != MAGIC:
+        fast_path = self._fast_path_by_prefix
+        if not fast_path or batch.attributes or batch.base_sequence >= 0 or batch.magic != MAGIC:
             return []
+
+        payloads = []
+        hidden_before = self.hidden
+        unknown_tags = 0
         try:
             for record in batch.records():
                 value = record.value or b""
-                read, to_json, start, has_secrets = types[value[:_PREFIX_BYTES]]
+                read, to_json, payload_start, has_secrets = fast_path[value[:_PREFIX_BYTES]]
                 message, end = read(value, _PREFIX_BYTES)
                 form = to_json(message)
                 if has_secrets:
-                    self._hide(message, form)
+                    self._hide_secrets(message, form)
                 if message.unknown_tagged_fields or message.STRUCTS:
                     unknown_tags += count_unknown_tags(message)
+
                 text = plain_json(form)
                 if not text or end != len(value) or record.key is not None or record.headers:
                     break
-                payloads.append((record, f"{start}{text}}}"))
+                payloads.append((record, f"{payload_start}{text}}}"))
             else:
                 self.unknown_tags += unknown_tags
                 return payloads
-        except Exception:  # the compiled codecs may raise any error
+        except Exception:
+            # An unknown prefix raises KeyError, and the compiled codecs may raise any error. `render` reports it.
             pass
-        self.hidden = hidden
+
+        # `render` will count the secrets of this batch again.
+        self.hidden = hidden_before
         return []
 
-    def _coordinator(self, schemas: SchemaSet, topic: str, record: Record, sequence: int) -> RenderedRecord:
+    def _render_coordinator(self, schemas: SchemaSet, topic: str, record: Record, sequence: int) -> RenderedRecord:
         from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record
 
         try:
-            decoded = decode_coordinator_record(schemas, topic, record, self._hide_and_count)
+            decoded = decode_coordinator_record(schemas, topic, record, hide=self._account_for_omissions)
         except KafkaProtoError as error:
             text = f"Error at offset {record.offset}, skipping. {error}"
             return RenderedRecord(record, sequence, key=text, error=str(error))
-        if decoded is None:
-            text = f"Unknown record type {coordinator_key_type(record.key or b'')} at offset {record.offset}, skipping."
-            return RenderedRecord(record, sequence, key=text, data={"key": text, "value": None})
-        key, value = decoded.key, decoded.value
-        self.trailing_bytes += decoded.trailing_bytes
-        payload = "<DELETE>" if value is None else _json(value)
-        return RenderedRecord(record, sequence, key=_json(key), payload=payload, data={"key": key, "value": value})
 
-    def _hide_and_count(self, message: Message, form: dict[str, JsonValue]) -> None:
-        """Account for all of the message that its JSON form does not show."""
-        self._hide(message, form)
+        if decoded is None:
+            key_type = coordinator_key_type(record.key or b"")
+            text = f"Unknown record type {key_type} at offset {record.offset}, skipping."
+            return RenderedRecord(record, sequence, key=text, data={"key": text, "value": None})
+
+        self.trailing_bytes += decoded.trailing_bytes
+        payload = "<DELETE>" if decoded.value is None else _encode_json(decoded.value)
+        data: JsonValue = {"key": decoded.key, "value": decoded.value}
+        return RenderedRecord(record, sequence, key=_encode_json(decoded.key), payload=payload, data=data)
+
+    def _account_for_omissions(self, message: Message, form: dict[str, JsonValue]) -> None:
+        """Hide the secrets in the JSON form, and count them and the unknown tagged fields that the form lacks."""
+        self._hide_secrets(message, form)
         self.unknown_tags += count_unknown_tags(message)
 
-    def _hide(self, message: Message, form: dict[str, JsonValue]) -> int:
-        hidden = 0 if self._show_secrets else hide_in_form(message, form)
-        self.hidden += hidden
-        return hidden
+    def _hide_secrets(self, message: Message, form: dict[str, JsonValue]) -> int:
+        """Hide the secrets in the JSON form, add them to ``hidden``, and return their number."""
+        if self._show_secrets:
+            return 0
+        count = hide_in_form(message, form)
+        self.hidden += count
+        return count
 
-    def _is_secret(self, value: bytes | None) -> bool:
-        """Whether these bytes are a metadata record with a secret, even without the metadata decoder."""
+    def _count_metadata_secrets(self, value: bytes | None) -> int:
+        """Add the secrets to ``hidden`` if the value is a metadata record, and return their number.
+
+        This protects a metadata log that is dumped without the metadata decoder.
+        """
         if value is None or not value.startswith(_METADATA_FRAME):
-            return False
-        codec = with_static_configs()
+            return 0
+        schemas = with_static_configs()
         try:
-            found = decode_metadata_record(codec, value)
+            decoded = decode_metadata_record(schemas, value)
         except KafkaProtoError:
-            return False
-        return self._hide(found.message, codec.to_json(found.message, found.version)) > 0
+            return 0
+        return self._hide_secrets(decoded.message, schemas.to_json(decoded.message, decoded.version))
 
 
 def with_static_configs() -> SchemaSet:
-    """The bundled definitions, and those for what brokers write that report their static configs."""
+    """Return the bundled definitions, with the overlay for brokers that report their static configs."""
     return SchemaSet.bundled("static-configs")
 
 
 def decommission_marker(message: Message) -> str:
-    """``__decommissioned_controller: 1-1`` for the registration of a decommissioned controller, else an empty text."""
+    """Return the marker of a decommissioned controller's registration, or an empty string for any other message.
+
+    The marker has the form ``__decommissioned_controller: 1-1``.
+    """
     if isinstance(message, RegisterControllerRecord):
         for feature in message.features:
             if feature.name == DECOMMISSION_MARKER:
@@ -237,5 +286,5 @@ def decommission_marker(message: Message) -> str:
     return ""
 
 
-def _text(data: bytes | None) -> str | None:
+def _decode_text(data: bytes | None) -> str | None:
     return None if data is None else read_text(data)

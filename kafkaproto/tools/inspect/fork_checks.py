@@ -1,7 +1,8 @@
 """The checks of ``kafkaproto check-fork``: whether a server implements API key 94 as KIP-1312 or KAFKA-20295 do.
 
-A response alone proves nothing, so each check also reads the metadata log. They run in order, and those that change the
-cluster come last.
+A response alone proves nothing, so each check also reads the metadata log. The checks run in order, and those that
+change the cluster come last. Each check returns a description of its success, or raises an error that determines its
+status.
 """
 
 from __future__ import annotations
@@ -26,7 +27,14 @@ from kafkaproto.protocol.releases import DECOMMISSION_MARKER, KRAFT_VERSION, MET
 from kafkaproto.tools.inspect.fork_probe import ForkProbe, Removal, connect_to_controller
 
 _FIRST_TEST_ID = 9990
-_AFTER_INTERRUPTION = "run again, and suspect the server if this repeats"
+"""The test controller gets the lowest unused id from this one on."""
+
+_UNSUPPORTED_RANGE = (0, 0)
+"""The range of levels of a feature that a node does not list."""
+
+_MARKER_RANGE = (1, 1)
+
+_INTERRUPTION_ADVICE = "run again, and suspect the server if this repeats"
 
 
 class Status(Enum):
@@ -39,7 +47,7 @@ class Status(Enum):
 
 
 class Result(NamedTuple):
-    """The outcome of one check. ``detail`` says what was seen, or why nothing was."""
+    """The outcome of one check. ``detail`` describes the observation, or why the check did not run."""
 
     name: str
     status: Status
@@ -47,11 +55,11 @@ class Result(NamedTuple):
 
 
 class _MismatchError(Exception):
-    """The server did something else than expected."""
+    """The server did not behave as expected."""
 
 
 class _UncheckableError(Exception):
-    """This cluster lacks what the check needs."""
+    """The cluster or the arguments lack a precondition of the check."""
 
 
 class _Check(NamedTuple):
@@ -62,7 +70,11 @@ class _Check(NamedTuple):
 
 
 class ForkChecks:
-    """One run of all checks. ``unauthorized`` is a client whose principal lacks ALTER on the cluster."""
+    """Runs all checks once against one cluster.
+
+    ``unauthorized`` is a client whose principal lacks ALTER on the cluster. ``test_id`` is an unused node id, under
+    which the checks register a stale controller.
+    """
 
     def __init__(
         self,
@@ -78,34 +90,38 @@ class ForkChecks:
         self._controllers = controllers
         self._unauthorized = unauthorized
         self._test_id = test_id
+
+        # The earlier checks set these for the later ones.
         self._supported_ranges: Mapping[str, tuple[int, int]] = {}
         self._stale_ranges: Mapping[str, tuple[int, int]] = {}
         self._upgrade: FeatureUpdate | None = None
         self._upgrade_obstacle = ""
-        self._marks = False
+        self._marks_registrations = False
 
     @classmethod
     async def prepare(cls, reader: RegistrationReader, unauthorized: RegistrationReader | None) -> Self:
-        """Inspect the cluster without changing it. Raises ``ClientError`` if it can't be checked at all."""
+        """Inspect the cluster without changing it. Raises ``ClientError`` if it cannot be checked at all."""
         cluster = await reader.describe_cluster()
         quorum = await reader.describe_metadata_quorum()
         active = cluster.node(quorum.leader_id)
         if active is None:
             raise ClientError(f"the active controller {quorum.leader_id} is not listed by DescribeCluster")
         probe = ForkProbe(reader, active)
+
         if unauthorized is not None:
             try:
                 await connect_to_controller(reader, active, unauthorized)
             except ClientError as error:
                 raise ClientError(f"--unauthorized-config: {error}") from error
+
         log = await probe.read_log()
         replica_ids = {replica.replica_id for replica in (*quorum.voters, *quorum.observers)}
         used_ids = {*log.controllers, *log.brokers, *replica_ids}
         test_id = next(node_id for node_id in itertools.count(_FIRST_TEST_ID) if node_id not in used_ids)
-        return cls(probe, quorum, cluster.nodes, unauthorized, test_id)
+        return cls(probe, quorum, controllers=cluster.nodes, unauthorized=unauthorized, test_id=test_id)
 
     async def run(self) -> AsyncIterator[Result]:
-        """Yield each result as it is known."""
+        """Run the checks in order, and yield each result as soon as it is known."""
         checks = [
             _Check("API key 94", self._check_api, is_required=True),
             _Check("unknown id", self._check_unknown_id, is_required=True),
@@ -120,6 +136,7 @@ class ForkChecks:
             _Check("upgrade is unblocked", self._check_upgrade_succeeds),
             _Check("voter", self._check_voter),
         ]
+
         reason_to_stop = ""
         for check in checks:
             if reason_to_stop:
@@ -138,15 +155,16 @@ class ForkChecks:
             result = await _run_check(check)
             quorum = await self._probe.reader.describe_metadata_quorum()
         except ClientError as error:
-            return Result(check.name, Status.INTERRUPTED, f"{error}; {_AFTER_INTERRUPTION}")
+            return Result(check.name, Status.INTERRUPTED, f"{error}; {_INTERRUPTION_ADVICE}")
         if quorum.leader_epoch != self._epoch:
-            return Result(check.name, Status.INTERRUPTED, f"there was an election; {_AFTER_INTERRUPTION}")
+            return Result(check.name, Status.INTERRUPTED, f"there was an election; {_INTERRUPTION_ADVICE}")
         return result
 
-    # -- Rejections. A request that meets two conditions shows which one the server tests first.
+    # -- Rejections. A request that is invalid in two ways shows which condition the server tests first.
 
     async def _check_api(self) -> str:
-        versions = (await self._probe.read_versions()).apis.get(ApiKey.UNREGISTER_CONTROLLER)
+        node_versions = await self._probe.read_versions()
+        versions = node_versions.apis.get(ApiKey.UNREGISTER_CONTROLLER)
         if versions is None or versions.min > 0:
             raise _MismatchError("the active controller does not advertise its version 0")
         return "version 0 is advertised"
@@ -155,10 +173,10 @@ class ForkChecks:
         removal = await self._probe.remove(self._test_id)
         if removal.error_code == ErrorCode.UNSUPPORTED_VERSION:
             raise _MismatchError(
-                f"{_name(ErrorCode.UNSUPPORTED_VERSION)} at this metadata.version; "
+                f"{_format_error_code(ErrorCode.UNSUPPORTED_VERSION)} at this metadata.version; "
                 "stock Kafka needs 4.4-IV2, and the fork 3.7-IV0"
             )
-        negative_removal = await self._probe.remove(-1)
+        negative_removal = await self._probe.remove(controller_id=-1)
         return _check_rejections(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, [removal, negative_removal])
 
     async def _check_active_controller(self) -> str:
@@ -177,14 +195,18 @@ class ForkChecks:
         standby = await self._connect_to_standby(self._unauthorized)
         if standby is not None:
             connections.append(standby)
-        expected = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+
+        controller_ids = [self._test_id, self._active_id]
         details = [
-            await self._expect_rejection(expected, [self._test_id, self._active_id], connection)
+            await self._expect_rejection(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, controller_ids, connection)
             for connection in connections
         ]
-        return details[0] if len(details) == 1 else f"{details[0]}, also at another controller"
+        if standby is None:
+            return details[0]
+        return f"{details[0]}, also at another controller"
 
     async def _connect_to_standby(self, client: RegistrationReader | None = None) -> Connection | None:
+        """Connect to the first reachable controller that follows the active one, or return ``None``."""
         quorum = await self._probe.reader.describe_metadata_quorum()
         for node in self._controllers:
             if node.id != self._active_id and quorum.is_fetching(node.id):
@@ -195,26 +217,34 @@ class ForkChecks:
     async def _expect_rejection(
         self, expected: ErrorCode, controller_ids: list[int], connection: Connection | None = None
     ) -> str:
+        """Try to remove each controller, and check that each request fails with the expected error."""
         removals = [await self._probe.remove(controller_id, connection) for controller_id in controller_ids]
         return _check_rejections(expected, removals)
 
-    # -- The life of a stale registration
+    # -- The life cycle of a stale registration
 
     async def _register_stale_controller(self) -> str:
+        """Register a controller that supports no level above the finalized ones, so that it blocks any upgrade."""
         supported = (await self._probe.read_versions()).supported_features
         finalized = (await self._probe.read_log()).finalized
         self._supported_ranges = supported
         self._upgrade = await self._find_possible_upgrade(supported, finalized)
-        self._stale_ranges = {
-            feature: (min(supported.get(feature, (0, 0))[0], level), level) for feature, level in finalized.items()
-        }
+
+        stale_ranges = {}
+        for feature, level in finalized.items():
+            lowest_supported, _ = supported.get(feature, _UNSUPPORTED_RANGE)
+            stale_ranges[feature] = (min(lowest_supported, level), level)
+        self._stale_ranges = stale_ranges
         await self._register()
         return f"registered controller {self._test_id}, which supports no higher levels than the finalized ones"
 
     async def _find_possible_upgrade(
         self, supported: Mapping[str, tuple[int, int]], finalized: Mapping[str, int]
     ) -> FeatureUpdate | None:
-        """Find a feature that nothing else blocks. kraft.version is left out, since registrations don't decide it."""
+        """Return an upgrade by one level that the cluster would accept, or ``None`` after storing the first obstacle.
+
+        kraft.version is left out, since registrations do not decide it.
+        """
         other_features = sorted(supported.keys() - {METADATA_VERSION, KRAFT_VERSION})
         for feature in (METADATA_VERSION, *other_features):
             update = FeatureUpdate(feature, finalized.get(feature, 0) + 1)
@@ -222,32 +252,37 @@ class ForkChecks:
             if error_code == ErrorCode.NONE:
                 return update
             if error_code != ErrorCode.INVALID_UPDATE_VERSION:
-                raise _MismatchError(f"validating {_describe(update)} gave {_name(error_code)}: {message}")
-            self._upgrade_obstacle = self._upgrade_obstacle or f"{_describe(update)} was rejected with: {message}"
+                error_text = _format_error_code(error_code)
+                raise _MismatchError(f"validating {_format_upgrade(update)} gave {error_text}: {message}")
+            if not self._upgrade_obstacle:
+                self._upgrade_obstacle = f"{_format_upgrade(update)} was rejected with: {message}"
         return None
 
     async def _register(self) -> None:
         error_code = await self._probe.register(self._test_id, self._stale_ranges)
         _expect_code(error_code, ErrorCode.NONE, f"registering {self._test_id}")
-        registration = (await self._probe.read_log()).controllers.get(self._test_id)
+        log = await self._probe.read_log()
+        registration = log.controllers.get(self._test_id)
         if registration is None or get_feature_ranges(registration) != self._stale_ranges:
             raise _MismatchError(f"controller {self._test_id} registered, but the log does not have its ranges")
 
     async def _check_upgrade_is_blocked(self) -> str:
         upgrade = self._require_upgrade()
         error_code, _ = await self._probe.upgrade(upgrade, validate_only=True)
-        _expect_code(error_code, ErrorCode.INVALID_UPDATE_VERSION, _describe(upgrade))
-        return f"{_name(error_code)} for {_describe(upgrade)}"
+        _expect_code(error_code, ErrorCode.INVALID_UPDATE_VERSION, _format_upgrade(upgrade))
+        return f"{_format_error_code(error_code)} for {_format_upgrade(upgrade)}"
 
     async def _check_removal(self) -> str:
+        """Remove the stale controller, and determine whether the server marks or deletes registrations."""
         log = await self._probe.read_log()
         stale = log.controllers[self._test_id]
         removal = await self._probe.remove(self._test_id)
         _check_success(removal)
         if len(removal.written) > 1:
             raise _MismatchError(f"the registrations of {sorted(removal.written)} were written, not only that one")
+
         marked = removal.written[self._test_id]
-        self._marks = marked is not None
+        self._marks_registrations = marked is not None
         if marked is not None:
             return _check_marked_registration(stale, marked, self._supported_ranges)
         if log.finalized[METADATA_VERSION] < CONTROLLER_UNREGISTRATION_LEVEL:
@@ -255,7 +290,7 @@ class ForkChecks:
         return "an UnregisterControllerRecord deleted the registration"
 
     async def _check_repeat(self) -> str:
-        if not self._marks:
+        if not self._marks_registrations:
             return await self._expect_rejection(ErrorCode.CONTROLLER_ID_NOT_REGISTERED, [self._test_id])
         removal = await self._probe.remove(self._test_id)
         _expect_code(removal.error_code, ErrorCode.NONE, f"removing {self._test_id} again")
@@ -274,10 +309,11 @@ class ForkChecks:
     async def _check_upgrade_succeeds(self) -> str:
         upgrade = self._require_upgrade()
         error_code, _ = await self._probe.upgrade(upgrade, validate_only=False)
-        _expect_code(error_code, ErrorCode.NONE, _describe(upgrade))
-        if (await self._probe.read_log()).finalized.get(upgrade.feature) != upgrade.level:
-            raise _MismatchError(f"{_describe(upgrade)} succeeded, but the log does not have that level")
-        return f"{_describe(upgrade)} is finalized"
+        _expect_code(error_code, ErrorCode.NONE, _format_upgrade(upgrade))
+        log = await self._probe.read_log()
+        if log.finalized.get(upgrade.feature) != upgrade.level:
+            raise _MismatchError(f"{_format_upgrade(upgrade)} succeeded, but the log does not have that level")
+        return f"{_format_upgrade(upgrade)} is finalized"
 
     def _require_upgrade(self) -> FeatureUpdate:
         if self._upgrade is None:
@@ -287,22 +323,26 @@ class ForkChecks:
     # -- Guards
 
     async def _check_voter(self) -> str:
+        """Try to remove the registration of a voter. Implementations differ, so both outcomes may pass."""
         quorum = await self._probe.reader.describe_metadata_quorum()
-        registrations = dict((await self._probe.read_log()).controllers)
+        log = await self._probe.read_log()
+        registrations = dict(log.controllers)
         follower_ids = {voter.replica_id for voter in quorum.voters} - {self._active_id}
         voter_ids = follower_ids & registrations.keys()
         if not voter_ids:
             raise _UncheckableError("no other voter is registered")
+
         voter_id = min(voter_ids)
         removal = await self._probe.remove(voter_id)
         if removal.error_code != ErrorCode.NONE:
             return _check_rejections(ErrorCode.INVALID_REQUEST, [removal])
-        # An earlier run may have marked it, and a repeat writes nothing.
+
+        # An earlier run may have marked the registration, and a repeated removal writes nothing.
         if not _is_marked(registrations[voter_id]):
             _check_success(removal)
-        if self._marks and not quorum.is_dynamic:
+        if self._marks_registrations and not quorum.is_dynamic:
             raise _MismatchError(f"{voter_id} was accepted, although it is in controller.quorum.voters")
-        reference = "the fork's published change" if self._marks else "Kafka 4.4"
+        reference = "the fork's published change" if self._marks_registrations else "Kafka 4.4"
         return f"{voter_id} was accepted, as in {reference}; later Kafka releases reject voters"
 
 
@@ -326,31 +366,38 @@ def _is_marked(registration: RegisterControllerRecord) -> bool:
 
 
 def _check_rejections(expected: ErrorCode, removals: list[Removal]) -> str:
-    """Describe rejections. Raises ``_MismatchError`` for another error code, or if anything was written."""
+    """Check that each removal failed with the expected error and wrote nothing, and describe the result."""
     for removal in removals:
         _expect_code(removal.error_code, expected, f"removing {removal.controller_id}")
         if removal.written:
             raise _MismatchError(f"removing {removal.controller_id} was rejected, but changed a registration")
     controller_ids = " and ".join(str(removal.controller_id) for removal in removals)
-    return f"{_name(expected)} for {controller_ids}"
+    return f"{_format_error_code(expected)} for {controller_ids}"
 
 
 def _check_marked_registration(
     stale: RegisterControllerRecord, marked: RegisterControllerRecord, supported_ranges: Mapping[str, tuple[int, int]]
 ) -> str:
-    """Describe the encoding of a marked registration. Raises ``_MismatchError`` if it is neither A nor A+G."""
+    """Check a marked registration, and describe its encoding.
+
+    Encoding A keeps the registered feature ranges, and encoding A+G widens them. Raises ``_MismatchError`` for any
+    other encoding.
+    """
     stale_ranges = get_feature_ranges(stale)
     marked_ranges = get_feature_ranges(marked)
-    if marked_ranges.pop(DECOMMISSION_MARKER, None) != (1, 1):
+    marker_range = marked_ranges.pop(DECOMMISSION_MARKER, None)
+    if marker_range != _MARKER_RANGE:
         raise _MismatchError(f"the registration was written without {DECOMMISSION_MARKER} 1-1")
+
     # A running controller registers again if the incarnation id differs from its own, and that removes the marker.
-    if (marked.incarnation_id, marked.end_points) != (stale.incarnation_id, stale.end_points):
+    if marked.incarnation_id != stale.incarnation_id or marked.end_points != stale.end_points:
         raise _MismatchError("the marked registration has another incarnation id or other endpoints")
     if marked_ranges == stale_ranges:
         return "the registration is marked, and keeps its ranges (encoding A)"
+
     for feature, (_, highest_supported) in supported_ranges.items():
-        _, finalized_level = stale_ranges.get(feature, (0, 0))
-        lowest, highest = marked_ranges.get(feature, (0, 0))
+        _, finalized_level = stale_ranges.get(feature, _UNSUPPORTED_RANGE)
+        lowest, highest = marked_ranges.get(feature, _UNSUPPORTED_RANGE)
         # Open ranges are for unpatched controllers of later releases, so they must exceed this release's.
         if lowest > finalized_level or highest <= highest_supported:
             raise _MismatchError(
@@ -361,12 +408,14 @@ def _check_marked_registration(
 
 def _expect_code(error_code: int, expected: ErrorCode, action: str) -> None:
     if error_code != expected:
-        raise _MismatchError(f"{action} gave {_name(error_code)} instead of {_name(expected)}")
+        raise _MismatchError(
+            f"{action} gave {_format_error_code(error_code)} instead of {_format_error_code(expected)}"
+        )
 
 
-def _name(error_code: int) -> str:
+def _format_error_code(error_code: int) -> str:
     return f"{error_name(error_code)} ({error_code})"
 
 
-def _describe(upgrade: FeatureUpdate) -> str:
+def _format_upgrade(upgrade: FeatureUpdate) -> str:
     return f"{upgrade.feature}={upgrade.level}"

@@ -1,4 +1,4 @@
-"""The requests of ``kafkaproto check-fork``. They return the server's error codes, and show what it wrote."""
+"""Sends the requests of ``kafkaproto check-fork``, and returns the server's error codes and the records it wrote."""
 
 from __future__ import annotations
 
@@ -42,13 +42,13 @@ class Removal(NamedTuple):
     controller_id: int
     error_code: int
     written: Mapping[int, RegisterControllerRecord | None]
-    """The registrations that were written meanwhile, by controller id. ``None`` stands for a deletion."""
+    """The registrations that were written during the request, by controller id. ``None`` means a deletion."""
 
 
 class ForkProbe:
     """Sends requests to the controller that was active at the start, and follows the registrations in its log.
 
-    A request is never retried, and never goes to a later leader: either would change what its response means.
+    A request is never retried, and is never sent to a later leader, since either would change its response's meaning.
     """
 
     def __init__(self, reader: RegistrationReader, active: Node) -> None:
@@ -57,19 +57,21 @@ class ForkProbe:
         self._log = Registrations()
 
     async def read_log(self) -> Registrations:
-        """Read the log to its committed end."""
+        """Read the log to its committed end, and return the registrations in it."""
         self._log = await self.reader.catch_up(self._log)
         return self._log
 
     async def read_versions(self) -> NodeApiVersions:
         """Ask the active controller for its APIs and features."""
-        return await (await self._connect_to_active()).handshake()
+        connection = await self._connect_to_active()
+        return await connection.handshake()
 
     async def remove(self, controller_id: int, connection: Connection | None = None) -> Removal:
-        """Send API key 94 on the connection, or else to the active controller."""
+        """Send a request with API key 94 on the given connection, or by default to the active controller."""
         before = dict((await self.read_log()).controllers)
         request = UnregisterControllerRequest(controller_id=controller_id)
         response = await self._send(request, UnregisterControllerResponse, connection)
+
         # A controller responds after the commit, so the log now has whatever the request wrote.
         after = (await self.read_log()).controllers
         # Each record is a new object, so identity also reveals a record that repeats the old one.
@@ -97,20 +99,23 @@ class ForkProbe:
         key = FeatureUpdateKey(feature=update.feature, max_version_level=update.level, upgrade_type=UpgradeType.UPGRADE)
         request = UpdateFeaturesRequest(feature_updates=[key], validate_only=validate_only)
         response = await self._send(request, UpdateFeaturesResponse)
-        # Before 4.0, the error is that of the feature's result.
-        errors = [(result.error_code, result.error_message or "") for result in response.results if result.error_code]
-        return errors[0] if errors else (response.error_code, response.error_message or "")
+        # Before Kafka 4.0, the error is in the feature's result instead of at the top level.
+        for result in response.results:
+            if result.error_code:
+                return result.error_code, result.error_message or ""
+        return response.error_code, response.error_message or ""
 
     async def _send(self, request: Message, response_class: type[R], connection: Connection | None = None) -> R:
-        """Send a request once. Raises ``ClientError`` if it has no verdict."""
+        """Send a request once. Raises ``ClientError`` if its outcome is unknown, as after REQUEST_TIMED_OUT."""
         connection = connection or await self._connect_to_active()
         response = await connection.request(request, response_class)
         if ErrorCode.REQUEST_TIMED_OUT in errors_of(response):
-            check(request.NAME.removesuffix("Request"), ErrorCode.REQUEST_TIMED_OUT, None, connection)
+            api_name = request.NAME.removesuffix("Request")
+            check(api_name, ErrorCode.REQUEST_TIMED_OUT, message=None, connection=connection)
         return response
 
     async def _connect_to_active(self) -> Connection:
-        # The reader shares the pooled connection, and a retry of its own may have closed it.
+        # The connection is looked up each time: the reader shares it, and may have closed it for a retry.
         return await connect_to_controller(self.reader, self.active)
 
 

@@ -1,7 +1,7 @@
 """``kafkaproto``: the codec on the command line.
 
-The exit code is 2 for invalid arguments, and 1 for invalid input or definitions, or if two sets differ. An error is one
-line on stderr, which names the field and offset, the option, or the file.
+The exit code is 2 for invalid arguments, and 1 for invalid input or definitions, or if two compared sets differ. An
+error is one line on stderr, which names the field and offset, the option, or the file.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from kafkaproto.tools.inspect.command_check_fork import add_check_fork
 from kafkaproto.tools.inspect.command_completion import add_completion
 from kafkaproto.tools.inspect.command_explain import add_explain
 from kafkaproto.tools.inspect.command_fixtures import add_fixtures
-from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
+from kafkaproto.tools.inspect.command_input import STDIN, TOOL, InputError, UsageError
 from kafkaproto.tools.inspect.command_messages import add_decode, add_encode
 from kafkaproto.tools.inspect.command_schemas import add_schemas, load_set
 from kafkaproto.tools.inspect.command_tap import add_tap
 from kafkaproto.tools.inspect.command_wireshark import add_wireshark
 from kafkaproto.tools.runner import print_error, run_printing
 
-_WRONG_INPUT = 1
+_INVALID_INPUT = 1
 
 _DESCRIPTION = """\
 Kafka's protocol on the command line: what bytes mean, bytes from JSON and back, and the message definitions themselves.
@@ -53,10 +53,12 @@ Definitions are those of Kafka 4.4.0, unless --schemas or --overlay says otherwi
 
 
 class _Parser(OneLineParser):
+    """Reports errors under the program's name, even in a subcommand."""
+
     program = TOOL
 
     def version(self) -> str:
-        """With the codec that is used: in C, or in Python alone."""
+        """Return the version, and whether the codec backend is native or pure Python."""
         return f"{super().version()} ({backend})"
 
 
@@ -67,91 +69,132 @@ def main(argv: Sequence[str] | None = None) -> int:
     """
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")  # input may hold characters that stdout cannot encode
-    given = sys.argv[1:] if argv is None else list(argv)
-    if given and given[0].startswith("kafka-"):
-        from importlib.metadata import distribution
 
-        for tool in distribution("kafkaproto").entry_points.select(group="console_scripts", name=given[0]):
-            run: Callable[[Sequence[str]], int] = tool.load()
-            return run(given[1:])
-    parser = build_parser()
-    arguments, more = parser.parse_known_args(given)
-    arguments.given = given
-    # argparse collects only adjacent positional arguments, so add those after a later option.
-    unknown = [word for word in more if word.startswith("-") and word != "-"]
-    if unknown or (more and "words" not in arguments):
-        parser.error(parser.unrecognized(unknown or more))
-    if more:
-        arguments.words += more
+    argv = sys.argv[1:] if argv is None else list(argv)
+    if argv and (kafka_tool := _load_kafka_tool(argv[0])):
+        return kafka_tool(argv[1:])
+
+    arguments = _parse_arguments(argv)
     try:
-        return run_printing(lambda: _run(arguments))
+        return run_printing(lambda: _run_command(arguments))
     except (UsageError, UnknownMessageError) as error:
         print_error(TOOL, str(error))
         return USAGE
     except (InputError, KafkaProtoError) as error:
         print_error(TOOL, str(error))
-        return _WRONG_INPUT
+        return _INVALID_INPUT
+
+
+def _load_kafka_tool(name: str) -> Callable[[Sequence[str]], int] | None:
+    """Return the ``main`` of this project's ``kafka-*`` tool with this name, or ``None`` if there is no such tool."""
+    if not name.startswith("kafka-"):
+        return None
+    from importlib.metadata import distribution
+
+    for entry_point in distribution("kafkaproto").entry_points.select(group="console_scripts", name=name):
+        tool_main: Callable[[Sequence[str]], int] = entry_point.load()
+        return tool_main
+    return None
+
+
+def _parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
+    parser = build_parser()
+    arguments: argparse.Namespace
+    arguments, leftovers = parser.parse_known_args(argv)
+    # ``explain`` repeats the command line in its suggestions.
+    arguments.argv = argv
+
+    unknown_options = [argument for argument in leftovers if argument.startswith("-") and argument != STDIN]
+    if unknown_options:
+        parser.error(parser.unrecognized(unknown_options))
+
+    # argparse collects only adjacent positional arguments, so those after a later option are left over.
+    if leftovers:
+        if "positionals" not in arguments:
+            parser.error(parser.unrecognized(leftovers))
+        arguments.positionals += leftovers
+    return arguments
 
 
 @bulk_output()
-def _run(arguments: argparse.Namespace) -> int:
-    sources = [*arguments.first_schemas, *arguments.schemas]
-    overlays = [*arguments.first_overlays, *arguments.overlays]
+def _run_command(arguments: argparse.Namespace) -> int:
+    sources = [*arguments.global_schemas, *arguments.schemas]
+    overlays = [*arguments.global_overlays, *arguments.overlays]
     if arguments.name == "dump-log":
-        return _dump_log(arguments.words, sources, overlays)
+        return _run_dump_log(arguments.positionals, sources, overlays)
     command: Callable[[argparse.Namespace, SchemaSet], int] = arguments.command
     return command(arguments, load_set(sources, overlays))
 
 
-def _dump_log(words: Sequence[str], sources: Sequence[str], overlays: Sequence[str]) -> int:
+def _run_dump_log(argv: Sequence[str], sources: Sequence[str], overlays: Sequence[str]) -> int:
     from kafkaproto.tools.inspect import dump_log
 
     if len(sources) > 1 or overlays:
         raise UsageError("dump-log takes one --schemas and no --overlay")
-    return dump_log.main([*(word for source in sources for word in ("--schemas", source)), *words])
+    schemas_option = ["--schemas", sources[0]] if sources else []
+    return dump_log.main([*schemas_option, *argv])
 
 
 def build_parser() -> _Parser:
-    """The command's argument parser."""
+    """Build the argument parser."""
     parser = _Parser(prog=TOOL, description=_DESCRIPTION, epilog=_EXAMPLES)
-    _add_sources(parser, "first_")
-    commands = parser.add_subparsers(metavar="COMMAND", dest="name", required=True, parser_class=_Parser)
-    adders: dict[str, tuple[Callable[[argparse.ArgumentParser], None], str]] = {
+    _add_source_options(parser, dest_prefix="global_")
+    subparsers = parser.add_subparsers(metavar="COMMAND", dest="name", required=True, parser_class=_Parser)
+
+    commands: dict[str, tuple[Callable[[argparse.ArgumentParser], None], str]] = {
         "explain": (add_explain, "show what each byte is, and where and why bytes are broken"),
         "decode": (add_decode, "bytes to Kafka's JSON form"),
         "encode": (add_encode, "Kafka's JSON form to bytes"),
-        "schemas": (partial(add_schemas, add_sources=_add_sources), "list, show and compare message definitions"),
+        "schemas": (
+            partial(add_schemas, add_sources=_add_source_options),
+            "list, show and compare message definitions",
+        ),
         "fixtures": (add_fixtures, "write test vectors as JSON, for a codec in any language"),
         "check-fork": (add_check_fork, "test a server's API key 94 on a disposable cluster, which is changed"),
         "tap": (add_tap, "proxy between clients and a cluster, and show each request with its response"),
         "wireshark": (add_wireshark, "write a dissector for Wireshark, which knows every message and version"),
         "completion": (add_completion, "print a shell completion script for all commands of this project"),
     }
-    for name, (add, summary) in adders.items():
-        added = commands.add_parser(name, help=summary, description=f"{summary[0].upper()}{summary[1:]}.")
-        add(added)
+    for name, (add_arguments, summary) in commands.items():
+        description = f"{summary[0].upper()}{summary[1:]}."
+        subparser = subparsers.add_parser(name, help=summary, description=description)
+        add_arguments(subparser)
+        # ``schemas`` adds these options to its own subcommands, and ``completion`` uses no definitions.
         if name not in {"schemas", "completion"}:
-            _add_sources(added)
-    # dump-log parses its own options, even --help. So for this parser, nothing looks like an option.
-    dump = commands.add_parser(
+            _add_source_options(subparser)
+
+    # dump-log parses its own options, even --help. With NUL as the prefix, this parser sees no argument as an option.
+    dump_log_parser = subparsers.add_parser(
         "dump-log", help="show what is in log segments and snapshots", add_help=False, prefix_chars="\0"
     )
-    dump.add_argument("words", nargs=argparse.REMAINDER)
+    dump_log_parser.add_argument("positionals", nargs=argparse.REMAINDER)
+
     parser.set_defaults(schemas=[], overlays=[])
     return parser
 
 
-def _add_sources(parser: argparse.ArgumentParser, prefix: str = "") -> None:
-    """Add ``--schemas`` and ``--overlay``, which may precede or follow the subcommand."""
+def _add_source_options(parser: argparse.ArgumentParser, dest_prefix: str = "") -> None:
+    """Add ``--schemas`` and ``--overlay``, which may precede or follow the subcommand.
+
+    The main parser needs a ``dest_prefix``, since the values of a subcommand would overwrite its own.
+    """
     group = parser.add_argument_group("definitions")
     group.add_argument(
-        "--schemas", dest=f"{prefix}schemas", action="append", default=[], metavar="PATH",
+        "--schemas",
+        dest=f"{dest_prefix}schemas",
+        action="append",
+        default=[],
+        metavar="PATH",
         help="use the definitions in a jar, or a directory of jars or of *.json; may be repeated",
-    )  # fmt: skip
+    )
     group.add_argument(
-        "--overlay", dest=f"{prefix}overlays", action="append", default=[], metavar="NAME",
+        "--overlay",
+        dest=f"{dest_prefix}overlays",
+        action="append",
+        default=[],
+        metavar="NAME",
         help="add an overlay: decommission, static-configs, or a path whose definitions declare what they replace",
-    )  # fmt: skip
+    )
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 """The proxy of ``kafkaproto tap``, which reports each request with its response.
 
-It listens for every node that a response names, and substitutes its own addresses so that clients keep using it.
+The proxy listens for every node that a response names, and substitutes its own addresses so that clients keep using it.
 Traffic that it cannot read, such as TLS, is forwarded unchanged.
 """
 
@@ -27,18 +27,24 @@ from kafkaproto.removed_versions import schemas_for
 from kafkaproto.sets import SchemaSet
 
 _RECEIVE_BYTES = 2**21
-_MAX_FRAME = 2**30
-"""No frame is as long as this. Other protocols seem to have such."""
+
+_MAX_FRAME_BYTES = 2**30
+"""No Kafka frame is this long. A longer length prefix means that the bytes belong to another protocol."""
+
+_ANY_PORT = 0
+
+_NO_PACKET = 0
+"""The packet number of live traffic, which does not come from a capture."""
 
 
 class Tap:
-    """Listens in the nursery until that is cancelled.
+    """A proxy that listens in the given nursery until the nursery is cancelled.
 
-    * ``exchanged`` gets each request once its response has arrived or no longer can, with its number in the saved
-      capture.
-    * ``note`` gets other messages about a connection.
-    * ``asked`` is awaited with each request, which only then goes on to its node.
-    * ``save`` writes all that was sent, with the addresses that the nodes really have.
+    * ``exchanged`` is called with each request's number in the saved capture, its connection and its exchange, once
+      the response has arrived or can no longer arrive.
+    * ``note`` is called with other messages about a connection.
+    * ``save`` records all traffic, with the real addresses of the nodes.
+    * ``asked`` is awaited with each request, before the request is forwarded to its node.
     * ``connect`` opens a stream to a node, or raises ``OSError``.
     """
 
@@ -52,39 +58,46 @@ class Tap:
         asked: Callable[[Exchange], Awaitable[None]] | None = None,
         connect: Callable[[Address], Awaitable[trio.SocketStream]] | None = None,
     ) -> None:
-        self._connect = connect or _open_stream
         self.schemas = schemas
         self.exchanged = exchanged
         self.note = note
         self.save = save
         self.asked = asked
-        self._nursery = nursery
-        self._doors: dict[Address, Address] = {}
-        self._opening = trio.Lock()
-        self._connections = 0
         self.numbers = count(1)
+        """Numbers the requests of all connections."""
+        self._connect = connect or _open_stream
+        self._nursery = nursery
+        self._listen_addresses: dict[Address, Address] = {}
+        """The tap's own address for each address of a node."""
+        self._listen_lock = trio.Lock()
+        self._connection_count = 0
 
     async def listen(self, at: Address, node: Address) -> Address:
-        """Listen for connections to this node, and return the address. Raises ``OSError``."""
+        """Listen on ``at`` for connections to this node, and return the bound address. Raises ``OSError``."""
         listeners = await trio.open_tcp_listeners(at.port, host=at.host or None)
-        self._nursery.start_soon(partial(trio.serve_listeners, partial(self._serve, node), listeners))
-        door = _address(listeners[0].socket.getsockname())
-        self._doors[node] = door
-        return door
+        self._nursery.start_soon(trio.serve_listeners, partial(self._serve, node), listeners)
+        bound_address = _convert_socket_address(listeners[0].socket.getsockname())
+        self._listen_addresses[node] = bound_address
+        return bound_address
 
     async def door(self, node: Address) -> Address:
-        """Where the tap listens for this node. If it doesn't yet, it does now, on the next port that is free."""
-        async with self._opening:
-            for name in (node, *await _resolved(node)):
-                if name in self._doors:
-                    return self._doors[name]
-            last = list(self._doors.values())[-1]
+        """Return the address on which the tap listens for this node.
+
+        If there is none yet, the tap starts to listen on the port after its latest one, or else on any free port.
+        """
+        async with self._listen_lock:
+            for alias in (node, *await _resolve_ip_addresses(node)):
+                if alias in self._listen_addresses:
+                    return self._listen_addresses[alias]
+
+            latest = list(self._listen_addresses.values())[-1]
+            next_port = min(latest.port + 1, PORT_MAX)
             try:
-                door = await self.listen(Address(last.host, min(last.port + 1, PORT_MAX)), node)
+                listen_address = await self.listen(Address(latest.host, next_port), node)
             except OSError:
-                door = await self.listen(Address(last.host, 0), node)
-            self.note(f"listening on {door} for {node}")
-            return door
+                listen_address = await self.listen(Address(latest.host, _ANY_PORT), node)
+            self.note(f"listening on {listen_address} for {node}")
+            return listen_address
 
     async def _serve(self, node: Address, client: trio.SocketStream) -> None:
         async with client:
@@ -93,45 +106,55 @@ class Tap:
             except OSError as error:
                 self.note(f"{node} can't be reached: {error}")
                 return
+
             async with server:
-                self._connections += 1
-                # The node may be named by its address later.
-                real = _address(server.socket.getpeername())
-                self._doors.setdefault(real, self._doors[node])
-                dialogue = CapturedConnection(self._connections, _address(client.socket.getpeername()), real)
-                await _Connection(self, dialogue, client, server).run()
+                self._connection_count += 1
+                # A later response may name the same node by its IP address.
+                server_address = _convert_socket_address(server.socket.getpeername())
+                self._listen_addresses.setdefault(server_address, self._listen_addresses[node])
+
+                client_address = _convert_socket_address(client.socket.getpeername())
+                connection = CapturedConnection(self._connection_count, client_address, server_address)
+                await _Relay(self, connection, client, server).run()
 
 
 async def _open_stream(node: Address) -> trio.SocketStream:
     return await trio.open_tcp_stream(node.host, node.port)
 
 
-def _address(name: tuple[str, int]) -> Address:
-    return Address(*name[:2])
+def _convert_socket_address(socket_address: tuple[str, int]) -> Address:
+    # An IPv6 socket address has two more items.
+    host, port = socket_address[:2]
+    return Address(host, port)
 
 
-async def _resolved(node: Address) -> list[Address]:
-    """The IP addresses of the node, if its name resolves."""
+async def _resolve_ip_addresses(node: Address) -> list[Address]:
+    """Return the IP addresses of the node, or an empty list if its name does not resolve."""
     try:
-        found = await trio.socket.getaddrinfo(node.host, node.port, type=trio.socket.SOCK_STREAM)
+        address_infos = await trio.socket.getaddrinfo(node.host, node.port, type=trio.socket.SOCK_STREAM)
     except OSError:
         return []
-    return [Address(str(name[0]), node.port) for *_, name in found]
+    return [Address(str(socket_address[0]), node.port) for *_, socket_address in address_infos]
 
 
-class _Connection:
+class _Relay:
+    """Forwards the traffic of one client connection, and reports its exchanges to the tap."""
+
     def __init__(
-        self, tap: Tap, dialogue: CapturedConnection, client: trio.SocketStream, server: trio.SocketStream
+        self, tap: Tap, connection: CapturedConnection, client: trio.SocketStream, server: trio.SocketStream
     ) -> None:
-        assert dialogue.client is not None
-        assert dialogue.server is not None
-        self._tap, self._dialogue, self._client, self._server = tap, dialogue, client, server
+        assert connection.client is not None
+        assert connection.server is not None
+        self._tap = tap
+        self._connection = connection
+        self._client = client
+        self._server = server
         self._conversation = Conversation(tap.schemas, from_begin=True)
-        self._waiting: deque[Exchange] = deque()
+        self._awaiting_response: deque[Exchange] = deque()
         self._is_readable = True
-        self._saved = None
+        self._recorder = None
         if tap.save is not None:
-            self._saved = tap.save.connection(dialogue.client, dialogue.server, time.time())
+            self._recorder = tap.save.connection(connection.client, connection.server, time.time())
 
     async def run(self) -> None:
         """Forward both directions until the server closes the connection."""
@@ -142,18 +165,18 @@ class _Connection:
                     await self._pump_responses()
                 nursery.cancel_scope.cancel()
         finally:
-            # Also when the tap ends before the connection does.
-            self._report_up_to(None)
-            self._report_skipped()
-            if self._saved is not None:
-                for by_client in (True, False):
-                    self._saved.end(time.time(), by_client=by_client)
+            # This must also run if the tap is cancelled before the connection ends.
+            self._report_awaiting(last=None)
+            self._report_skipped_bytes()
+            if self._recorder is not None:
+                self._recorder.end(time.time(), by_client=True)
+                self._recorder.end(time.time(), by_client=False)
 
     async def _pump_requests(self) -> None:
         try:
             while data := await self._client.receive_some(_RECEIVE_BYTES):
-                self._sent(data, by_client=True)
-                for exchange in self._read(data):
+                self._record(data, by_client=True)
+                for exchange in self._parse_requests(data):
                     if self._tap.asked is not None:
                         await self._tap.asked(exchange)
                 await self._server.send_all(data)
@@ -161,67 +184,78 @@ class _Connection:
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             await self._server.aclose()
 
-    def _read(self, data: bytes) -> list[Exchange]:
-        """The requests that this ends."""
+    def _parse_requests(self, data: bytes) -> list[Exchange]:
+        """Parse the client's next bytes, and return an exchange for each request that they complete."""
         if not self._is_readable:
             return []
-        found = list(self._conversation.asked(Piece(0, time.time(), data)))
+
+        exchanges = list(self._conversation.asked(Piece(_NO_PACKET, time.time(), data)))
         preamble = self._conversation.preamble
-        if preamble.is_complete and self._dialogue.proxy is None:
-            self._dialogue = self._dialogue.with_original_client(preamble.client)
-        for exchange in found:
+        if preamble.is_complete and self._connection.proxy is None:
+            self._connection = self._connection.with_original_client(preamble.client)
+
+        for exchange in exchanges:
             exchange.number = next(self._tap.numbers)
             if self._conversation.expects_response(exchange):
-                self._waiting.append(exchange)
+                self._awaiting_response.append(exchange)
             else:
                 self._report(exchange)
-        if preamble.is_tls:
-            self._give_up("is encrypted by TLS, so that it can't be read, and neither can other nodes be found in it")
-        elif preamble.error:
-            self._give_up(preamble.error)
-        elif not self._conversation.requests.is_exact:
-            self._give_up("does not use the Kafka protocol")
-        return found
 
-    def _give_up(self, why: str) -> None:
+        if preamble.is_tls:
+            self._stop_parsing(
+                "is encrypted by TLS, so that it can't be read, and neither can other nodes be found in it"
+            )
+        elif preamble.error:
+            self._stop_parsing(preamble.error)
+        elif not self._conversation.requests.is_exact:
+            self._stop_parsing("does not use the Kafka protocol")
+        return exchanges
+
+    def _stop_parsing(self, reason: str) -> None:
+        """Report the reason, and forward the rest of this connection unchanged."""
         self._is_readable = False
-        self._note(why)
+        self._note(reason)
 
     def _note(self, text: str) -> None:
-        self._tap.note(f"connection {self._dialogue.number}: {text}")
+        self._tap.note(f"connection {self._connection.number}: {text}")
 
-    def _report_skipped(self) -> None:
-        """One note for all unrecognized bytes, so that a client cannot flood the output."""
+    def _report_skipped_bytes(self) -> None:
+        """Report all unrecognized bytes in one note, so that a client cannot flood the output."""
         if not self._is_readable:
             return
         conversation = self._conversation
-        incomplete = conversation.requests.buffered + len(conversation.preamble.held)
-        for note in describe_skipped(conversation.skipped + incomplete):
+        incomplete_bytes = conversation.requests.buffered + len(conversation.preamble.held)
+        for note in describe_skipped(conversation.skipped + incomplete_bytes):
             self._note(note)
 
     async def _pump_responses(self) -> None:
+        # The chunks of an incomplete frame are joined only when the whole frame has arrived.
         chunks: list[bytes] = []
-        missing = 0
+        missing_bytes = 0
         while data := await self._server.receive_some(_RECEIVE_BYTES):
-            self._sent(data, by_client=False)
+            self._record(data, by_client=False)
             chunks.append(data)
-            missing -= len(data)
-            if missing <= 0 or not self._is_readable:
-                rest, missing = await self._forward_frames(b"".join(chunks))
+            missing_bytes -= len(data)
+            if missing_bytes <= 0 or not self._is_readable:
+                rest, missing_bytes = await self._forward_frames(b"".join(chunks))
                 chunks = [rest] if rest else []
-        self._report_up_to(None)
+
+        self._report_awaiting(last=None)
         await self._client.send_all(b"".join(chunks))
         await self._client.send_eof()
 
     async def _forward_frames(self, data: bytes) -> tuple[bytes, int]:
-        """Forward the complete frames, or all unreadable data. Returns the rest, and how many bytes its frame lacks."""
+        """Forward the complete frames, or all of the data if the connection is unreadable.
+
+        Returns the bytes that were not forwarded, and the number of bytes that their frame is known to lack.
+        """
         start = 0
         while self._is_readable:
             if len(data) - start < LENGTH_BYTES:
                 return data[start:], 0
             end = start + LENGTH_BYTES + int.from_bytes(data[start : start + LENGTH_BYTES])
-            if end - start >= _MAX_FRAME:
-                self._give_up("does not use the Kafka protocol")
+            if end - start >= _MAX_FRAME_BYTES:
+                self._stop_parsing("does not use the Kafka protocol")
             elif end > len(data):
                 return data[start:], end - len(data)
             else:
@@ -231,47 +265,55 @@ class _Connection:
         return b"", 0
 
     async def _forward_response(self, frame: bytes) -> None:
-        (exchange,) = self._conversation.answered(Piece(0, time.time(), frame))
-        # Sent before it is reported, so that the client works on it meanwhile.
+        # One complete frame yields exactly one exchange.
+        (exchange,) = self._conversation.answered(Piece(_NO_PACKET, time.time(), frame))
+        # The response is sent before it is reported, so that the client can process it meanwhile.
         await self._client.send_all(await self._rewrite_addresses(exchange, frame))
         if exchange.request is None:
             exchange.number = next(self._tap.numbers)
             self._report(exchange)
         else:
-            self._report_up_to(exchange)
+            self._report_awaiting(last=exchange)
 
     def _report(self, exchange: Exchange) -> None:
         self._conversation.forget(exchange)
-        self._tap.exchanged(exchange.number, self._dialogue, exchange)
+        self._tap.exchanged(exchange.number, self._connection, exchange)
 
-    def _report_up_to(self, last: Exchange | None) -> None:
-        """Report this request and the earlier ones, which will get no response, since responses come in order."""
-        while self._waiting:
-            exchange = self._waiting.popleft()
+    def _report_awaiting(self, last: Exchange | None) -> None:
+        """Report the requests that await a response, up to and including ``last``, or all of them without it.
+
+        Responses arrive in order, so the requests before ``last`` will never get one.
+        """
+        while self._awaiting_response:
+            exchange = self._awaiting_response.popleft()
             self._report(exchange)
             if exchange is last:
                 return
 
     async def _rewrite_addresses(self, exchange: Exchange, frame: bytes) -> bytes:
-        """The response with the tap's own addresses for the nodes that it names."""
-        key, version = exchange.api_key, exchange.answered_version
-        if key is None or version is None:
+        """Return the response frame with the tap's own addresses in place of the node addresses in it."""
+        api_key = exchange.api_key
+        version = exchange.answered_version
+        if api_key is None or version is None:
             return frame
-        schemas = schemas_for(self._tap.schemas, key, version)
+
+        schemas = schemas_for(self._tap.schemas, api_key, version)
         try:
-            if not may_name_nodes(schemas.response(key).schema(), version):
+            if not may_name_nodes(schemas.response(api_key).schema(), version):
                 return frame
-            answer = schemas.decode_response(frame, key, version)
-            nodes = list(named_nodes(answer.body))
+            response = schemas.decode_response(frame, api_key, version)
+            nodes = list(named_nodes(response.body))
             for node in nodes:
-                door = await self._tap.door(Address(node.host, node.port))
-                node.host, node.port = _address(self._client.socket.getsockname()).host, door.port
+                listen_address = await self._tap.door(Address(node.host, node.port))
+                # The tap may listen on a wildcard address, so advertise the host that this client has reached.
+                node.host = _convert_socket_address(self._client.socket.getsockname()).host
+                node.port = listen_address.port
             if nodes:
-                return schemas.encode_response(answer.body, version, correlation_id=answer.correlation_id)
+                return schemas.encode_response(response.body, version, correlation_id=response.correlation_id)
         except (KafkaProtoError, OSError) as error:
             self._note(f"cannot rewrite the addresses in a response: {error}")
         return frame
 
-    def _sent(self, data: bytes, *, by_client: bool) -> None:
-        if self._saved is not None:
-            self._saved.add(data, time.time(), by_client=by_client)
+    def _record(self, data: bytes, *, by_client: bool) -> None:
+        if self._recorder is not None:
+            self._recorder.add(data, time.time(), by_client=by_client)

@@ -1,14 +1,15 @@
-"""The wire-relevant differences between two sets of definitions.
+"""Compares two sets of message definitions, and formats the differences that affect the wire format.
 
-Type, API key, versions and listeners of each message are compared, and the layout of each version that both sets have.
-A version that only the second set has is compared with the version before it in that set. Descriptions are not
-compared, and neither is what only the objects of this library have, such as fields that a version lacks.
+The type, API key, versions and listeners of each message are compared, and so is the layout of each version that both
+sets have. A version that only the second set has is compared with the previous version in that set. Descriptions are
+not compared, and neither are details that only this library's objects have, such as fields that a version lacks.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from kafkaproto.explanation.types import fields_of, type_name
 from kafkaproto.jsonform import JsonValue
@@ -19,14 +20,15 @@ from kafkaproto.schema.versions import Versions
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.schema_text import Line, default_note, facts
 
-_FACTS_LEFT_OUT = ("name", "file")
+_IGNORED_FACTS = ("name", "file")
 
 
 @dataclass(frozen=True, slots=True)
 class FieldChange:
-    """A field whose form differs in ``versions``. If one side does not have it, ``before`` or ``after`` is empty.
+    """A field whose type, tag or default differs in ``versions``.
 
-    ``new`` means that only the second set has these versions. Each was then compared with its predecessor.
+    ``before`` or ``after`` is empty if that side lacks the field. ``new`` means that only the second set has these
+    versions, each of which was then compared with its predecessor.
     """
 
     path: str
@@ -36,6 +38,7 @@ class FieldChange:
     new: bool
 
     def to_json(self) -> dict[str, JsonValue]:
+        """Return the change as a value for ``json.dumps``."""
         return {
             "path": self.path,
             "before": self.before or None,
@@ -47,23 +50,24 @@ class FieldChange:
 
 @dataclass(frozen=True, slots=True)
 class MessageChange:
-    """A message that differs between the sets. ``facts`` has the values before and after, by name."""
+    """A message that differs between the sets. ``facts`` maps each changed property to its old and new value."""
 
     name: str
     facts: dict[str, tuple[JsonValue, JsonValue]]
     fields: tuple[FieldChange, ...]
 
     def to_json(self) -> dict[str, JsonValue]:
+        """Return the change as a value for ``json.dumps``."""
         return {
             "name": self.name,
-            "facts": {key: list(both) for key, both in self.facts.items()},
+            "facts": {key: [before, after] for key, (before, after) in self.facts.items()},
             "fields": [field.to_json() for field in self.fields],
         }
 
 
 @dataclass(frozen=True, slots=True)
 class SetDiff:
-    """What only the first set has, what only the second has, and what differs."""
+    """The messages that only the first set has, those that only the second set has, and those that differ."""
 
     removed: tuple[MessageSchema, ...]
     added: tuple[MessageSchema, ...]
@@ -73,104 +77,139 @@ class SetDiff:
         return bool(self.removed or self.added or self.changed)
 
     def to_json(self) -> dict[str, JsonValue]:
-        """For ``json.dumps``."""
+        """Return the differences as a value for ``json.dumps``."""
         return {
-            "removed": [facts(name) for name in self.removed],
-            "added": [facts(name) for name in self.added],
+            "removed": [facts(schema) for schema in self.removed],
+            "added": [facts(schema) for schema in self.added],
             "changed": [change.to_json() for change in self.changed],
         }
 
 
+class _Difference(NamedTuple):
+    """The descriptions of a field in two layouts. A description is empty if its layout lacks the field."""
+
+    path: str
+    before: str
+    after: str
+
+
 def compare(first: SchemaSet, second: SchemaSet) -> SetDiff:
-    """The differences between the sets. Raises ``SchemaError`` for an invalid definition."""
-    before, after = set(first.names), set(second.names)
-    changed = (_compare(first.schema(name), second.schema(name)) for name in sorted(before & after))
-    return SetDiff(
-        tuple(first.schema(name) for name in sorted(before - after)),
-        tuple(second.schema(name) for name in sorted(after - before)),
-        tuple(change for change in changed if change.facts or change.fields),
-    )
+    """Return the differences between the sets. Raises ``SchemaError`` for an invalid definition."""
+    first_names = set(first.names)
+    second_names = set(second.names)
+    removed = tuple(first.schema(name) for name in sorted(first_names - second_names))
+    added = tuple(second.schema(name) for name in sorted(second_names - first_names))
+
+    changed = []
+    for name in sorted(first_names & second_names):
+        change = _compare_messages(first.schema(name), second.schema(name))
+        if change.facts or change.fields:
+            changed.append(change)
+    return SetDiff(removed, added, tuple(changed))
 
 
-def _compare(before: MessageSchema, after: MessageSchema) -> MessageChange:
-    old, new = facts(before), facts(after)
-    changed = {key: (old[key], new[key]) for key in old if key not in _FACTS_LEFT_OUT and old[key] != new[key]}
-    found: dict[tuple[str, str, str, bool], list[int]] = {}
+def _compare_messages(before: MessageSchema, after: MessageSchema) -> MessageChange:
+    old_facts = facts(before)
+    new_facts = facts(after)
+    changed_facts = {}
+    for key, old_value in old_facts.items():
+        if key not in _IGNORED_FACTS and old_value != new_facts[key]:
+            changed_facts[key] = (old_value, new_facts[key])
+    return MessageChange(after.name, changed_facts, _compare_fields(before, after))
+
+
+def _compare_fields(before: MessageSchema, after: MessageSchema) -> tuple[FieldChange, ...]:
+    """Return each distinct field difference once, with all versions in which it occurs."""
+    versions_by_difference: dict[tuple[_Difference, bool], list[int]] = {}
     for version in after.valid_versions:
         is_new = version not in before.valid_versions
-        base = (after, version - 1) if is_new else (before, version)
-        if base[1] not in base[0].valid_versions:
+        if not is_new:
+            base_layout = resolve(before, version)
+        elif version - 1 in after.valid_versions:
+            base_layout = resolve(after, version - 1)
+        else:
             continue
-        for path, change, other in _layout_changes(resolve(*base), resolve(after, version)):
-            found.setdefault((path, change, other, is_new), []).append(version)
-    fields = tuple(
-        FieldChange(path, difference, other, tuple(versions), is_new)
-        for (path, difference, other, is_new), versions in found.items()
+        for difference in _compare_layouts(base_layout, resolve(after, version)):
+            versions_by_difference.setdefault((difference, is_new), []).append(version)
+
+    return tuple(
+        FieldChange(difference.path, difference.before, difference.after, versions=tuple(versions), new=is_new)
+        for (difference, is_new), versions in versions_by_difference.items()
     )
-    return MessageChange(after.name, changed, fields)
 
 
-def _layout_changes(before: Layout, after: Layout) -> Iterator[tuple[str, str, str]]:
-    """The path of each field that differs, with its form before and after. The order of the fields is compared too."""
-    old, new = _forms(before), _forms(after)
-    for path in dict.fromkeys((*old, *new)):
-        if old.get(path) != new.get(path):
-            yield path, old.get(path, ""), new.get(path, "")
-    order_before = [path for path in old if path in new]
-    order_after = [path for path in new if path in old]
-    if order_before != order_after:
-        yield "order of fields", ", ".join(order_before), ", ".join(order_after)
+def _compare_layouts(before: Layout, after: Layout) -> Iterator[_Difference]:
+    """Yield each field that differs, and one more difference if the order of the common fields has changed."""
+    old_fields = _describe_fields(before)
+    new_fields = _describe_fields(after)
+    for path in old_fields | new_fields:
+        if old_fields.get(path) != new_fields.get(path):
+            yield _Difference(path, old_fields.get(path, ""), new_fields.get(path, ""))
+
+    old_order = [path for path in old_fields if path in new_fields]
+    new_order = [path for path in new_fields if path in old_fields]
+    if old_order != new_order:
+        yield _Difference("order of fields", ", ".join(old_order), ", ".join(new_order))
 
 
-def _forms(layout: Layout) -> dict[str, str]:
-    return {
-        path: type_name(field.node) + (f", tag {tag}" if tag is not None else "") + default_note(field.default)
-        for path, field, tag in fields_of(layout)
-    }
+def _describe_fields(layout: Layout) -> dict[str, str]:
+    """Return the type, tag and default of each field as text, by path."""
+    descriptions = {}
+    for path, field, tag in fields_of(layout):
+        tag_note = "" if tag is None else f", tag {tag}"
+        descriptions[path] = f"{type_name(field.node)}{tag_note}{default_note(field.default)}"
+    return descriptions
 
 
-# -- as text
+# -- Text output
 
 
 def diff_lines(diff: SetDiff) -> Iterator[Line]:
-    """Lines that begin with ``-`` for what is gone, ``+`` for what is new, and ``~`` for what differs."""
-    for sign, style, schemas in (("-", "removed", diff.removed), ("+", "added", diff.added)):
-        for schema in schemas:
-            key = "" if schema.api_key is None else f", api key {schema.api_key}"
-            yield [
-                (style, f"{sign} {schema.name}"),
-                ("note", f"  {schema.kind.value}{key}, {_versions(tuple(schema.valid_versions))}"),
-            ]
+    """Yield the differences as lines, which begin with ``-`` if removed, ``+`` if added and ``~`` if changed."""
+    for schema in diff.removed:
+        yield [("removed", f"- {schema.name}"), ("note", f"  {_summarize_message(schema)}")]
+    for schema in diff.added:
+        yield [("added", f"+ {schema.name}"), ("note", f"  {_summarize_message(schema)}")]
     for message in diff.changed:
         yield [("changed", f"~ {message.name}")]
         for key, (before, after) in message.facts.items():
-            yield [("name", f"    {key}: "), ("value", f"{_fact(before)} → {_fact(after)}")]
+            yield [("name", f"    {key}: "), ("value", f"{_format_fact(before)} → {_format_fact(after)}")]
         for field in message.fields:
-            yield from _field_lines(field)
+            yield _format_field_change(field)
 
 
-def _field_lines(field: FieldChange) -> Iterator[Line]:
-    where = f"  ({'new ' if field.new else ''}{_versions(field.versions)})"
+def _summarize_message(schema: MessageSchema) -> str:
+    api_key = "" if schema.api_key is None else f", api key {schema.api_key}"
+    return f"{schema.kind.value}{api_key}, {_format_versions(tuple(schema.valid_versions))}"
+
+
+def _format_field_change(field: FieldChange) -> Line:
+    versions = _format_versions(field.versions)
+    note = f"  (new {versions})" if field.new else f"  ({versions})"
     if not field.before:
-        yield [("added", f"    + {field.path}"), ("value", f": {field.after}"), ("note", where)]
-    elif not field.after:
-        yield [("removed", f"    - {field.path}"), ("value", f": {field.before}"), ("note", where)]
-    else:
-        change = f": {field.before} → {field.after}"
-        yield [("changed", f"    ~ {field.path}"), ("value", change), ("note", where)]
+        return [("added", f"    + {field.path}"), ("value", f": {field.after}"), ("note", note)]
+    if not field.after:
+        return [("removed", f"    - {field.path}"), ("value", f": {field.before}"), ("note", note)]
+    return [("changed", f"    ~ {field.path}"), ("value", f": {field.before} → {field.after}"), ("note", note)]
 
 
-def _fact(value: JsonValue) -> str:
+def _format_fact(value: JsonValue) -> str:
     if isinstance(value, list):
         return ", ".join(map(str, value)) or "none"
-    return str(value).lower() if isinstance(value, bool) else str(value)
+    if isinstance(value, bool):
+        return str(value).lower()
+    return str(value)
 
 
-def _versions(versions: tuple[int, ...]) -> str:
+def _format_versions(versions: tuple[int, ...]) -> str:
     if not versions:
         return "no versions"
     if len(versions) == 1:
         return f"version {versions[0]}"
-    closed = versions == tuple(range(versions[0], versions[-1] + 1))
-    shown = str(Versions(versions[0], versions[-1])) if closed else ", ".join(map(str, versions))
-    return f"versions {shown}"
+
+    lowest = versions[0]
+    highest = versions[-1]
+    is_contiguous = versions == tuple(range(lowest, highest + 1))
+    if is_contiguous:
+        return f"versions {Versions(lowest, highest)}"
+    return f"versions {', '.join(map(str, versions))}"

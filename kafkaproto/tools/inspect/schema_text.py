@@ -1,4 +1,4 @@
-"""Message definitions as lines of text: a list of all, one message with all its versions, or one version's layout."""
+"""Formats message definitions: a list of all messages, one message with all its versions, or one version's layout."""
 
 from __future__ import annotations
 
@@ -13,29 +13,38 @@ from kafkaproto.schema.model import ArrayType, DefaultForm, FieldSpec, FieldType
 from kafkaproto.uuids import uuid_to_text
 
 Line = list[tuple[str, str]]
-"""Pairs of a style and a text."""
+"""A line of output, as pairs of a style and a text."""
 
 _INDENT = "  "
-_EMPTY: tuple[object, ...] = (
-    False, 0, 0.0, "", b"", uuid.UUID(int=0), nodes.Blank.EMPTY_ARRAY, nodes.Blank.NEW_STRUCT,
-    DefaultForm.EMPTY_ARRAY, DefaultForm.NEW_STRUCT,
-)  # fmt: skip
-"""The usual defaults, which are not shown."""
+_COLUMN_GAP = "  "
+
+_USUAL_DEFAULTS: tuple[object, ...] = (
+    False,
+    0,
+    0.0,
+    "",
+    b"",
+    uuid.UUID(int=0),
+    nodes.Blank.EMPTY_ARRAY,
+    nodes.Blank.NEW_STRUCT,
+    DefaultForm.EMPTY_ARRAY,
+    DefaultForm.NEW_STRUCT,
+)
+"""The defaults of fields that declare none. They are not shown."""
 
 
 def table(heads: tuple[str, ...], rows: Iterable[tuple[str, ...]], styles: tuple[str, ...]) -> Iterator[Line]:
-    """Rows under headers. Each column is as wide as its widest entry."""
+    """Yield a line with the column headings, and a line for each row. Each column is as wide as its widest entry."""
     all_rows = list(rows)
     widths = [max(map(len, column)) for column in zip(heads, *all_rows, strict=True)]
-    yield [("head", "  ".join(head.ljust(width) for head, width in zip(heads, widths, strict=True)).rstrip())]
+    headings = [heading.ljust(width) for heading, width in zip(heads, widths, strict=True)]
+    yield [("head", _COLUMN_GAP.join(headings).rstrip())]
     for row in all_rows:
-        yield [
-            (style, cell.ljust(width) + "  ") for style, cell, width in zip(styles, row, widths, strict=True)
-        ]  # fmt: skip
+        yield [(style, cell.ljust(width) + _COLUMN_GAP) for style, cell, width in zip(styles, row, widths, strict=True)]
 
 
 def facts(schema: MessageSchema) -> dict[str, JsonValue]:
-    """A definition's properties other than its fields."""
+    """Return a definition's properties other than its fields, by their JSON names."""
     return {
         "name": schema.name,
         "type": schema.kind.value,
@@ -49,141 +58,168 @@ def facts(schema: MessageSchema) -> dict[str, JsonValue]:
 
 
 def list_lines(schemas: Iterable[MessageSchema]) -> Iterator[Line]:
-    """A line for each message."""
-    rows = (
-        (
-            schema.name,
-            schema.kind.value,
-            "" if schema.api_key is None else str(schema.api_key),
-            str(schema.valid_versions),
-            str(schema.flexible_versions),
-        )
-        for schema in schemas
+    """Return the lines of a table with a row for each message."""
+    return table(
+        heads=("name", "type", "key", "versions", "flexible"),
+        rows=map(_build_message_row, schemas),
+        styles=("name", "type", "value", "value", "value"),
     )
-    styles = ("name", "type", "value", "value", "value")
-    return table(("name", "type", "key", "versions", "flexible"), rows, styles)
 
 
-# -- one message, all versions
+def _build_message_row(schema: MessageSchema) -> tuple[str, ...]:
+    api_key = "" if schema.api_key is None else str(schema.api_key)
+    return schema.name, schema.kind.value, api_key, str(schema.valid_versions), str(schema.flexible_versions)
+
+
+# -- One message with all its versions
 
 
 def definition_lines(schema: MessageSchema) -> Iterator[Line]:
-    """A message with all its versions."""
-    yield [("title", schema.name), ("note", f": {schema.about}" if schema.about else "")]
+    """Yield the lines of a message's definition: its title, its properties, and its fields with their versions."""
+    about = f": {schema.about}" if schema.about else ""
+    yield [("title", schema.name), ("note", about)]
     for key, value in facts(schema).items():
         if key != "name" and value not in (None, "", [], False):
-            shown = ", ".join(map(str, value)) if isinstance(value, list) else str(value).lower() * (value is True)
-            yield [("type", f"{_INDENT}{key}: "), ("value", shown or str(value))]
+            yield [("type", f"{_INDENT}{key}: "), ("value", _format_fact(value))]
     if schema.valid_versions:
-        heads = ("field", "type", "versions", "more")
-        yield from table(heads, _definition_rows(schema, schema.root, 0), ("name", "type", "value", "note"))
+        yield from table(
+            heads=("field", "type", "versions", "more"),
+            rows=_iter_definition_rows(schema, schema.root, depth=0),
+            styles=("name", "type", "value", "note"),
+        )
 
 
-def _definition_rows(schema: MessageSchema, struct: StructSpec, depth: int) -> Iterator[tuple[str, ...]]:
+def _format_fact(value: JsonValue) -> str:
+    if isinstance(value, list):
+        return ", ".join(map(str, value))
+    if value is True:
+        return "true"
+    return str(value)
+
+
+def _iter_definition_rows(schema: MessageSchema, struct: StructSpec, depth: int) -> Iterator[tuple[str, ...]]:
     for spec in struct.fields:
-        yield _INDENT * depth + spec.name, _spelled(spec.type), str(spec.versions), ", ".join(_definition_notes(spec))
-        inner = spec.type.element if isinstance(spec.type, ArrayType) else spec.type
-        if isinstance(inner, StructType):
-            yield from _definition_rows(schema, schema.struct(inner.name), depth + 1)
+        notes = ", ".join(_iter_field_notes(spec))
+        yield _INDENT * depth + spec.name, _format_type(spec.type), str(spec.versions), notes
+
+        element_type = spec.type.element if isinstance(spec.type, ArrayType) else spec.type
+        if isinstance(element_type, StructType):
+            yield from _iter_definition_rows(schema, schema.struct(element_type.name), depth + 1)
 
 
-def _spelled(kind: FieldType) -> str:
-    if isinstance(kind, ArrayType):
-        return f"[]{_spelled(kind.element)}"
-    return kind.name if isinstance(kind, StructType) else kind.value
+def _format_type(field_type: FieldType) -> str:
+    """Return the type as a definition spells it, such as ``[]int32``."""
+    if isinstance(field_type, ArrayType):
+        return f"[]{_format_type(field_type.element)}"
+    if isinstance(field_type, StructType):
+        return field_type.name
+    return field_type.value
 
 
-def _definition_notes(spec: FieldSpec) -> Iterator[str]:
+def _iter_field_notes(spec: FieldSpec) -> Iterator[str]:
     if spec.nullable:
         yield f"nullable {spec.nullable}"
     if spec.tag is not None:
         yield f"tag {spec.tag} in {spec.tagged}"
-    if spec.default not in _EMPTY:
+    if spec.default not in _USUAL_DEFAULTS:
         yield f"default {default_text(spec.default)}"
     if spec.ignorable:
         yield "ignorable"
 
 
-# -- one version
+# -- One version
 
 
 def layout_lines(layout: nodes.Layout) -> Iterator[Line]:
-    """One version, with its fields in the order of their bytes.
+    """Yield the lines of one version's layout, with the fields in the order of their bytes.
 
-    At the end of each struct are its tagged fields, and the fields that this version lacks.
+    Each struct ends with its tagged fields, and then the fields that this version lacks.
     """
-    form = "flexible" if layout.flexible else "not flexible"
-    yield [("title", f"{layout.message}, version {layout.version}"), ("note", f" ({form})")]
-    rows = list(_layout_rows(layout.root, 0))
+    flexibility = "flexible" if layout.flexible else "not flexible"
+    yield [("title", f"{layout.message}, version {layout.version}"), ("note", f" ({flexibility})")]
+    rows = list(_iter_struct_rows(layout.root, depth=0))
     if rows:
-        yield from table(("field", "type", "more"), rows, ("name", "type", "note"))
+        yield from table(heads=("field", "type", "more"), rows=rows, styles=("name", "type", "note"))
     else:
         yield [("note", f"{_INDENT}no fields, no bytes")]
 
 
-def _layout_rows(struct: nodes.Struct, depth: int) -> Iterator[tuple[str, ...]]:
+def _iter_struct_rows(struct: nodes.Struct, depth: int) -> Iterator[tuple[str, ...]]:
     indent = _INDENT * depth
     for field in struct.fields:
-        yield from _field_rows(field, depth, "")
+        yield from _iter_field_rows(field, depth)
     if struct.tags is not None:
         yield f"{indent}tagged fields", "unsigned varint", ""
         for tagged in struct.tags.fields:
-            yield from _field_rows(tagged.field, depth + 1, f"tag {tagged.tag}")
+            yield from _iter_field_rows(tagged.field, depth + 1, tag_note=f"tag {tagged.tag}")
     for absent in struct.absent:
         rule = "dropped if set" if absent.ignorable else "rejected if set"
         yield f"{indent}{absent.attribute}", "not in this version", f"{rule}{default_note(absent.default)}"
 
 
-def _field_rows(field: nodes.Field, depth: int, note: str) -> Iterator[tuple[str, ...]]:
-    note = f"{note}{default_note(field.default)}".removeprefix(", ")
+def _iter_field_rows(field: nodes.Field, depth: int, tag_note: str = "") -> Iterator[tuple[str, ...]]:
+    note = f"{tag_note}{default_note(field.default)}".removeprefix(", ")
     yield _INDENT * depth + field.attribute, type_name(field.node), note
-    node = field.node.element if isinstance(field.node, nodes.Array) else field.node
-    node = node.struct if isinstance(node, nodes.NullableStruct) else node
-    if isinstance(node, nodes.Struct):
-        yield from _layout_rows(node, depth + 1)
+    struct = _find_nested_struct(field)
+    if struct is not None:
+        yield from _iter_struct_rows(struct, depth + 1)
+
+
+def _find_nested_struct(field: nodes.Field) -> nodes.Struct | None:
+    """Return the struct that the field holds, whether directly, as a nullable struct or as an array's element."""
+    node = field.node
+    if isinstance(node, nodes.Array):
+        node = node.element
+    if isinstance(node, nodes.NullableStruct):
+        node = node.struct
+    return node if isinstance(node, nodes.Struct) else None
 
 
 def default_note(default: nodes.Default) -> str:
-    """The default of a field, as it is shown after the type. Empty for a usual default."""
-    return "" if default in _EMPTY else f", default {default_text(default)}"
+    """Return the note that follows a field's type, such as ``, default -1``. It is empty for a usual default."""
+    return "" if default in _USUAL_DEFAULTS else f", default {default_text(default)}"
 
 
 def default_text(default: nodes.Default | DefaultForm) -> str:
-    """A default as text, written like the values of ``explain``. An empty array is ``[]``, and a new struct ``{}``."""
+    """Format a default like the values of ``explain``. An empty array is ``[]``, and a new struct is ``{}``."""
     if isinstance(default, nodes.Blank | DefaultForm):
         return str(default.value)
     return value_text(default, full=True)
 
 
 def layout_json(layout: nodes.Layout) -> dict[str, JsonValue]:
-    """One version as JSON, for programs. Fields are in their order, and nested as they are."""
-    return {"name": layout.message, "version": layout.version, "flexible": layout.flexible, **_struct_json(layout.root)}
+    """Return one version's layout as a JSON value, with the order and nesting of its fields."""
+    return {
+        "name": layout.message,
+        "version": layout.version,
+        "flexible": layout.flexible,
+        **_build_struct_json(layout.root),
+    }
 
 
-def _struct_json(struct: nodes.Struct) -> dict[str, JsonValue]:
-    shown: dict[str, JsonValue] = {"fields": [_field_json(field) for field in struct.fields]}
+def _build_struct_json(struct: nodes.Struct) -> dict[str, JsonValue]:
+    members: dict[str, JsonValue] = {"fields": [_build_field_json(field) for field in struct.fields]}
     if struct.tags is not None:
-        shown["tagged"] = [{"tag": field.tag, **_field_json(field.field)} for field in struct.tags.fields]
-    shown["absent"] = [{"name": absent.name, "ignorable": absent.ignorable} for absent in struct.absent]
-    return shown
+        members["tagged"] = [{"tag": tagged.tag, **_build_field_json(tagged.field)} for tagged in struct.tags.fields]
+    members["absent"] = [{"name": absent.name, "ignorable": absent.ignorable} for absent in struct.absent]
+    return members
 
 
-def _field_json(field: nodes.Field) -> dict[str, JsonValue]:
-    shown: dict[str, JsonValue] = {
+def _build_field_json(field: nodes.Field) -> dict[str, JsonValue]:
+    members: dict[str, JsonValue] = {
         "name": field.name,
         "attribute": field.attribute,
         "jsonName": field.json_name,
         "type": type_name(field.node),
-        "default": _default_json(field.default),
+        "default": _build_default_json(field.default),
     }
-    node = field.node.element if isinstance(field.node, nodes.Array) else field.node
-    node = node.struct if isinstance(node, nodes.NullableStruct) else node
-    if isinstance(node, nodes.Struct):
-        shown["struct"] = _struct_json(node)
-    return shown
+    struct = _find_nested_struct(field)
+    if struct is not None:
+        members["struct"] = _build_struct_json(struct)
+    return members
 
 
-def _default_json(default: nodes.Default) -> JsonValue:
+def _build_default_json(default: nodes.Default) -> JsonValue:
     match default:
         case uuid.UUID():
             return uuid_to_text(default)

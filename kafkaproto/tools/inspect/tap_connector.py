@@ -1,4 +1,4 @@
-"""How ``kafkaproto tap`` reaches nodes, with ``--connect-to`` and ``--expect-cluster-id``."""
+"""Connects ``kafkaproto tap`` to nodes, applying ``--connect-to`` and ``--expect-cluster-id``."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ from kafkaproto.protocol.addresses import Address, AddressMap
 
 
 async def verify_node(config: ClientConfig, node: Address) -> None:
-    """Raise ``OSError`` if a cluster id is expected, and a PLAINTEXT connection does not show that the node has it."""
+    """Check the node's cluster id over a PLAINTEXT connection, if the config expects an id.
+
+    Raises ``OSError`` if the id differs or cannot be read.
+    """
     if config.expect_cluster_id is None:
         return
     deadline = trio.current_time() + config.connection_setup_timeout_ms / 1000
@@ -25,7 +28,7 @@ async def verify_node(config: ClientConfig, node: Address) -> None:
 
 
 async def connect_to_node(config: ClientConfig, node: Address) -> trio.SocketStream:
-    """Open the stream for one client. Raises ``OSError``."""
+    """Verify the node, and open the stream that carries one client's traffic to it. Raises ``OSError``."""
     await verify_node(config, node)
-    local = AddressMap.parse(config.connect_to).to_local(node)
-    return await trio.open_tcp_stream(local.host, local.port)
+    local_address = AddressMap.parse(config.connect_to).to_local(node)
+    return await trio.open_tcp_stream(local_address.host, local_address.port)

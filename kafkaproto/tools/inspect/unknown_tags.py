@@ -1,4 +1,4 @@
-"""Counts the tagged fields that the definitions do not know, which have no place in Kafka's JSON form."""
+"""Counts the tagged fields that the definitions do not know, and that Kafka's JSON form therefore omits."""
 
 from __future__ import annotations
 
@@ -6,12 +6,15 @@ from kafkaproto.messages.base import Message, Struct
 
 
 def count_unknown_tags(message: Message) -> int:
-    """The unknown tagged fields of the message and of all structs in it."""
-    # Most metadata records have no structs, and a log has millions of them.
-    return _count_nested(message) if message.STRUCTS else len(message.unknown_tagged_fields)
+    """Return the number of unknown tagged fields in the message and in all of its structs."""
+    # This shortcut matters because a log has millions of metadata records, most of which have no structs.
+    if not message.STRUCTS:
+        return len(message.unknown_tagged_fields)
+    return _count_nested(message)
 
 
 def describe_unknown_tags(count: int) -> str:
+    """Return the phrase that reports this many omitted tagged fields."""
     return f"{count} tagged fields that the definitions do not know; explain shows them"
 
 
@@ -19,5 +22,6 @@ def _count_nested(value: object) -> int:
     if isinstance(value, list):
         return sum(map(_count_nested, value))
     if isinstance(value, Struct):
-        return len(value.unknown_tagged_fields) + sum(_count_nested(getattr(value, name)) for name in value.FIELDS)
+        nested_count = sum(_count_nested(getattr(value, name)) for name in value.FIELDS)
+        return len(value.unknown_tagged_fields) + nested_count
     return 0

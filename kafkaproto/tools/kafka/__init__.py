@@ -1,1 +1,1 @@
-"""Kafka's own command-line tools, in Python: the same commands, options, output and exit codes."""
+"""Python equivalents of Kafka's command-line tools, with the same commands, options, output and exit codes."""

@@ -1,4 +1,4 @@
-"""The changes that ``--add-config``, ``--add-config-file`` and ``--delete-config`` ask for."""
+"""Parses ``--add-config``, ``--add-config-file`` and ``--delete-config`` into config changes."""
 
 from __future__ import annotations
 
@@ -11,12 +11,15 @@ from kafkaproto.constants import ConfigOperation
 from kafkaproto.tools.kafka.controller_properties import read_properties
 from kafkaproto.tools.runner import ToolError
 
-_BETWEEN = re.compile(r",(?=[^\]]*(?:\[|$))")
+_ENTRY_SEPARATOR = re.compile(r",(?=[^\]]*(?:\[|$))")
 """A comma that is not in square brackets."""
 
 
 def config_changes(arguments: argparse.Namespace) -> list[ConfigChange]:
-    """The changes. If a config is both added and deleted, the server rejects it. Raises ``ToolError``."""
+    """Return the additions, followed by the deletions. Raises ``ToolError``.
+
+    A config that is both added and deleted is not detected here, since the server rejects that.
+    """
     added: dict[str, str] = {}
     if arguments.add_config_file is not None:
         added.update(read_properties(Path(arguments.add_config_file)))
@@ -24,21 +27,29 @@ def config_changes(arguments: argparse.Namespace) -> list[ConfigChange]:
         added.update(parse_added(arguments.add_config))
     if not all(re.fullmatch(r"[$a-zA-Z0-9._-]*", name) for name in added):
         raise ToolError("invalid config name: expected only ASCII letters, digits, '.', '_', '-' and '$'")
-    changes = [ConfigChange(name, value) for name, value in added.items()]
-    given = arguments.delete_config or ""
-    deleted = (given if isinstance(given, str) else ",".join(given)).split(",")
-    return changes + [ConfigChange(name.strip(), None, ConfigOperation.DELETE) for name in deleted if name.strip()]
+
+    additions = [ConfigChange(name, value) for name, value in added.items()]
+    deleted_names = _parse_deleted(arguments.delete_config or "")
+    deletions = [ConfigChange(name, value=None, operation=ConfigOperation.DELETE) for name in deleted_names]
+    return additions + deletions
+
+
+def _parse_deleted(option_values: str | list[str]) -> list[str]:
+    """Return the config names in one comma-separated list, or in several."""
+    text = option_values if isinstance(option_values, str) else ",".join(option_values)
+    names = [name.strip() for name in text.split(",")]
+    return [name for name in names if name]
 
 
 def parse_added(text: str) -> dict[str, str]:
-    """The configs in a text such as ``k1=v1,k2=[v1,v2]``. A value with commas is in square brackets.
+    """Parse configs such as ``k1=v1,k2=[v1,v2]``, where a value with commas is in square brackets.
 
-    Errors never quote a value.
+    Raises ``ToolError``, whose message never quotes a value, since that may be a secret.
     """
-    found = {}
-    for entry in _BETWEEN.split(text.rstrip(",")):
+    configs = {}
+    for entry in _ENTRY_SEPARATOR.split(text.rstrip(",")):
         name, separator, value = entry.partition("=")
         if not separator or not name.strip():
             raise ToolError("--add-config takes name=value, or name=[value,value] where a value has commas")
-        found[name.strip()] = value.replace("[", "").replace("]", "").strip()
-    return found
+        configs[name.strip()] = value.replace("[", "").replace("]", "").strip()
+    return configs

@@ -1,4 +1,4 @@
-"""Sends the updates of ``kafka-features``, and reports what really changed."""
+"""Sends the updates of ``kafka-features``, and reports which levels actually changed."""
 
 from __future__ import annotations
 
@@ -16,88 +16,146 @@ from kafkaproto.protocol.releases import KRAFT_VERSION
 from kafkaproto.tools.arguments import FAILURE, one_line
 from kafkaproto.tools.runner import SUCCESS, print_error
 
-_CHECK_S = 10.0
-"""The time for reading the state after a failure, when the cluster may be unreachable."""
-_KEEP_VOTERS = "do not remove controller.quorum.voters: a static quorum can't elect a leader without it"
+_RECHECK_TIMEOUT_S = 10.0
+"""The time allowed for reading the levels after a failure, when the cluster may be unreachable."""
+
+_KEEP_VOTERS_ADVICE = "do not remove controller.quorum.voters: a static quorum can't elect a leader without it"
 
 
 async def update_features(admin: FeaturesAdmin, arguments: argparse.Namespace, tool: str) -> int:
     """Apply ``arguments.levels``, print a line per feature, and return the exit code."""
     levels: dict[str, int] = dict(sorted(arguments.levels.items()))
-    verb, dry_run = arguments.verb, arguments.dry_run
-    kind = UpgradeType.UPGRADE
-    if verb != "upgrade":
-        kind = UpgradeType.UNSAFE_DOWNGRADE if arguments.unsafe else UpgradeType.SAFE_DOWNGRADE
-    before: Mapping[str, int] | None = None
-    changed: set[str] | None = set()
-    try:
-        if not dry_run:
-            before = (await admin.describe_features()).finalized_features
-        updates = [FeatureUpdate(name, level, kind) for name, level in levels.items()]
-        results = await admin.update_features(updates, validate_only=dry_run)
-        errors: dict[str, ClientError] = {name: error for name, error in results.items() if error is not None}
-    except ClientError as error:
-        errors = dict.fromkeys(levels, error)
-        if before is not None:
-            changed = await _changed(admin, before, levels)
-    if changed is None:
-        print_error(tool, "warning: cannot read which levels changed; check with describe")
-    for name in sorted(changed or ()):
-        print_error(tool, f"warning: {name} changed to {levels[name]} although the request failed")
-        del errors[name]
-    raised_kraft = not dry_run and levels.get(KRAFT_VERSION, 0) > 0 and KRAFT_VERSION not in errors
-    ineffective = await _check_quorum(admin, tool) if raised_kraft else None
+    errors = await _send_updates(admin, arguments, levels, tool)
+
+    # A cluster may accept a kraft.version without making its quorum dynamic.
+    quorum_error = None
+    is_kraft_version_raised = levels.get(KRAFT_VERSION, 0) > 0 and KRAFT_VERSION not in errors
+    if is_kraft_version_raised and not arguments.dry_run:
+        quorum_error = await _check_quorum_is_dynamic(admin, tool)
     # --release-version always includes kraft.version, and is the normal way to upgrade a static quorum too.
-    if ineffective is not None and arguments.release_version is None:
-        errors[KRAFT_VERSION] = ineffective
-    reasons = {_reason(error) for error in errors.values()}
-    shared = len(errors) == len(levels) > 1 and len(reasons) == 1
-    for name, level in levels.items():
-        to = "" if verb == "disable" else f" to {level}"
-        if name in errors:
-            failure = "Can not" if dry_run else "Could not"
-            action = f"confirm the {verb} of" if errors[name].outcome_unknown else verb
-            print(f"{failure} {action} {one_line(name)}{to}." + ("" if shared else f" {_reason(errors[name])}"))
-        elif name == KRAFT_VERSION and ineffective is not None:
-            print(f"{name}: {_reason(ineffective)}")
-        else:
-            print(f"{one_line(name)} {'can be' if dry_run else 'was'} {verb}d{to}.")
-    if shared:
-        print(f"The reason for each: {reasons.pop()}")
-    if errors:
-        print(f"{len(errors)} out of {len(levels)} operation(s) failed.", file=sys.stderr)
+    if quorum_error is not None and arguments.release_version is None:
+        errors[KRAFT_VERSION] = quorum_error
+
+    _print_results(arguments, levels, errors, quorum_error)
     return FAILURE if errors else SUCCESS
 
 
-async def _changed(admin: FeaturesAdmin, before: Mapping[str, int], wanted: Mapping[str, int]) -> set[str] | None:
-    """The features that have moved to their wanted level, or ``None`` if that can't be read."""
-    with trio.move_on_after(_CHECK_S):
+async def _send_updates(
+    admin: FeaturesAdmin, arguments: argparse.Namespace, levels: Mapping[str, int], tool: str
+) -> dict[str, ClientError]:
+    """Send the updates, and return the error of each feature that was not updated."""
+    upgrade_type = _select_upgrade_type(arguments)
+    levels_before = None
+    try:
+        if not arguments.dry_run:
+            levels_before = (await admin.describe_features()).finalized_features
+        updates = [FeatureUpdate(name, level, upgrade_type) for name, level in levels.items()]
+        results = await admin.update_features(updates, validate_only=arguments.dry_run)
+    except ClientError as request_error:
+        errors = dict.fromkeys(levels, request_error)
+    else:
+        return {name: error for name, error in results.items() if error is not None}
+
+    # The failed request may still have changed some levels, unless it was a dry run or was never sent.
+    if levels_before is None:
+        return errors
+    changed_features = await _find_changed_features(admin, levels_before, levels)
+    if changed_features is None:
+        print_error(tool, "warning: cannot read which levels changed; check with describe")
+        return errors
+    for name in sorted(changed_features):
+        print_error(tool, f"warning: {name} changed to {levels[name]} although the request failed")
+        del errors[name]
+    return errors
+
+
+def _select_upgrade_type(arguments: argparse.Namespace) -> UpgradeType:
+    if arguments.verb == "upgrade":
+        return UpgradeType.UPGRADE
+    return UpgradeType.UNSAFE_DOWNGRADE if arguments.unsafe else UpgradeType.SAFE_DOWNGRADE
+
+
+async def _find_changed_features(
+    admin: FeaturesAdmin, levels_before: Mapping[str, int], requested_levels: Mapping[str, int]
+) -> set[str] | None:
+    """Return the features that have moved to their requested level, or ``None`` if the levels cannot be read."""
+    with trio.move_on_after(_RECHECK_TIMEOUT_S):
         try:
-            after = dict((await admin.describe_features()).finalized_features)
-            # A broker's ApiVersions may lag behind the leader.
-            if wanted.get(KRAFT_VERSION) and not after.get(KRAFT_VERSION):
-                after[KRAFT_VERSION] = int(await admin.has_dynamic_quorum())
+            levels_after = dict((await admin.describe_features()).finalized_features)
+            # A broker's ApiVersions may lag behind the leader, so kraft.version is confirmed with the quorum.
+            if requested_levels.get(KRAFT_VERSION) and not levels_after.get(KRAFT_VERSION):
+                is_dynamic = await admin.has_dynamic_quorum()
+                levels_after[KRAFT_VERSION] = 1 if is_dynamic else 0
         except ClientError:
             return None
-        return {name for name, level in wanted.items() if before.get(name, 0) != level == after.get(name, 0)}
+        return {
+            name
+            for name, level in requested_levels.items()
+            if levels_before.get(name, 0) != level and levels_after.get(name, 0) == level
+        }
     return None
 
 
-async def _check_quorum(admin: FeaturesAdmin, tool: str) -> ClientError | None:
-    """Warn and return the reason, unless the quorum is verifiably dynamic."""
+async def _check_quorum_is_dynamic(admin: FeaturesAdmin, tool: str) -> ClientError | None:
+    """Return ``None`` if the quorum is verifiably dynamic. Otherwise print a warning, and return the reason."""
     try:
         if await admin.has_dynamic_quorum():
             return None
     except ClientError as error:
-        print_error(tool, f"warning: until the quorum is known to be dynamic, {_KEEP_VOTERS}")
+        print_error(tool, f"warning: until the quorum is known to be dynamic, {_KEEP_VOTERS_ADVICE}")
         return OutcomeUnknownError(f"The level was accepted, but the quorum cannot be read: {error}")
-    print_error(tool, f"warning: the quorum is still static; {_KEEP_VOTERS}")
+    print_error(tool, f"warning: the quorum is still static; {_KEEP_VOTERS_ADVICE}")
     return ClientError("The level was accepted but had no effect: making a quorum dynamic needs Kafka 4.1 or later.")
 
 
-def _reason(error: ClientError) -> str:
-    if isinstance(error, AdminError) and error.server_message and not error.outcome_unknown:
-        # The controller's message for a rejected level is self-explanatory.
-        name = "" if error.code == ErrorCode.INVALID_UPDATE_VERSION else f"{error.name} ({error.code}): "
-        return one_line(f"{name}{error.server_message}")
-    return one_line(str(error))
+def _print_results(
+    arguments: argparse.Namespace,
+    levels: Mapping[str, int],
+    errors: Mapping[str, ClientError],
+    quorum_error: ClientError | None,
+) -> None:
+    """Print a line per feature. If several features all failed for the same reason, that is printed only once."""
+    reasons = {_describe_error(error) for error in errors.values()}
+    has_shared_reason = len(levels) > 1 and len(errors) == len(levels) and len(reasons) == 1
+
+    for name, level in levels.items():
+        if name in errors:
+            line = _describe_failure(arguments, name, level, errors[name])
+            if not has_shared_reason:
+                line += f" {_describe_error(errors[name])}"
+        elif name == KRAFT_VERSION and quorum_error is not None:
+            line = f"{name}: {_describe_error(quorum_error)}"
+        else:
+            line = _describe_success(arguments, name, level)
+        print(line)
+
+    if has_shared_reason:
+        print(f"The reason for each: {reasons.pop()}")
+    if errors:
+        print(f"{len(errors)} out of {len(levels)} operation(s) failed.", file=sys.stderr)
+
+
+def _describe_success(arguments: argparse.Namespace, feature: str, level: int) -> str:
+    auxiliary = "can be" if arguments.dry_run else "was"
+    participle = f"{arguments.verb}d"
+    return f"{one_line(feature)} {auxiliary} {participle}{_format_target(arguments.verb, level)}."
+
+
+def _describe_failure(arguments: argparse.Namespace, feature: str, level: int, error: ClientError) -> str:
+    verb = arguments.verb
+    opening = "Can not" if arguments.dry_run else "Could not"
+    action = f"confirm the {verb} of" if error.outcome_unknown else verb
+    return f"{opening} {action} {one_line(feature)}{_format_target(verb, level)}."
+
+
+def _format_target(verb: str, level: int) -> str:
+    return "" if verb == "disable" else f" to {level}"
+
+
+def _describe_error(error: ClientError) -> str:
+    if not isinstance(error, AdminError) or not error.server_message or error.outcome_unknown:
+        return one_line(str(error))
+    # The controller's message for a rejected level is self-explanatory.
+    if error.code == ErrorCode.INVALID_UPDATE_VERSION:
+        return one_line(error.server_message)
+    return one_line(f"{error.name} ({error.code}): {error.server_message}")

@@ -19,9 +19,11 @@ if TYPE_CHECKING:
     from kafkaproto.client import ClientError
     from kafkaproto.client.cluster import ClusterAdmin
 
+    _Command = Callable[[ClusterAdmin, argparse.Namespace], Awaitable[int]]
+
 TOOL = "kafka-cluster"
 
-_LIFECYCLE = """\
+_LIFECYCLE_HELP = """\
 the life of a controller's registration:
   active          It counts: features and metadata.version go no higher than it can run.
   decommissioned  It no longer counts, and may still be listed.
@@ -39,7 +41,7 @@ Only for a controller whose process is stopped and not coming back:
     "kafka-metadata-quorum remove-controller". An id that stays in controller.quorum.voters after its registration is
     gone blocks every upgrade: take it out of that setting on every node first."""
 
-_REREGISTER = """
+_REREGISTER_HELP = """
 
 --reregister, for stock Kafka from 3.7 on:
   Where the cluster can't serve API key 94, this replaces the registration by one that supports every feature level.
@@ -53,18 +55,22 @@ with Kafka's own software alone, in a dynamic quorum (docs/decommissioning.md co
   Format an empty directory for the id with --no-initial-controllers, start a controller of the new release on it, and
   stop it once it has registered. Repeat that before each later upgrade."""
 
-_USE_REREGISTER = "on stock Kafka, add --reregister (see --help)"
+_REREGISTER_ADVICE = "on stock Kafka, add --reregister (see --help)"
 
-_WHAT_TO_DO = {
-    31: "ask for the permission ALTER on the cluster",
-    35: f"it needs metadata.version 3.7-IV0, and stock 4.4 needs 4.4-IV2; {_USE_REREGISTER}",
-    41: "try again when the quorum has elected a leader",
-    42: "stop that controller and make sure that it is neither active nor a voter of the quorum, then try again",
-    136: 'nothing counts under this id; "kafka-cluster list-endpoints" at the controllers shows which ids there are',
+_ADVICE_BY_ERROR_NAME = {
+    "CLUSTER_AUTHORIZATION_FAILED": "ask for the permission ALTER on the cluster",
+    "UNSUPPORTED_VERSION": f"it needs metadata.version 3.7-IV0, and stock 4.4 needs 4.4-IV2; {_REREGISTER_ADVICE}",
+    "NOT_CONTROLLER": "try again when the quorum has elected a leader",
+    "INVALID_REQUEST": (
+        "stop that controller and make sure that it is neither active nor a voter of the quorum, then try again"
+    ),
+    "CONTROLLER_ID_NOT_REGISTERED": (
+        'nothing counts under this id; "kafka-cluster list-endpoints" at the controllers shows which ids there are'
+    ),
 }
 
-_INSTRUCTIONS = ("controller.quorum.voters", "remove-controller")
-"""If the server's text names this setting or this command, it already says what to do about a voter."""
+_VOTER_ADVICE_KEYWORDS = ("controller.quorum.voters", "remove-controller")
+"""If the server's message names this setting or this command, it already says what to do about a voter."""
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -72,7 +78,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser = build_parser()
     arguments = parser.parse_args(argv)
     apply_fallback(parser, arguments)
-    command: Callable[[ClusterAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
+    command: _Command = arguments.command
 
     async def run() -> int:
         from kafkaproto.client.cluster import ClusterAdmin
@@ -83,7 +89,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         async with ClusterAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             return await command(admin, arguments)
 
-    changes_cluster = command in (_unregister, _unregister_controller, _decommission_controller)
+    changes_cluster = command in (_unregister_broker, _unregister_controller, _decommission_controller)
     return run_tool(TOOL, run, changes_cluster=changes_cluster)
 
 
@@ -92,95 +98,112 @@ def build_parser() -> ToolParser:
     parser = ToolParser(prog=TOOL, description="Describes a cluster, and unregisters its nodes.")
     commands = parser.add_subparsers(metavar="COMMAND", required=True, dest="name")
 
-    def add(
-        name: str,
-        command: Callable[[ClusterAdmin, argparse.Namespace], Awaitable[int]],
-        summary: str,
-        epilog: str | None = None,
-    ) -> ToolParser:
-        added: ToolParser = commands.add_parser(name, help=summary, description=summary, epilog=epilog)
-        add_bootstrap(added, fallback=True)
-        add_command_config(added, deprecated=True)
-        added.set_defaults(command=command)
-        return added
+    def add_command(name: str, command: _Command, summary: str, epilog: str | None = None) -> ToolParser:
+        subparser: ToolParser = commands.add_parser(name, help=summary, description=summary, epilog=epilog)
+        add_bootstrap(subparser, fallback=True)
+        add_command_config(subparser, deprecated=True)
+        subparser.set_defaults(command=command)
+        return subparser
 
-    add("cluster-id", _cluster_id, "Prints the cluster's id.")
-    broker = add("unregister", _unregister, "Deletes the registration of a broker.")
-    broker.add_argument("--id", "-i", type=int32, required=True, help="id of the broker")
-    gone = add(
+    add_command("cluster-id", _print_cluster_id, "Prints the cluster's id.")
+
+    unregister_broker = add_command("unregister", _unregister_broker, "Deletes the registration of a broker.")
+    unregister_broker.add_argument("--id", "-i", type=int32, required=True, help="id of the broker")
+
+    unregister_controller = add_command(
         "unregister-controller",
         _unregister_controller,
         "Deletes the registration of a controller that is stopped and not coming back.",
-        _LIFECYCLE,
+        epilog=_LIFECYCLE_HELP,
     )
-    gone.add_argument("--id", "-i", type=int32, required=True, help="id of the controller")
-    retired = add(
+    unregister_controller.add_argument("--id", "-i", type=int32, required=True, help="id of the controller")
+
+    decommission = add_command(
         "decommission-controller",
         _decommission_controller,
         "Takes a controller that is stopped and not coming back out of upgrade decisions.",
-        _LIFECYCLE + _REREGISTER,
+        epilog=_LIFECYCLE_HELP + _REREGISTER_HELP,
     )
-    retired.add_argument(
+    decommission.add_argument(
         "--controller-id", "--id", "-i", dest="id", type=int32, required=True, help="id of the controller"
     )
-    retired.add_argument("--reregister", action="store_true", help="also work on stock Kafka; see below")
-    retired.add_argument("--dry-run", action="store_true", help="with --reregister: show the checks and the record")
-    retired.add_argument(
+    decommission.add_argument("--reregister", action="store_true", help="also work on stock Kafka; see below")
+    decommission.add_argument(
+        "--dry-run", action="store_true", help="with --reregister: show the checks and the record"
+    )
+    decommission.add_argument(
         "--assume-stopped",
         action="store_true",
         help="with --reregister: continue if the checks can't tell whether it is stopped",
     )
-    endpoints = add("list-endpoints", _list_endpoints, "Lists the brokers, or the controllers, with their addresses.")
-    endpoints.add_argument("--include-fenced-brokers", action="store_true", help="list fenced brokers as well")
-    add("api-versions", _api_versions, "Shows the API versions of each broker or controller.")
+
+    list_endpoints = add_command(
+        "list-endpoints", _list_endpoints, "Lists the brokers, or the controllers, with their addresses."
+    )
+    list_endpoints.add_argument("--include-fenced-brokers", action="store_true", help="list fenced brokers as well")
+
+    add_command("api-versions", _print_api_versions, "Shows the API versions of each broker or controller.")
     return parser
 
 
-async def _cluster_id(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
-    cluster_id = (await admin.describe_cluster()).cluster_id
-    print("The cluster has no id." if cluster_id is None else f"Cluster ID: {cluster_id}")
+async def _print_cluster_id(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
+    cluster = await admin.describe_cluster()
+    if cluster.cluster_id is None:
+        print("The cluster has no id.")
+    else:
+        print(f"Cluster ID: {cluster.cluster_id}")
     return SUCCESS
 
 
-async def _unregister(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
-    call = admin.unregister_broker(arguments.id)
-    return await _or_unsupported(call, f"Broker {arguments.id} is no longer registered.", "unregistering brokers")
+async def _unregister_broker(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
+    return await _complete_unregistration(
+        admin.unregister_broker(arguments.id),
+        confirmation=f"Broker {arguments.id} is no longer registered.",
+        operation="unregistering brokers",
+    )
 
 
 async def _unregister_controller(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
-    call = admin.unregister_controller(arguments.id)
-    done = f"Controller {arguments.id} is no longer registered."
-    return await _or_unsupported(call, done, "unregistering controllers")
+    return await _complete_unregistration(
+        admin.unregister_controller(arguments.id),
+        confirmation=f"Controller {arguments.id} is no longer registered.",
+        operation="unregistering controllers",
+    )
 
 
-async def _or_unsupported(call: Awaitable[None], done: str, what: str) -> int:
-    """Wait for the call, and print ``done``.
+async def _complete_unregistration(call: Awaitable[None], *, confirmation: str, operation: str) -> int:
+    """Await the call, and print the confirmation.
 
-    If the cluster does not support the call, a line on stdout says so. As in Kafka's own tool, this is no failure.
+    If the cluster does not support the operation, a line on stdout says so. As in Kafka's tool, that is not a failure.
     """
-    from kafkaproto.client import AdminError, UnsupportedByServerError
+    from kafkaproto.client import ClientError
 
     try:
         await call
-    except (AdminError, UnsupportedByServerError) as error:
-        if error.outcome_unknown or (isinstance(error, AdminError) and error.code != 35):
+    except ClientError as error:
+        if error.outcome_unknown or not _is_unsupported(error):
             raise
-        print(one_line(f"The target cluster does not support {what}: {error}"))
+        print(one_line(f"The target cluster does not support {operation}: {error}"))
     else:
-        print(done)
+        print(confirmation)
     return SUCCESS
+
+
+def _is_unsupported(error: ClientError) -> bool:
+    """Return whether the server lacks the API or its version, or responded with UNSUPPORTED_VERSION."""
+    from kafkaproto.client import AdminError, UnsupportedByServerError
+    from kafkaproto.protocol.error_codes import ErrorCode
+
+    if isinstance(error, AdminError):
+        return error.code == ErrorCode.UNSUPPORTED_VERSION
+    return isinstance(error, UnsupportedByServerError)
 
 
 async def _decommission_controller(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.client import ClientError
     from kafkaproto.tools.kafka.cluster_text import format_decommission_result
 
-    if arguments.dry_run and not arguments.reregister:
-        raise ToolError("--dry-run requires --reregister")
-    if arguments.assume_stopped and not arguments.reregister:
-        raise ToolError("--assume-stopped requires --reregister")
-    if arguments.reregister and arguments.bootstrap_controller is None:
-        raise ToolError("--reregister requires --bootstrap-controller: its guards can't be checked through a broker")
+    _check_decommission_options(arguments)
     try:
         result = await admin.decommission_controller(
             arguments.id,
@@ -193,8 +216,9 @@ async def _decommission_controller(admin: ClusterAdmin, arguments: argparse.Name
     except ClientError as error:
         if error.outcome_unknown:
             raise ToolError(f"controller {arguments.id} may or may not be decommissioned: {error}") from None
-        reason = str(error) if arguments.reregister else _explain(error)
+        reason = str(error) if arguments.reregister else _describe_with_advice(error)
         raise ToolError(f"controller {arguments.id} is not decommissioned: {reason}") from None
+
     if result is not None:
         for line in format_decommission_result(result, dry_run=arguments.dry_run):
             print(line)
@@ -206,61 +230,77 @@ async def _decommission_controller(admin: ClusterAdmin, arguments: argparse.Name
     return SUCCESS
 
 
-def _explain(error: ClientError) -> str:
-    """The error, with what to do about it."""
+def _check_decommission_options(arguments: argparse.Namespace) -> None:
+    if arguments.dry_run and not arguments.reregister:
+        raise ToolError("--dry-run requires --reregister")
+    if arguments.assume_stopped and not arguments.reregister:
+        raise ToolError("--assume-stopped requires --reregister")
+    if arguments.reregister and arguments.bootstrap_controller is None:
+        raise ToolError("--reregister requires --bootstrap-controller: its guards can't be checked through a broker")
+
+
+def _describe_with_advice(error: ClientError) -> str:
+    """Describe the error of a decommission, followed by the action that the operator should take."""
     from kafkaproto.client import AdminError, DeadlineError, NotReadyError, UnsupportedByServerError
+    from kafkaproto.protocol.error_codes import ErrorCode
 
     cause = error.last if isinstance(error, DeadlineError) else error
     if isinstance(cause, UnsupportedByServerError):
-        advice = f"; {_USE_REREGISTER}" if cause.api == "UnregisterController" else ""
+        advice = f"; {_REREGISTER_ADVICE}" if cause.api == "UnregisterController" else ""
         return f"UNSUPPORTED_VERSION (35): {cause}{advice}"
     if isinstance(cause, NotReadyError):
-        return f"NOT_CONTROLLER (41): {cause}; {_WHAT_TO_DO[41]}"
+        return f"NOT_CONTROLLER (41): {cause}; {_ADVICE_BY_ERROR_NAME['NOT_CONTROLLER']}"
     if not isinstance(cause, AdminError):
         return str(error)
-    text = f"{cause.name} ({cause.code}): {cause.server_message.rstrip('. ') or 'no reason given'}"
-    if cause.code == 42 and any(instruction in text for instruction in _INSTRUCTIONS):
-        return text
-    return f"{text}; {_WHAT_TO_DO.get(cause.code, 'nothing was changed')}"
+
+    reason = cause.server_message.rstrip(". ") or "no reason given"
+    description = f"{cause.name} ({cause.code}): {reason}"
+    has_voter_advice = any(keyword in description for keyword in _VOTER_ADVICE_KEYWORDS)
+    if cause.code == ErrorCode.INVALID_REQUEST and has_voter_advice:
+        return description
+    advice = _ADVICE_BY_ERROR_NAME.get(cause.name, "nothing was changed")
+    return f"{description}; {advice}"
 
 
 async def _list_endpoints(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
-    from kafkaproto.client import AdminError, UnsupportedByServerError
+    from kafkaproto.client import ClientError
     from kafkaproto.tools.kafka.cluster_text import endpoints_table
 
     try:
         cluster = await admin.describe_cluster(include_fenced_brokers=arguments.include_fenced_brokers)
-    except (AdminError, UnsupportedByServerError) as error:
-        if isinstance(error, AdminError) and error.code != 35:
+    except ClientError as error:
+        if not _is_unsupported(error):
             raise
         print(one_line(f"The target cluster does not support listing its endpoints: {error}"))
         return SUCCESS
+
     for line in endpoints_table(cluster.nodes, controllers=arguments.bootstrap_controller is not None):
         print(line)
     return SUCCESS
 
 
-async def _api_versions(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
+async def _print_api_versions(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
     import trio
 
     from kafkaproto.client import ClientError, Node, NodeApiVersions
     from kafkaproto.tools.kafka.cluster_text import api_versions_lines
 
     cluster = await admin.describe_cluster()
-    found: dict[int, NodeApiVersions | ClientError] = {}
+    results: dict[int, NodeApiVersions | ClientError] = {}
 
-    async def ask(node: Node) -> None:
+    async def fetch_versions(node: Node) -> None:
         try:
-            found[node.id] = await admin.api_versions(node)
+            results[node.id] = await admin.api_versions(node)
         except ClientError as error:
-            found[node.id] = error
+            results[node.id] = error
 
-    # All are asked at the same time, so that a node that is down does not delay the others.
+    # The requests run concurrently, so that a node that is down does not delay the others.
     async with trio.open_nursery() as nursery:
         for node in cluster.nodes:
-            nursery.start_soon(ask, node)
+            nursery.start_soon(fetch_versions, node)
+
     for node in cluster.nodes:
-        for line in api_versions_lines(node, found[node.id]):
+        for line in api_versions_lines(node, results[node.id]):
             print(line)
     return SUCCESS
 

@@ -14,7 +14,6 @@ from kafkaproto.tools.arguments import one_line
 from kafkaproto.tools.connection_options import apply_fallback
 from kafkaproto.tools.kafka.config_arguments import (
     BROKERS,
-    ENTITY_TYPES,
     GROUPS,
     LOGGERS,
     METRICS,
@@ -40,7 +39,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments = parser.parse_args(argv)
     apply_fallback(parser, arguments)
     entities = select_entities(parser, arguments)
-    arguments.entity_type, arguments.entity = next(iter(entities.items()))
+    # If users and clients are combined, the first type is the one that the confirmation names.
+    entity_type, entity = next(iter(entities.items()))
 
     async def run() -> int:
         from kafkaproto.client.config_entities import ConfigEntitiesAdmin
@@ -50,80 +50,106 @@ def main(argv: Sequence[str] | None = None) -> int:
         changes = config_changes(arguments) if arguments.alter else []
         config = load_config(arguments, TOOL)
         async with ConfigEntitiesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
-            if arguments.entity_type in WITHOUT_CONFIGS:
-                await (alter_quotas(admin, entities, changes) if arguments.alter else describe_quotas(admin, entities))
-            elif arguments.alter:
-                await admin.alter_configs(_resource(arguments.entity_type, arguments.entity), changes)
+            if arguments.describe:
+                if entity_type in WITHOUT_CONFIGS:
+                    await describe_quotas(admin, entities)
+                else:
+                    await _describe_configs(admin, arguments, entity_type, entity)
+                return SUCCESS
+
+            assert entity is not None  # --alter requires a name or the default
+            if entity_type in WITHOUT_CONFIGS:
+                await alter_quotas(admin, entities, changes)
             else:
-                return await _describe(admin, arguments)
-        if arguments.alter:
-            print(f"Completed updating {_title('', arguments.entity_type, arguments.entity)}.")
+                await admin.alter_configs(_build_resource(entity_type, entity), changes)
+
+        subject = "config" if entity else "default config"
+        print(f"Completed updating {subject} for {_describe_entity(entity_type, entity)}.")
         return SUCCESS
 
     return run_tool(TOOL, run, changes_cluster=arguments.alter)
 
 
-def _resource(entity_type: str, entity: str) -> Resource:
+def _build_resource(entity_type: str, entity: str) -> Resource:
     from kafkaproto.client.configs import Resource
     from kafkaproto.constants import ConfigResourceType
 
-    types = (
-        ConfigResourceType.TOPIC,
-        ConfigResourceType.BROKER,
-        ConfigResourceType.BROKER_LOGGER,
-        ConfigResourceType.CLIENT_METRICS,
-        ConfigResourceType.GROUP,
-    )
-    return Resource(types[ENTITY_TYPES.index(entity_type)], entity)
+    resource_types = {
+        TOPICS: ConfigResourceType.TOPIC,
+        BROKERS: ConfigResourceType.BROKER,
+        LOGGERS: ConfigResourceType.BROKER_LOGGER,
+        METRICS: ConfigResourceType.CLIENT_METRICS,
+        GROUPS: ConfigResourceType.GROUP,
+    }
+    return Resource(resource_types[entity_type], entity)
 
 
-def _title(kind: str, entity_type: str, entity: str) -> str:
-    """The beginning of a line such as ``Dynamic configs for broker 1 are``. ``kind`` is empty after a change."""
-    noun = "configs" if kind else "config"
+def _describe_entity(entity_type: str, entity: str) -> str:
+    """Return a phrase such as ``broker 1``, or ``brokers in the cluster`` for the default entity."""
     if not entity:
-        return f"{kind or 'default'} {noun} for {entity_type} in the cluster"
-    return f"{kind} {noun} for {entity_type.removesuffix('s')} {entity}".lstrip()
+        return f"{entity_type} in the cluster"
+    return f"{entity_type.removesuffix('s')} {entity}"
 
 
-async def _describe(admin: ConfigsAdmin, arguments: argparse.Namespace) -> int:
-    entity_type: str = arguments.entity_type
-    wanted: Sequence[str] = [arguments.entity]
-    if arguments.entity is None:
-        known = await _known(admin, entity_type)
-        wanted = [*known, ""] if entity_type == BROKERS else known
-    elif not await _may_exist(admin, arguments):
-        noun = entity_type.removesuffix("s")
-        if arguments.all:
-            raise ToolError(f"node {arguments.entity} is not listed, so its configs can't be read")
-        print(f"The {noun} '{arguments.entity}' doesn't exist and doesn't have dynamic config.")
-        return SUCCESS
-    for entity in wanted:
-        kind = "Default" if not entity else "All" if arguments.all else "Dynamic"
-        print(f"{_title(kind, entity_type, entity)} are:")
-        entries = await admin.describe_configs(_resource(entity_type, entity))
-        source = _dynamic_source(entity_type, entity)
-        for entry in entries:
-            if arguments.all or entry.source is source:
-                print(entry_line(_resource(entity_type, entity), entry))
-    return SUCCESS
+async def _describe_configs(
+    admin: ConfigsAdmin, arguments: argparse.Namespace, entity_type: str, entity: str | None
+) -> None:
+    """Print the configs of one entity, or of all entities of the type if ``entity`` is ``None``."""
+    if entity is None:
+        names = list(await _list_entities(admin, entity_type))
+        if entity_type == BROKERS:
+            names.append("")  # the default for all brokers
+    elif await _may_exist(admin, arguments, entity_type, entity):
+        names = [entity]
+    elif arguments.all:
+        raise ToolError(f"node {entity} is not listed, so its configs can't be read")
+    else:
+        print(f"The {entity_type.removesuffix('s')} '{entity}' doesn't exist and doesn't have dynamic config.")
+        return
+
+    for name in names:
+        await _print_configs(admin, entity_type, name, show_all=arguments.all)
 
 
-async def _may_exist(admin: ConfigsAdmin, arguments: argparse.Namespace) -> bool:
-    # Always look the node up: with ``--all``, Kafka's tool waits 60 s for an unlisted one.
-    if not arguments.entity or (arguments.all and arguments.entity_type not in NODES):
+async def _print_configs(admin: ConfigsAdmin, entity_type: str, entity: str, *, show_all: bool) -> None:
+    """Print a heading and the entity's dynamic configs, or with ``show_all`` all of its configs."""
+    if not entity:
+        scope = "Default"
+    elif show_all:
+        scope = "All"
+    else:
+        scope = "Dynamic"
+    print(f"{scope} configs for {_describe_entity(entity_type, entity)} are:")
+
+    resource = _build_resource(entity_type, entity)
+    dynamic_source = _get_dynamic_source(entity_type, entity)
+    for entry in await admin.describe_configs(resource):
+        if show_all or entry.source is dynamic_source:
+            print(entry_line(resource, entry))
+
+
+async def _may_exist(admin: ConfigsAdmin, arguments: argparse.Namespace, entity_type: str, entity: str) -> bool:
+    """Return ``False`` only if the entity was looked up and the server does not list it."""
+    if not entity:
         return True
-    if arguments.entity_type == GROUPS and arguments.bootstrap_server is not None:
-        configured = await _configured_groups(admin)
-        return configured is None or arguments.entity in configured or arguments.entity in await admin.list_groups()
-    return arguments.entity in await _known(admin, arguments.entity_type)
+    # ``--all`` skips the lookup, except for a node: Kafka's tool waits 60 s for an unlisted one.
+    if arguments.all and entity_type not in NODES:
+        return True
+
+    if entity_type == GROUPS and arguments.bootstrap_server is not None:
+        configured_groups = await _list_configured_groups(admin)
+        if configured_groups is None or entity in configured_groups:
+            return True
+        return entity in await admin.list_groups()
+    return entity in await _list_entities(admin, entity_type)
 
 
-async def _known(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]:
-    """The existing entities. Raises ``ToolError`` if the server has no API to list them."""
+async def _list_entities(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]:
+    """Return the names of the existing entities. Raises ``ToolError`` if the server has no API to list them."""
     from kafkaproto.client import UnsupportedByServerError
 
     try:
-        return await _listed(admin, entity_type)
+        return await _fetch_entity_names(admin, entity_type)
     except UnsupportedByServerError as error:
         raise ToolError(
             f"{error.address} can't list {entity_type} ({error.api}: {error.reason}); "
@@ -131,21 +157,25 @@ async def _known(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]:
         ) from None
 
 
-async def _listed(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]:
-    """The entities that the server lists. Groups are those that have configs, and those that a broker coordinates."""
+async def _fetch_entity_names(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]:
     from kafkaproto.constants import ConfigResourceType
 
     if entity_type == TOPICS:
         return await admin.list_topics()
     if entity_type in NODES:
-        return [str(node.id) for node in (await admin.describe_cluster()).nodes]
+        cluster = await admin.describe_cluster()
+        return [str(node.id) for node in cluster.nodes]
     if entity_type == METRICS:
         return await admin.list_config_resources(ConfigResourceType.CLIENT_METRICS)
-    return sorted({*await admin.list_groups(), *(await _configured_groups(admin) or ())})
+
+    # A group exists if a broker coordinates it, or if it has configs.
+    coordinated_groups = await admin.list_groups()
+    configured_groups = await _list_configured_groups(admin) or ()
+    return sorted({*coordinated_groups, *configured_groups})
 
 
-async def _configured_groups(admin: ConfigsAdmin) -> Sequence[str] | None:
-    """The groups that have configs. ``None`` before Kafka 4.1, or without permission to list them."""
+async def _list_configured_groups(admin: ConfigsAdmin) -> Sequence[str] | None:
+    """Return the groups that have configs, or ``None`` before Kafka 4.1 or without permission to list them."""
     from kafkaproto.client import AdminError, UnsupportedByServerError
     from kafkaproto.constants import ConfigResourceType
     from kafkaproto.protocol.error_codes import ErrorCode
@@ -160,43 +190,48 @@ async def _configured_groups(admin: ConfigsAdmin) -> Sequence[str] | None:
         raise
 
 
-def _dynamic_source(entity_type: str, entity: str) -> ConfigSource:
+def _get_dynamic_source(entity_type: str, entity: str) -> ConfigSource:
+    """Return the source of the configs that are set on this entity itself."""
     from kafkaproto.constants import ConfigSource
 
     if entity_type == BROKERS and not entity:
         return ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
-    return {
+    sources = {
         TOPICS: ConfigSource.DYNAMIC_TOPIC_CONFIG,
         BROKERS: ConfigSource.DYNAMIC_BROKER_CONFIG,
         LOGGERS: ConfigSource.DYNAMIC_BROKER_LOGGER_CONFIG,
         METRICS: ConfigSource.DYNAMIC_CLIENT_METRICS_CONFIG,
         GROUPS: ConfigSource.DYNAMIC_GROUP_CONFIG,
-    }[entity_type]
+    }
+    return sources[entity_type]
 
 
 def entry_line(resource: Resource, entry: ConfigEntry) -> str:
-    """The line for one config. A sensitive or unknown value is never shown, even if the server returns it."""
+    """Return the line for one config. A sensitive or unknown config's value is hidden, even if the server sent it."""
     from kafkaproto.config.builtin import LOG_LEVELS
     from kafkaproto.config.secrets import HIDDEN, shown
     from kafkaproto.constants import ConfigResourceType
 
-    def text(name: str, value: str | None, kind: int) -> str:
+    def format_value(name: str, value: str | None, resource_type: int) -> str:
         if value is not None and entry.is_sensitive:
             return HIDDEN
-        if kind == ConfigResourceType.BROKER_LOGGER and value in LOG_LEVELS:
+        # Loggers have arbitrary names, but a log level is never a secret.
+        if resource_type == ConfigResourceType.BROKER_LOGGER and value in LOG_LEVELS:
             return value
-        return visible(shown(name, value, kind)) if value != "" else ""
+        if value == "":
+            return ""
+        return visible(shown(name, value, resource_type))
 
-    # A synonym with another name is a config of brokers.
-    synonyms = ", ".join(
-        f"{synonym.source.name}:{one_line(synonym.name)}={text(synonym.name, synonym.value, kind)}"
-        for synonym in entry.synonyms
-        for kind in (resource.type if synonym.name == entry.name else ConfigResourceType.BROKER,)
-    )
-    return (
-        f"  {one_line(entry.name)}={text(entry.name, entry.value, resource.type)} "
-        f"sensitive={str(entry.is_sensitive).lower()} synonyms={{{synonyms}}}"
-    )
+    synonyms = []
+    for synonym in entry.synonyms:
+        # A synonym with another name is a broker config.
+        resource_type = resource.type if synonym.name == entry.name else ConfigResourceType.BROKER
+        synonym_value = format_value(synonym.name, synonym.value, resource_type)
+        synonyms.append(f"{synonym.source.name}:{one_line(synonym.name)}={synonym_value}")
+
+    entry_value = format_value(entry.name, entry.value, resource.type)
+    is_sensitive = str(entry.is_sensitive).lower()
+    return f"  {one_line(entry.name)}={entry_value} sensitive={is_sensitive} synonyms={{{', '.join(synonyms)}}}"
 
 
 if __name__ == "__main__":

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 
 TOOL = "kafka-features"
 
-_DEPRECATED_METADATA = "The option --metadata is deprecated and may go away; use --release-version."
+_METADATA_DEPRECATION_WARNING = "The option --metadata is deprecated and may go away; use --release-version."
 
-_BLOCKED = """\
+_UPGRADE_HELP = """\
 An update can be partial: Kafka raises kraft.version irreversibly even when it rejects another feature, and before 4.0
 it decides each feature separately. So a request with kraft.version is validated first, and after a failure the levels
 that did change are reported. A rejection names the first blocking node:
@@ -41,16 +41,18 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
-    if arguments.lookup is not None:
-        return run_tool(TOOL, lambda: _look_up(arguments))
+    if arguments.offline_command is not None:
+        return run_tool(TOOL, lambda: _run_offline(arguments))
+
     apply_fallback(parser, arguments)
     command: Callable[[FeaturesAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
 
     async def run() -> int:
         from kafkaproto.client.features import FeaturesAdmin
 
-        if arguments.check is not None:
-            arguments.levels = arguments.check(arguments)
+        # Invalid levels are reported before anything is read or sent.
+        if arguments.select_levels is not None:
+            arguments.levels = arguments.select_levels(arguments)
         config = load_config(arguments, TOOL)
         async with FeaturesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             return await command(admin, arguments)
@@ -67,57 +69,75 @@ def build_parser() -> ToolParser:
     parser.add_argument("--command-config", metavar="FILE", help="client properties file")
     commands = parser.add_subparsers(metavar="COMMAND", required=True, dest="name")
 
-    def add(name: str, summary: str, epilog: str | None = None) -> ToolParser:
-        added: ToolParser = commands.add_parser(name, help=summary, description=summary, epilog=epilog)
-        added.set_defaults(lookup=None, command=None, check=None)
-        return added
+    def add_command(name: str, summary: str, epilog: str | None = None) -> ToolParser:
+        subparser: ToolParser = commands.add_parser(name, help=summary, description=summary, epilog=epilog)
+        subparser.set_defaults(command=None, offline_command=None, select_levels=None)
+        return subparser
 
-    describe = add("describe", "Shows supported and finalized levels.")
+    describe = add_command("describe", "Shows supported and finalized levels.")
     describe.add_argument("--node-id", type=int32, metavar="ID", help="node to ask; default: any")
     describe.set_defaults(command=_describe)
-    upgrade = add("upgrade", "Raises finalized levels.", _BLOCKED)
-    upgrade.set_defaults(command=_update, verb="upgrade", check=_upgrade_levels)
-    downgrade = add("downgrade", "Lowers finalized levels.")
-    downgrade.set_defaults(command=_update, verb="downgrade", check=_downgrade_levels)
-    for changing in (upgrade, downgrade):
-        changing.add_argument("--metadata", metavar="VERSION", help="deprecated: a metadata.version, as 3.9-IV0")
-        changing.add_argument("--release-version", metavar="VERSION",
-                              help="the default levels of a release, such as 4.0 or 3.9-IV0")  # fmt: skip
-    disable = add("disable", "Lowers finalized levels to 0.")
-    disable.set_defaults(command=_update, verb="disable", check=_disabled_levels)
-    for changing, form in ((upgrade, "FEATURE=LEVEL"), (downgrade, "FEATURE=LEVEL"), (disable, "FEATURE")):
-        changing.add_argument("--feature", metavar=form, action="append", default=[], help="may be repeated")
-        changing.add_argument("--dry-run", action="store_true", help="validate only")
-    for changing in (downgrade, disable):
-        changing.add_argument("--unsafe", action="store_true", help="even if metadata is lost")
 
-    mapping = add("version-mapping", "Shows the default feature levels of a release.")
+    upgrade = add_command("upgrade", "Raises finalized levels.", epilog=_UPGRADE_HELP)
+    _add_release_options(upgrade)
+    _add_update_options(upgrade, feature_metavar="FEATURE=LEVEL")
+    upgrade.set_defaults(command=_update, verb="upgrade", select_levels=_select_upgrade_levels)
+
+    downgrade = add_command("downgrade", "Lowers finalized levels.")
+    _add_release_options(downgrade)
+    _add_update_options(downgrade, feature_metavar="FEATURE=LEVEL")
+    _add_unsafe_option(downgrade)
+    downgrade.set_defaults(command=_update, verb="downgrade", select_levels=_select_downgrade_levels)
+
+    disable = add_command("disable", "Lowers finalized levels to 0.")
+    _add_update_options(disable, feature_metavar="FEATURE")
+    _add_unsafe_option(disable)
+    disable.set_defaults(command=_update, verb="disable", select_levels=_select_disable_levels)
+
+    mapping = add_command("version-mapping", "Shows the default feature levels of a release.")
     mapping.add_argument("--release-version", metavar="VERSION", help="as 4.0 or 3.9-IV0; default: the latest")
-    mapping.set_defaults(lookup=_mapping)
-    dependencies = add("feature-dependencies", "Shows the dependencies of feature levels.")
+    mapping.set_defaults(offline_command=_print_version_mapping)
+
+    dependencies = add_command("feature-dependencies", "Shows the dependencies of feature levels.")
     dependencies.add_argument(
         "--feature", metavar="FEATURE=LEVEL", action="append", required=True, help="may be repeated"
     )
-    dependencies.set_defaults(lookup=_dependencies)
+    dependencies.set_defaults(offline_command=_print_dependencies)
     return parser
+
+
+def _add_release_options(parser: ToolParser) -> None:
+    parser.add_argument("--metadata", metavar="VERSION", help="deprecated: a metadata.version, as 3.9-IV0")
+    parser.add_argument(
+        "--release-version", metavar="VERSION", help="the default levels of a release, such as 4.0 or 3.9-IV0"
+    )
+
+
+def _add_update_options(parser: ToolParser, *, feature_metavar: str) -> None:
+    parser.add_argument("--feature", metavar=feature_metavar, action="append", default=[], help="may be repeated")
+    parser.add_argument("--dry-run", action="store_true", help="validate only")
+
+
+def _add_unsafe_option(parser: ToolParser) -> None:
+    parser.add_argument("--unsafe", action="store_true", help="even if metadata is lost")
 
 
 # -- offline commands
 
 
-async def _look_up(arguments: argparse.Namespace) -> int:
-    arguments.lookup(arguments)
+async def _run_offline(arguments: argparse.Namespace) -> int:
+    arguments.offline_command(arguments)
     return SUCCESS
 
 
-def _mapping(arguments: argparse.Namespace) -> None:
+def _print_version_mapping(arguments: argparse.Namespace) -> None:
     from kafkaproto.tools.kafka.feature_levels import mapping_lines
 
     for line in mapping_lines(arguments.release_version):
         print(line)
 
 
-def _dependencies(arguments: argparse.Namespace) -> None:
+def _print_dependencies(arguments: argparse.Namespace) -> None:
     from kafkaproto.tools.kafka.feature_levels import dependency_lines
 
     for line in dependency_lines(arguments.feature):
@@ -136,18 +156,22 @@ async def _describe(admin: FeaturesAdmin, arguments: argparse.Namespace) -> int:
 
 
 def description_lines(found: NodeApiVersions) -> Sequence[str]:
-    """A line for each feature that the node supports, ordered by name. The level is 0 if none is finalized."""
+    """Return a line for each feature that the node supports, ordered by name.
+
+    ``found`` is the node's ApiVersions result. A feature that is not finalized is shown with level 0.
+    """
     from kafkaproto.tools.kafka.feature_levels import level_text
 
     epoch = str(found.finalized_features_epoch) if found.finalized_features_epoch >= 0 else "-"
     lines = []
     for name, (lowest, highest) in sorted(found.supported_features.items()):
-        low, high, level = (
-            level_text(name, level) for level in (lowest, highest, found.finalized_features.get(name, 0))
-        )
+        finalized = found.finalized_features.get(name, 0)
         lines.append(
-            f"Feature: {one_line(name):<42}SupportedMinVersion: {low:<17}SupportedMaxVersion: {high:<17}"
-            f"FinalizedVersionLevel: {level:<17}Epoch: {epoch}"
+            f"Feature: {one_line(name):<42}"
+            f"SupportedMinVersion: {level_text(name, lowest):<17}"
+            f"SupportedMaxVersion: {level_text(name, highest):<17}"
+            f"FinalizedVersionLevel: {level_text(name, finalized):<17}"
+            f"Epoch: {epoch}"
         )
     return lines
 
@@ -155,55 +179,60 @@ def description_lines(found: NodeApiVersions) -> Sequence[str]:
 # -- updates
 
 
-def _upgrade_levels(arguments: argparse.Namespace) -> dict[str, int]:
+def _select_upgrade_levels(arguments: argparse.Namespace) -> dict[str, int]:
     from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 
-    return _wanted(arguments, upgrade_levels, "upgrade")
+    return _select_levels(arguments, get_release_levels=upgrade_levels)
 
 
-def _downgrade_levels(arguments: argparse.Namespace) -> dict[str, int]:
+def _select_downgrade_levels(arguments: argparse.Namespace) -> dict[str, int]:
     from kafkaproto.tools.kafka.feature_levels import downgrade_levels
 
-    return _wanted(arguments, downgrade_levels, "downgrade")
+    return _select_levels(arguments, get_release_levels=downgrade_levels)
 
 
-def _wanted(arguments: argparse.Namespace, of_release: Callable[[str], dict[str, int]], verb: str) -> dict[str, int]:
+def _select_levels(
+    arguments: argparse.Namespace, get_release_levels: Callable[[str], dict[str, int]]
+) -> dict[str, int]:
+    """Return the levels that ``--release-version`` selects, or else those of ``--metadata`` and ``--feature``."""
     from kafkaproto.protocol.releases import METADATA_VERSION
     from kafkaproto.tools.kafka.feature_levels import metadata_version, parse_level
 
     if arguments.release_version is not None:
         if arguments.metadata is not None or arguments.feature:
             raise ToolError("--release-version sets every feature, so no other can be given with it")
-        return of_release(arguments.release_version)
+        return get_release_levels(arguments.release_version)
+
     levels: dict[str, int] = {}
     if arguments.metadata is not None:
-        print(_DEPRECATED_METADATA)
+        print(_METADATA_DEPRECATION_WARNING)
         levels[METADATA_VERSION] = metadata_version(arguments.metadata).level
     for entry in arguments.feature:
         feature, level = parse_level(entry)
         if level < 0:
             raise ToolError(f"levels begin at 0: {entry!r}")
-        _add(levels, feature, level)
-    return _some(levels, verb)
+        _add_level(levels, feature, level)
+    _check_not_empty(levels, arguments.verb)
+    return levels
 
 
-def _disabled_levels(arguments: argparse.Namespace) -> dict[str, int]:
+def _select_disable_levels(arguments: argparse.Namespace) -> dict[str, int]:
     levels: dict[str, int] = {}
     for feature in arguments.feature:
-        _add(levels, feature, 0)
-    return _some(levels, "disable")
+        _add_level(levels, feature, level=0)
+    _check_not_empty(levels, arguments.verb)
+    return levels
 
 
-def _add(levels: dict[str, int], feature: str, level: int) -> None:
+def _add_level(levels: dict[str, int], feature: str, level: int) -> None:
     if feature in levels:
         raise ToolError(f"feature {feature} is given more than once")
     levels[feature] = level
 
 
-def _some(levels: dict[str, int], verb: str) -> dict[str, int]:
+def _check_not_empty(levels: dict[str, int], verb: str) -> None:
     if not levels:
         raise ToolError(f"there is no feature to {verb}: give at least one")
-    return levels
 
 
 async def _update(admin: FeaturesAdmin, arguments: argparse.Namespace) -> int:

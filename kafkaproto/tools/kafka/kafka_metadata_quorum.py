@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 TOOL = "kafka-metadata-quorum"
 
-_REMOVING = """\
+_REMOVE_HELP = """\
 Only for a controller whose process is stopped, or is stopped next: a voter that is removed goes on as an observer, and
 one that still runs registers again at once after it was unregistered.
 
@@ -36,28 +36,29 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments = parser.parse_args(argv)
     apply_fallback(parser, arguments)
     command: Callable[[QuorumAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
-    check: Callable[[argparse.Namespace], None] = arguments.check
+    check_arguments: Callable[[argparse.Namespace], None] = arguments.check_arguments
 
     async def run() -> int:
         from kafkaproto.client.quorum import QuorumAdmin
 
-        check(arguments)
-        config = _own_settings(arguments) or load_config(arguments, TOOL)
+        check_arguments(arguments)
+        config = _load_client_config(arguments)
         async with QuorumAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             if getattr(arguments, "dry_run", False) and arguments.expect_cluster_id is not None:
-                # A dry run sends nothing, but must not pass for a cluster that the real run would reject.
+                # A dry run sends no change, but must fail on a cluster that the real run would reject.
                 await admin.describe_cluster()
             return await command(admin, arguments)
 
     return run_tool(TOOL, run, changes_cluster=command is not _describe)
 
 
-def _own_settings(arguments: argparse.Namespace) -> ClientConfig | None:
-    """The client settings for ``add-controller``: the controller's own file, so unknown keys get no warning."""
-    if arguments.command is not _add:
-        return None
+def _load_client_config(arguments: argparse.Namespace) -> ClientConfig:
+    if arguments.command is not _add_controller:
+        return load_config(arguments, TOOL)
+
     from kafkaproto.client import ClientConfig
 
+    # The file is the new controller's server.properties, so settings that a client does not know get no warning.
     config = ClientConfig.from_file(arguments.command_config)
     print_config_warnings(config, arguments.command_config, TOOL)
     return config
@@ -69,39 +70,47 @@ def build_parser() -> ToolParser:
         prog=TOOL, description="Shows the quorum of a cluster's controllers, and changes its voters."
     )
     add_bootstrap(parser, short_names=False, fallback=True)
-    parser.add_argument("--command-config", metavar="FILE",
-                        help="client properties file; for add-controller the new controller's own "
-                        "file, from which its id, directory and listeners are taken too")  # fmt: skip
+    parser.add_argument(
+        "--command-config",
+        metavar="FILE",
+        help="client properties file; for add-controller the new controller's own "
+        "file, from which its id, directory and listeners are taken too",
+    )
     commands = parser.add_subparsers(metavar="COMMAND", required=True, dest="name")
 
     describe = commands.add_parser("describe", help="show the quorum", description="Shows the quorum.")
     describe.add_argument("--status", action="store_true", help="leader, epoch, voters and observers in short")
     describe.add_argument("--replication", action="store_true", help="offset and lag of each replica")
     describe.add_argument("--human-readable", action="store_true", help="with --replication: times as ages")
-    describe.set_defaults(command=_describe, check=_check_describe)
+    describe.set_defaults(command=_describe, check_arguments=_check_describe_arguments)
 
     add = commands.add_parser(
         "add-controller", help="make an observer a voter", description="Makes a running observer a voter."
     )
     add.add_argument("--dry-run", action="store_true", help="show the change without making it")
-    add.set_defaults(command=_add, check=_check_add)
+    add.set_defaults(command=_add_controller, check_arguments=_check_add_arguments)
 
     remove = commands.add_parser(
-        "remove-controller", help="make a voter an observer", description="Removes a voter.", epilog=_REMOVING
+        "remove-controller", help="make a voter an observer", description="Removes a voter.", epilog=_REMOVE_HELP
     )
     remove.add_argument("--controller-id", "-i", type=int32, required=True, metavar="ID", help="id of the voter")
-    remove.add_argument("--controller-directory-id", "-d", required=True, metavar="ID",
-                        help="id of the voter's metadata directory, as describe shows it")  # fmt: skip
+    remove.add_argument(
+        "--controller-directory-id",
+        "-d",
+        required=True,
+        metavar="ID",
+        help="id of the voter's metadata directory, as describe shows it",
+    )
     remove.add_argument("--dry-run", action="store_true", help="show the change without making it")
     remove.add_argument("--unregister", action="store_true", help="delete the controller's registration afterwards")
-    remove.set_defaults(command=_remove, check=_check_remove)
+    remove.set_defaults(command=_remove_controller, check_arguments=_check_remove_arguments)
     return parser
 
 
 # -- describe
 
 
-def _check_describe(arguments: argparse.Namespace) -> None:
+def _check_describe_arguments(arguments: argparse.Namespace) -> None:
     if arguments.status and arguments.replication:
         raise ToolError("give only one of --status and --replication to describe")
     if not arguments.status and not arguments.replication:
@@ -116,11 +125,14 @@ async def _describe(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.tools.kafka.quorum_text import replication_lines, status_lines
 
     if arguments.status:
-        cluster_id = (await admin.describe_cluster()).cluster_id
-        lines = status_lines(cluster_id, await admin.describe_metadata_quorum())
+        cluster = await admin.describe_cluster()
+        quorum = await admin.describe_metadata_quorum()
+        lines = status_lines(cluster.cluster_id, quorum)
     else:
         quorum = await admin.describe_metadata_quorum()
-        lines = replication_lines(quorum, int(time.time() * 1000) if arguments.human_readable else None)
+        now_ms = int(time.time() * 1000) if arguments.human_readable else None
+        lines = replication_lines(quorum, now_ms)
+
     for line in lines:
         print(line)
     return SUCCESS
@@ -129,100 +141,126 @@ async def _describe(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
 # -- add-controller
 
 
-def _check_add(arguments: argparse.Namespace) -> None:
+def _check_add_arguments(arguments: argparse.Namespace) -> None:
     if arguments.command_config is None:
         raise ToolError("add-controller needs the new controller's own properties file: --command-config FILE")
 
 
-async def _add(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
+async def _add_controller(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.tools.kafka.controller_properties import NewController
     from kafkaproto.uuids import uuid_to_text
 
-    new = NewController.from_file(arguments.command_config)
-    what = (
-        f"controller {new.node_id} with directory id {uuid_to_text(new.directory_id)} and endpoints: "
-        f"{', '.join(str(endpoint) for endpoint in new.endpoints)}"
-    )
+    controller = NewController.from_file(arguments.command_config)
+    directory_id = uuid_to_text(controller.directory_id)
+    endpoints = ", ".join(map(str, controller.endpoints))
+    description = f"controller {controller.node_id} with directory id {directory_id} and endpoints: {endpoints}"
     if arguments.dry_run:
-        print(f"DRY RUN of adding {what}")
+        print(f"DRY RUN of adding {description}")
         return SUCCESS
-    await admin.add_raft_voter(new.node_id, new.directory_id, new.endpoints)
-    print(f"Added {what}")
+
+    await admin.add_raft_voter(controller.node_id, controller.directory_id, controller.endpoints)
+    print(f"Added {description}")
     return SUCCESS
 
 
 # -- remove-controller
 
 
-def _check_remove(arguments: argparse.Namespace) -> None:
+def _check_remove_arguments(arguments: argparse.Namespace) -> None:
+    """Validate the ids, and store the parsed directory id in ``arguments.directory_id``."""
     from kafkaproto.uuids import uuid_from_text
 
     if arguments.controller_id < 0:
         raise ToolError(f"--controller-id can't be negative: {arguments.controller_id}")
     try:
-        arguments.directory = uuid_from_text(arguments.controller_directory_id)
+        arguments.directory_id = uuid_from_text(arguments.controller_directory_id)
     except ValueError as error:
         raise ToolError(f"--controller-directory-id: {error}") from None
 
 
-async def _remove(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
+async def _remove_controller(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.client import ClientError
     from kafkaproto.uuids import uuid_to_text
 
     controller_id: int = arguments.controller_id
-    what = f"KRaft controller {controller_id} with directory id {uuid_to_text(arguments.directory)}"
+    description = f"KRaft controller {controller_id} with directory id {uuid_to_text(arguments.directory_id)}"
     if arguments.dry_run:
-        print(f"DRY RUN of removing {what}")
+        print(f"DRY RUN of removing {description}")
         if arguments.unregister:
             print(f"DRY RUN of unregistering KRaft controller {controller_id}")
         return SUCCESS
-    if not arguments.unregister:
-        await admin.remove_raft_voter(controller_id, arguments.directory)
-        print(f"Removed {what}")
-        return SUCCESS
+
     try:
-        await admin.remove_raft_voter(controller_id, arguments.directory)
+        await admin.remove_raft_voter(controller_id, arguments.directory_id)
     except ClientError as error:
-        state = "may or may not be" if error.outcome_unknown else "is not"
+        if not arguments.unregister:
+            raise
+        advice = await _advise_after_failed_removal(admin, controller_id, error)
         raise ToolError(
-            f"controller {controller_id} {state} removed from the voters, and was not unregistered: "
-            f"{str(error).rstrip('. ')}{await _advice(admin, controller_id, error)}"
+            f"controller {controller_id} {_describe_outcome(error)} removed from the voters, and was not unregistered: "
+            f"{_format_reason(error)}{advice}"
         ) from None
-    print(f"Removed {what}")
-    try:
-        await admin.unregister_controller(controller_id)
-    except ClientError as error:
-        state = "may or may not be" if error.outcome_unknown else "is not"
-        raise ToolError(
-            f"controller {controller_id} is removed from the voters and stays so, but {state} unregistered: "
-            f"{str(error).rstrip('. ')}{_pointer(controller_id)}"
-        ) from None
-    print(f"Unregistered KRaft controller {controller_id}")
+    print(f"Removed {description}")
+
+    if arguments.unregister:
+        await _unregister_removed_controller(admin, controller_id)
     return SUCCESS
 
 
-async def _advice(admin: QuorumAdmin, controller_id: int, error: ClientError) -> str:
-    """What to do after a failed removal. Unregistering is safe only for an id that is not a voter."""
+async def _unregister_removed_controller(admin: QuorumAdmin, controller_id: int) -> None:
+    from kafkaproto.client import ClientError
+
+    try:
+        await admin.unregister_controller(controller_id)
+    except ClientError as error:
+        raise ToolError(
+            f"controller {controller_id} is removed from the voters and stays so, "
+            f"but {_describe_outcome(error)} unregistered: "
+            f"{_format_reason(error)}{_format_unregister_hint(controller_id)}"
+        ) from None
+    print(f"Unregistered KRaft controller {controller_id}")
+
+
+def _describe_outcome(error: ClientError) -> str:
+    return "may or may not be" if error.outcome_unknown else "is not"
+
+
+def _format_reason(error: ClientError) -> str:
+    """Return the error's text without a final period, since advice may be appended."""
+    return str(error).rstrip(". ")
+
+
+async def _advise_after_failed_removal(admin: QuorumAdmin, controller_id: int, error: ClientError) -> str:
+    """Return the sentences to append to the error of a failed removal, or an empty string if there is no advice.
+
+    Unregistering is safe only for an id that is not a voter, so the advice depends on the current voters.
+    """
     from kafkaproto.client import AdminError, ClientError
     from kafkaproto.protocol.error_codes import ErrorCode
     from kafkaproto.uuids import uuid_to_text
 
     # The all-zero directory id of a static voter gets INVALID_REQUEST.
-    definite = (ErrorCode.INVALID_REQUEST, ErrorCode.UNSUPPORTED_VERSION, ErrorCode.VOTER_NOT_FOUND)
-    if error.outcome_unknown or not isinstance(error, AdminError) or error.code not in definite:
+    rejection_codes = (ErrorCode.INVALID_REQUEST, ErrorCode.UNSUPPORTED_VERSION, ErrorCode.VOTER_NOT_FOUND)
+    if error.outcome_unknown or not isinstance(error, AdminError) or error.code not in rejection_codes:
         return ""
+
+    hint = _format_unregister_hint(controller_id)
     try:
-        voters = {voter.replica_id: voter.directory_id for voter in (await admin.describe_metadata_quorum()).voters}
+        quorum = await admin.describe_metadata_quorum()
     except ClientError:
-        return f". Make sure that it is not a voter{_pointer(controller_id)}"
-    if controller_id not in voters:
-        return _pointer(controller_id)
-    if not voters[controller_id].int:
-        return f". First remove it from controller.quorum.voters on every node{_pointer(controller_id)}"
-    return f". It is still a voter, with directory id {uuid_to_text(voters[controller_id])}"
+        return f". Make sure that it is not a voter{hint}"
+
+    directory_ids = {voter.replica_id: voter.directory_id for voter in quorum.voters}
+    if controller_id not in directory_ids:
+        return hint
+    directory_id = directory_ids[controller_id]
+    is_static_voter = directory_id.int == 0
+    if is_static_voter:
+        return f". First remove it from controller.quorum.voters on every node{hint}"
+    return f". It is still a voter, with directory id {uuid_to_text(directory_id)}"
 
 
-def _pointer(controller_id: int) -> str:
+def _format_unregister_hint(controller_id: int) -> str:
     return f'. To unregister it, use "kafka-cluster unregister-controller --id {controller_id}"'
 
 

@@ -1,4 +1,4 @@
-"""A node's ``server.properties``, as far as formatting needs it: roles, id, directories, listeners, quorum."""
+"""The parts of a node's ``server.properties`` that formatting needs: roles, id, directories, listeners and quorum."""
 
 from __future__ import annotations
 
@@ -17,13 +17,19 @@ from kafkaproto.tools.kafka.controller_properties import parse_endpoints, read_p
 from kafkaproto.tools.runner import ToolError
 
 ANY_ADDRESS = ("0.0.0.0", "::")
+"""The wildcard hosts, on which a node can listen but cannot be reached."""
 
 _DEFAULT_LOG_DIR = "/tmp/kafka-logs"
+
+_QUORUM_SETTINGS = ("controller.quorum.voters", "controller.quorum.bootstrap.servers")
 
 
 @dataclass(frozen=True, slots=True)
 class NodeProperties:
-    """A validated ``server.properties``. ``metadata_dir`` may be one of ``log_dirs``; ``texts`` has all entries."""
+    """A validated ``server.properties``.
+
+    ``file`` is its path, and ``texts`` has all of its entries. ``metadata_dir`` may be one of ``log_dirs``.
+    """
 
     file: str
     texts: Mapping[str, str] = field(repr=False)  # any of them may be a secret
@@ -34,7 +40,7 @@ class NodeProperties:
 
     @classmethod
     def from_file(cls, path: str) -> NodeProperties:
-        """Raises ``ToolError``, which says what is missing or invalid."""
+        """Read and validate the file. Raises ``ToolError``, which names the missing or invalid property."""
         texts = ResolvedProperties(read_properties(Path(path)))
         node = ServerProperties(texts)
         with reporting_errors(path, texts):
@@ -45,16 +51,25 @@ class NodeProperties:
             if node.node_id is None:
                 raise ToolError(f"{path}: node.id is missing")
             require(texts, "controller.listener.names", path)
-            if not any(texts.get(f"controller.quorum.{key}", "").strip() for key in ("voters", "bootstrap.servers")):
+            if not any(texts.get(setting, "").strip() for setting in _QUORUM_SETTINGS):
                 raise ToolError(
                     f"{path}: the quorum can't be found: controller.quorum.bootstrap.servers (dynamic) or "
                     "controller.quorum.voters (static) must be set"
                 )
-            log_dirs = tuple(dict.fromkeys(map(Path, node.log_dirs or [_DEFAULT_LOG_DIR])))
-            return cls(path, texts, node.node_id, node.roles, log_dirs, Path(node.metadata_log_dir or log_dirs[0]))
+
+            log_dir_paths = map(Path, node.log_dirs or [_DEFAULT_LOG_DIR])
+            log_dirs = tuple(dict.fromkeys(log_dir_paths))  # without duplicates, in order
+            return cls(
+                file=path,
+                texts=texts,
+                node_id=node.node_id,
+                roles=node.roles,
+                log_dirs=log_dirs,
+                metadata_dir=Path(node.metadata_log_dir or log_dirs[0]),
+            )
 
     def resolve_available(self) -> dict[str, str | None]:
-        """Each value, or ``None`` if its provider or secret is available only when the node starts."""
+        """Return each property's value, or ``None`` if its provider or secret is available only at node startup."""
         values: dict[str, str | None] = dict.fromkeys(self.texts)
         for name in values:
             with suppress(ConfigError):
@@ -62,14 +77,17 @@ class NodeProperties:
         return values
 
     def hide_absorbed_values(self, line: str) -> str:
-        """A directory's name may include the next line of the file, which may be a secret."""
+        """Return an output line without the values that a property absorbed from the next line of the file.
+
+        If two lines of the file were joined, a directory's name may include the second one, which may be a secret.
+        """
         from kafkaproto.config.joined_lines import hide_absorbed_values
 
         return hide_absorbed_values(line, ResolvedProperties(self.texts).raw)
 
     @property
     def folders(self) -> tuple[Path, ...]:
-        """All directories to format."""
+        """The log directories and the metadata directory, without duplicates."""
         return tuple(dict.fromkeys((*self.log_dirs, self.metadata_dir)))
 
     @property
@@ -87,7 +105,7 @@ class NodeProperties:
 
     @property
     def allows_unstable_versions(self) -> bool:
-        """Whether ``unstable.feature.versions.enable`` is set, which is an internal config of Kafka."""
+        """Whether Kafka's internal config ``unstable.feature.versions.enable`` is true."""
         return self.texts.get("unstable.feature.versions.enable", "").strip().lower() == "true"
 
     @property
@@ -96,16 +114,20 @@ class NodeProperties:
         return controller_listeners(self.texts)[0]
 
     def controller_endpoint(self) -> RaftEndpoint:
-        """The advertised controller endpoint, or else the one it listens on. Raises ``ToolError``."""
+        """Return the first controller listener's advertised endpoint, or else its bound one. Raises ``ToolError``.
+
+        A bound wildcard host is replaced by ``localhost``.
+        """
         name = self.controller_listener
-        listeners = parse_endpoints(self.texts, LISTENERS, self.file)
+        bound = parse_endpoints(self.texts, LISTENERS, self.file)
         advertised = parse_endpoints(self.texts, ADVERTISED, self.file)
-        listeners.update(advertised)
-        if name not in listeners:
+        endpoints = bound | advertised
+        if name not in endpoints:
             raise ToolError(f"{self.file}: the controller listener {name} is not among listeners")
-        found = listeners[name]
-        if found.host not in ANY_ADDRESS:
-            return found
+
+        endpoint = endpoints[name]
+        if endpoint.host not in ANY_ADDRESS:
+            return endpoint
         if name in advertised:
-            raise ToolError(f"{self.file}: advertised.listeners: {name} needs a routable host, not {found.host}")
-        return replace(found, host="localhost")
+            raise ToolError(f"{self.file}: advertised.listeners: {name} needs a routable host, not {endpoint.host}")
+        return replace(endpoint, host="localhost")

@@ -1,4 +1,4 @@
-"""Properties that contradict each other. No node starts with them, though each value obeys its own rule."""
+"""Finds properties that contradict each other, and so stop a node from starting although each value is valid."""
 
 from __future__ import annotations
 
@@ -12,12 +12,13 @@ from kafkaproto.tools.kafka.node_properties import NodeProperties
 
 
 def find_conflicts(properties: NodeProperties, oldest_release: str = RELEASES[-1]) -> Iterator[str]:
-    """The contradictions for the newest release, each as a line that names the properties.
+    """Yield each contradiction under the rules of the newest release, as a line that names the properties.
 
-    ``oldest_release`` is the oldest that the node may run. A rule is skipped if it needs a placeholder that cannot be
-    resolved here.
+    ``oldest_release`` is the oldest release that the node may run. A rule is skipped if it needs a placeholder that
+    cannot be resolved here.
     """
-    # Kafka's own tool does not check the voters' hosts, so they count only if no release could start with them.
+    # Kafka's own tool does not check the voters' hosts, so that rule applies only if no release could start with them.
     rules = [rule for rule in RULES if rule.function is not check_voter_hosts or rule.applies_to(oldest_release)]
-    for violation in find_contradictions(NodeConfig(properties.resolve_available(), RELEASES[-1]), rules):
+    config = NodeConfig(properties.resolve_available(), RELEASES[-1])
+    for violation in find_contradictions(config, rules):
         yield f"{violation.config}: {violation.rule}"

@@ -26,7 +26,14 @@ from kafkaproto.records.storage_format import (
     write_first_snapshot,
 )
 from kafkaproto.secrets import HIDDEN
-from kafkaproto.tools.kafka.feature_levels import FACTS, latest, metadata_version, parse_level
+from kafkaproto.tools.kafka.feature_levels import (
+    FACTS,
+    find_metadata_version,
+    get_feature_level,
+    latest,
+    metadata_version,
+    parse_level,
+)
 from kafkaproto.tools.kafka.node_properties import NodeProperties
 from kafkaproto.tools.kafka.storage_scram import parse_credential
 from kafkaproto.tools.runner import ToolError
@@ -37,14 +44,22 @@ if TYPE_CHECKING:
     from kafkaproto.messages.voters_record import Voter
 
 _SNAPSHOT_LEVEL = metadata_version("4.4-IV0").level
+"""The first metadata.version at which the bootstrap records are written to a snapshot."""
+
 _VOTER = re.compile(r"(?P<id>[0-9]+)@(?P<host>\[[^\]]+\]|[^:\[\]]+):(?P<port>[0-9]{1,5}):(?P<directory>[A-Za-z0-9_-]+)")
+
+_MAX_NODE_ID = 2**31 - 1
+_MAX_PORT = 2**16 - 1
 
 
 @dataclass(frozen=True, slots=True)
 class Format:
-    """What formatting will write.
+    """The checked plan for formatting a node.
 
-    ``voters`` is empty if the voters are configured, or if other controllers name them.
+    * ``version`` is the initial metadata.version, and ``levels`` has the bootstrap level of each feature.
+    * ``voters`` is empty if the voters are configured statically, or if other controllers name them.
+    * ``folders`` has the directories that are not formatted yet.
+    * ``skipped`` has the errors of unreadable data directories.
     """
 
     properties: NodeProperties
@@ -57,22 +72,24 @@ class Format:
     folders: Sequence[Path]
     credentials: Sequence[UserScramCredentialRecord] = ()
     skipped: Sequence[str] = ()
-    """The errors of unreadable data directories."""
 
     @property
     def is_voter(self) -> bool:
+        """Whether this node is one of the initial voters."""
         return any(voter.voter_id == self.properties.node_id for voter in self.voters)
 
     def kind(self, folder: Path) -> str:
-        """What Kafka calls this kind of directory."""
+        """Return the term that Kafka's tool uses for the role of this directory."""
         if folder != self.properties.metadata_dir:
             return "data directory"
         if not self.voters:
             return "metadata directory"
-        return "dynamic metadata voter directory" if self.is_voter else "dynamic metadata directory"
+        if self.is_voter:
+            return "dynamic metadata voter directory"
+        return "dynamic metadata directory"
 
     def bootstrap_line(self) -> str:
-        """The bootstrap records as Kafka's tool prints them, but without the SCRAM keys."""
+        """Return the bootstrap records as Kafka's tool prints them, but with the SCRAM salts and keys hidden."""
         texts = [f"FeatureLevelRecord(name='{name}', featureLevel={level})" for name, level in self.levels.items()]
         texts += [
             f"UserScramCredentialRecord(name='{user.name}', mechanism={user.mechanism}, salt={HIDDEN}, "
@@ -87,37 +104,55 @@ class Format:
 
 
 def plan(arguments: argparse.Namespace, properties: NodeProperties, source: random.Random) -> Format:
-    """Check everything, and return what formatting would write. Raises ``ToolError`` for the first obstacle."""
-    version, chosen = chosen_levels(arguments, properties)
-    directory_id, voters = _voters(arguments, properties, source)
-    kraft_version = _kraft_version(chosen, properties)
+    """Run all checks, and return the plan for formatting. Raises ``ToolError`` for the first problem."""
+    version, explicit_levels = chosen_levels(arguments, properties)
+    directory_id, voters = _plan_quorum(arguments, properties, source)
+    kraft_version = _select_kraft_version(explicit_levels, properties)
+
     credentials = [parse_credential(text) for text in getattr(arguments, "add_scram", ())]
     if credentials and version.level < SCRAM_LEVEL:
         raise ToolError(f"--add-scram needs metadata.version 3.5-IV2 or later, not {version.version}")
-    folders, skipped = _directories_to_format(arguments, properties)
-    levels = bootstrap_feature_levels(FACTS, version.level, chosen)
+
+    directories, skipped = _select_directories(arguments, properties)
     return Format(
-        properties, arguments.cluster_id, version, levels, kraft_version, voters, directory_id, tuple(folders),
-        credentials, skipped,
-    )  # fmt: skip
+        properties=properties,
+        cluster_id=arguments.cluster_id,
+        version=version,
+        levels=bootstrap_feature_levels(FACTS, version.level, explicit_levels),
+        kraft_version=kraft_version,
+        voters=voters,
+        metadata_directory_id=directory_id,
+        folders=tuple(directories),
+        credentials=credentials,
+        skipped=skipped,
+    )
 
 
 def write(planned: Format, source: random.Random) -> None:
-    """Format the directories. Raises ``ToolError`` for I/O errors."""
-    # Below 4.4's levels, the node may run a release that reads only bootstrap.checkpoint.
-    write_bootstrap = write_first_snapshot if planned.version.level >= _SNAPSHOT_LEVEL else write_bootstrap_checkpoint
-    for folder in planned.folders:
-        is_metadata = folder == planned.properties.metadata_dir
+    """Format the planned directories, with directory ids from ``source``. Raises ``ToolError`` for I/O errors."""
+    properties = planned.properties
+    for directory in planned.folders:
+        is_metadata = directory == properties.metadata_dir
         directory_id = planned.metadata_directory_id if is_metadata else random_uuid(source)
         try:
-            if is_metadata and planned.properties.is_controller:
-                write_bootstrap(
-                    folder, planned.levels, timestamp=time.time_ns() // 1_000_000,
-                    kraft_version=planned.kraft_version, voters=planned.voters, records=planned.credentials,
-                )  # fmt: skip
-            format_directory(folder, MetaProperties(planned.cluster_id, planned.properties.node_id, directory_id))
+            if is_metadata and properties.is_controller:
+                _write_bootstrap_records(planned, directory)
+            format_directory(directory, MetaProperties(planned.cluster_id, properties.node_id, directory_id))
         except OSError as error:
-            raise ToolError(f"{folder}: {error.strerror or error}") from None
+            raise ToolError(f"{directory}: {error.strerror or error}") from None
+
+
+def _write_bootstrap_records(planned: Format, directory: Path) -> None:
+    # Below 4.4's levels, the node may run a release that reads only bootstrap.checkpoint.
+    write_records = write_first_snapshot if planned.version.level >= _SNAPSHOT_LEVEL else write_bootstrap_checkpoint
+    write_records(
+        directory,
+        planned.levels,
+        timestamp=time.time_ns() // 1_000_000,
+        kraft_version=planned.kraft_version,
+        voters=planned.voters,
+        records=planned.credentials,
+    )
 
 
 # -- levels
@@ -126,68 +161,85 @@ def write(planned: Format, source: random.Random) -> None:
 def chosen_levels(
     arguments: argparse.Namespace, properties: NodeProperties
 ) -> tuple[MetadataVersionFacts, dict[str, int]]:
-    """The metadata.version, and the levels that ``--feature`` gives to other features.
+    """Return the metadata.version, and the levels that ``--feature`` gives to other features. Raises ``ToolError``.
 
     If a feature is given more than once, the last level counts, as in Kafka.
     """
-    chosen = dict(parse_level(entry) for entry in arguments.feature)
-    level = chosen.pop(METADATA_VERSION, None)
-    if arguments.release_version is not None:
+    explicit_levels = dict(parse_level(entry) for entry in arguments.feature)
+    metadata_level = explicit_levels.pop(METADATA_VERSION, None)
+    version = _select_metadata_version(arguments.release_version, metadata_level, properties)
+    if not version.production and not properties.allows_unstable_versions:
+        raise ToolError(f"metadata.version {version.version} is not yet stable")
+
+    all_levels = {METADATA_VERSION: version.level, **explicit_levels}
+    for feature, level in explicit_levels.items():
+        _check_level(feature, level, all_levels)
+    return version, explicit_levels
+
+
+def _select_metadata_version(
+    release: str | None, level: int | None, properties: NodeProperties
+) -> MetadataVersionFacts:
+    """Return the metadata.version of the given release or level, or by default the latest one that is allowed."""
+    if release is not None:
         if level is not None:
             raise ToolError(
                 "--release-version and --feature metadata.version both set the level; give --release-version alone"
             )
-        version = metadata_version(arguments.release_version)
-    elif level is not None:
-        found = next((version for version in FACTS.metadata_versions if version.level == level), None)
-        if found is None:
-            ends = FACTS.metadata_versions[0].level, FACTS.metadata_versions[-1].level
-            raise ToolError(f"unknown metadata.version {level}; levels are {ends[0]} to {ends[1]}")
-        version = found
-    else:
-        version = FACTS.metadata_versions[-1] if properties.allows_unstable_versions else latest()
-    if not version.production and not properties.allows_unstable_versions:
-        raise ToolError(f"metadata.version {version.version} is not yet stable")
-    for name, wanted in chosen.items():
-        _check_level(name, wanted, version, chosen)
-    return version, chosen
+        return metadata_version(release)
+
+    oldest = FACTS.metadata_versions[0]
+    newest = FACTS.metadata_versions[-1]
+    if level is None:
+        return newest if properties.allows_unstable_versions else latest()
+
+    version = find_metadata_version(level)
+    if version is None:
+        raise ToolError(f"unknown metadata.version {level}; levels are {oldest.level} to {newest.level}")
+    return version
 
 
-def _check_level(name: str, wanted: int, version: MetadataVersionFacts, chosen: Mapping[str, int]) -> None:
-    if name not in FACTS.features:
-        raise ToolError(f"unknown feature {name!r}; known are {', '.join(sorted(FACTS.features))}")
-    found = next((known for known in FACTS.features[name].levels if known.level == wanted), None)
-    if found is None:
-        raise ToolError(f"feature {name} has no level {wanted}")
-    levels = {METADATA_VERSION: version.level, **chosen}
-    for needed, lowest in found.depends.items():
-        if levels.get(needed, 0) < lowest:
-            raise ToolError(f"{name}={wanted} needs {needed} {lowest} or later; here it is {levels.get(needed, 0)}")
+def _check_level(feature: str, level: int, all_levels: Mapping[str, int]) -> None:
+    """Raise ``ToolError`` unless the feature has this level, and ``all_levels`` satisfies its dependencies."""
+    if feature not in FACTS.features:
+        raise ToolError(f"unknown feature {feature!r}; known are {', '.join(sorted(FACTS.features))}")
+    for dependency, required_level in get_feature_level(feature, level).depends.items():
+        actual_level = all_levels.get(dependency, 0)
+        if actual_level < required_level:
+            raise ToolError(
+                f"{feature}={level} needs {dependency} {required_level} or later; here it is {actual_level}"
+            )
 
 
 # -- the quorum
 
 
-def _voters(
+def _plan_quorum(
     arguments: argparse.Namespace, properties: NodeProperties, source: random.Random
 ) -> tuple[uuid.UUID, list[Voter]]:
-    """The id of the metadata directory, and the voters that the snapshot names."""
-    dynamic = arguments.standalone or arguments.initial_controllers is not None
-    if properties.has_static_voters and dynamic:
+    """Return the id of the metadata directory, and the initial voters of a dynamic quorum."""
+    names_voters = arguments.standalone or arguments.initial_controllers is not None
+    if properties.has_static_voters and names_voters:
         raise ToolError(
             "--standalone and --initial-controllers begin a dynamic quorum, and controller.quorum.voters makes it "
             "static; take that out of the file, and set controller.quorum.bootstrap.servers"
         )
+
     if arguments.standalone:
         if not properties.is_controller:
             raise ToolError("--standalone is for controllers, and process.roles has no controller")
         directory_id = random_uuid(source)
-        found = properties.controller_endpoint()
-        return directory_id, [first_voter(properties.node_id, directory_id, found.listener, found.host, found.port)]
+        endpoint = properties.controller_endpoint()
+        voter = first_voter(properties.node_id, directory_id, endpoint.listener, endpoint.host, endpoint.port)
+        return directory_id, [voter]
+
     if arguments.initial_controllers is not None:
         voters = parse_voters(arguments.initial_controllers, properties.controller_listener)
-        own = next((voter.voter_directory_id for voter in voters if voter.voter_id == properties.node_id), None)
-        return own or random_uuid(source), voters
+        for voter in voters:
+            if voter.voter_id == properties.node_id:
+                return voter.voter_directory_id, voters
+        return random_uuid(source), voters
+
     if properties.is_controller and not properties.has_static_voters and not arguments.no_initial_controllers:
         raise ToolError(
             "controller.quorum.voters is not set on this controller, so one of --standalone, --initial-controllers "
@@ -197,89 +249,127 @@ def _voters(
 
 
 def parse_voters(text: str, listener: str) -> list[Voter]:
-    """The voters in a comma-separated list of ``id@host:port:directory`` entries. Raises ``ToolError``."""
+    """Parse a comma-separated list of ``id@host:port:directory`` entries. Raises ``ToolError``."""
+    # Empty entries are ignored. If there is no other entry, the whole text is reported as invalid.
+    entries = [entry for entry in text.split(",") if entry]
+    if not entries:
+        entries = [text]
+
     voters: dict[int, Voter] = {}
-    # Empty entries are ignored, unless there is no other entry.
-    for entry in filter(None, text.split(",")) if text.strip(",") else [text]:
-        match = _VOTER.fullmatch(entry.strip())
-        if match is None:
-            raise ToolError(f"--initial-controllers: {entry!r} is not of the form id@host:port:directory")
-        voter_id, port = int(match["id"]), int(match["port"])
-        try:
-            directory_id = uuid_from_text(match["directory"])
-        except ValueError as error:
-            raise ToolError(f"--initial-controllers: {entry}: {error}") from None
-        if voter_id >= 2**31 or not 0 < port < 2**16:
-            raise ToolError(f"--initial-controllers: {entry}: the id or port is out of range")
-        if voter_id in voters:
-            raise ToolError(f"--initial-controllers: {voter_id} is given more than once")
-        voters[voter_id] = first_voter(voter_id, directory_id, listener, _host(match["host"]), port)
+    for entry in entries:
+        voter = _parse_voter(entry, listener)
+        if voter.voter_id in voters:
+            raise ToolError(f"--initial-controllers: {voter.voter_id} is given more than once")
+        voters[voter.voter_id] = voter
     return list(voters.values())
 
 
-def _host(text: str) -> str:
-    """The host without brackets. An IPv6 address is expanded, as Java does."""
+def _parse_voter(entry: str, listener: str) -> Voter:
+    match = _VOTER.fullmatch(entry.strip())
+    if match is None:
+        raise ToolError(f"--initial-controllers: {entry!r} is not of the form id@host:port:directory")
+
+    voter_id = int(match["id"])
+    port = int(match["port"])
+    try:
+        directory_id = uuid_from_text(match["directory"])
+    except ValueError as error:
+        raise ToolError(f"--initial-controllers: {entry}: {error}") from None
+    if voter_id > _MAX_NODE_ID or not 0 < port <= _MAX_PORT:
+        raise ToolError(f"--initial-controllers: {entry}: the id or port is out of range")
+
+    host = _normalize_host(match["host"])
+    return first_voter(voter_id, directory_id, listener, host, port)
+
+
+def _normalize_host(text: str) -> str:
+    """Return the host without brackets. An IPv6 address is written as in Java: all groups, without leading zeros."""
     host = text.strip("[]")
     try:
         address = ipaddress.IPv6Address(host)
     except ValueError:
         return host
-    return str(address.ipv4_mapped or ":".join(f"{int(group, 16):x}" for group in address.exploded.split(":")))
+    if address.ipv4_mapped is not None:
+        return str(address.ipv4_mapped)
+    groups = [int(group, 16) for group in address.exploded.split(":")]
+    return ":".join(f"{group:x}" for group in groups)
 
 
-def _kraft_version(chosen: Mapping[str, int], properties: NodeProperties) -> int:
-    """1 for a dynamic quorum, and 0 for a static one. If a level was asked for, it must be the same."""
-    level = int(not properties.has_static_voters)
-    if chosen.get(KRAFT_VERSION, level) != level:
-        why = (
-            "controller.quorum.voters is set, which makes the quorum static"
-            if properties.has_static_voters
-            else "controller.quorum.voters is not set, which makes the quorum dynamic"
-        )
-        raise ToolError(f"{KRAFT_VERSION} can't be {chosen[KRAFT_VERSION]} here: {why}")
+def _select_kraft_version(explicit_levels: Mapping[str, int], properties: NodeProperties) -> int:
+    """Return 0 for a static quorum and 1 for a dynamic one. Raises ``ToolError`` if another level was requested."""
+    if properties.has_static_voters:
+        level = 0
+        reason = "controller.quorum.voters is set, which makes the quorum static"
+    else:
+        level = 1
+        reason = "controller.quorum.voters is not set, which makes the quorum dynamic"
+
+    requested_level = explicit_levels.get(KRAFT_VERSION, level)
+    if requested_level != level:
+        raise ToolError(f"{KRAFT_VERSION} can't be {requested_level} here: {reason}")
     return level
 
 
 # -- directories
 
 
-def _directories_to_format(arguments: argparse.Namespace, properties: NodeProperties) -> tuple[list[Path], list[str]]:
-    """The unformatted directories, and the errors of those that are skipped, as a failed JBOD disk is."""
-    empty, formatted, skipped = [], [], []
-    for folder in properties.folders:
-        meta = folder / META_PROPERTIES_FILE
+def _select_directories(arguments: argparse.Namespace, properties: NodeProperties) -> tuple[list[Path], list[str]]:
+    """Return the unformatted directories, and the errors of the unreadable ones.
+
+    An unreadable data directory is skipped, like a failed JBOD disk. An unreadable metadata directory is an error.
+    """
+    unformatted = []
+    formatted = []
+    skipped = []
+    for directory in properties.folders:
         try:
-            found = read_meta_properties(meta)
-        except FileNotFoundError:
-            found = None
-        except (FileError, OSError) as error:
-            reason = f"{meta}: {error.strerror or error}" if isinstance(error, OSError) else str(error)
-            if folder == properties.metadata_dir:
-                raise ToolError(reason) from None
-            skipped.append(reason)
+            meta_properties = _read_meta_properties_if_present(directory)
+        except ToolError as error:
+            if directory == properties.metadata_dir:
+                raise
+            skipped.append(str(error))
             continue
-        if found is None:
-            _check_place(folder)
-            empty.append(folder)
-            continue
-        formatted.append(folder)
-        for name, theirs, ours in (
-            ("cluster.id", found.cluster_id, arguments.cluster_id),
-            ("node.id", found.node_id, properties.node_id),
-        ):
-            if theirs != ours:
-                raise ToolError(f"{meta}: {name} is {theirs}, and not {ours}")
+
+        if meta_properties is None:
+            _check_writable(directory)
+            unformatted.append(directory)
+        else:
+            _check_ownership(directory, meta_properties, cluster_id=arguments.cluster_id, node_id=properties.node_id)
+            formatted.append(directory)
+
     if formatted and not arguments.ignore_formatted:
         raise ToolError(
             f"{formatted[0]} is already formatted; --ignore-formatted leaves it as it is and formats the others"
         )
-    return empty, skipped
+    return unformatted, skipped
 
 
-def _check_place(folder: Path) -> None:
-    """Raise ``ToolError`` if the directory can't be created or written."""
-    there = next(ancestor for ancestor in (folder, *folder.absolute().parents) if ancestor.exists())
-    if not there.is_dir():
-        raise ToolError(f"{folder}: {there} is not a directory")
-    if not os.access(there, os.W_OK | os.X_OK):
-        raise ToolError(f"{folder}: {there} can't be written to")
+def _read_meta_properties_if_present(directory: Path) -> MetaProperties | None:
+    """Return ``None`` if the directory is not formatted. Raises ``ToolError`` if its file is unreadable or invalid."""
+    meta_path = directory / META_PROPERTIES_FILE
+    try:
+        return read_meta_properties(meta_path)
+    except FileNotFoundError:
+        return None
+    except OSError as error:
+        raise ToolError(f"{meta_path}: {error.strerror or error}") from None
+    except FileError as error:
+        raise ToolError(str(error)) from None
+
+
+def _check_ownership(directory: Path, meta_properties: MetaProperties, *, cluster_id: str, node_id: int) -> None:
+    """Raise ``ToolError`` if the directory was formatted for another cluster or node."""
+    meta_path = directory / META_PROPERTIES_FILE
+    if meta_properties.cluster_id != cluster_id:
+        raise ToolError(f"{meta_path}: cluster.id is {meta_properties.cluster_id}, and not {cluster_id}")
+    if meta_properties.node_id != node_id:
+        raise ToolError(f"{meta_path}: node.id is {meta_properties.node_id}, and not {node_id}")
+
+
+def _check_writable(directory: Path) -> None:
+    """Raise ``ToolError`` if the directory cannot be created or written."""
+    nearest_existing = next(path for path in (directory, *directory.absolute().parents) if path.exists())
+    if not nearest_existing.is_dir():
+        raise ToolError(f"{directory}: {nearest_existing} is not a directory")
+    if not os.access(nearest_existing, os.W_OK | os.X_OK):
+        raise ToolError(f"{directory}: {nearest_existing} can't be written to")
