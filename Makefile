@@ -33,12 +33,23 @@ find_python = for p in $(PYTHON) python3 python3.14 python3.13 python3.12 python
 	&& { command -v $$p; break; }; done
 
 .DEFAULT_GOAL := help
-.PHONY: help setup serve test lint docs pictures fmt generate fuzz bench schemas lock clean dist force kill-test power-test disk-test \
-	differential histories wheel workflows sanitize follow-test live-test nodes-test wireshark-test \
-	test-extended upgrade-test plan-test tools-test lowest-test capture-test handshake-test clients-test suites-test failure-points
+
+# The groups of `make help`. Each target's text is the comment after its ##.
+DAILY_WORK := setup serve test lint fmt generate docs clean help
+LONG_TESTS := test-extended sanitize lowest-test fuzz differential histories plan-test upgrade-test tools-test live-test \
+	nodes-test follow-test clients-test suites-test failure-points wireshark-test capture-test handshake-test kill-test \
+	power-test disk-test bench
+RELEASING  := wheel dist workflows pictures schemas lock
+.PHONY: force $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
+
+# $(call list_targets,TITLE,TARGETS)
+list_targets = echo "$(1):"; for target in $(2); do \
+	awk -F ':.*\#\# ' -v target=$$target '$$1 == target {printf "  make %-15s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST)); done
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(firstword $(MAKEFILE_LIST))
+	@$(call list_targets,Daily work,$(DAILY_WORK)); echo
+	@$(call list_targets,Long tests,$(LONG_TESTS)); echo
+	@$(call list_targets,Releases,$(RELEASING))
 
 setup: $(READY) $(NATIVE) ## create .venv with the locked dependencies and this project, and build the codec in C
 

@@ -6,6 +6,10 @@ extensions = ["myst_parser", "sphinx.ext.autodoc"]
 html_theme = "furo"
 html_title = "mock-controller and kafkaproto"
 html_show_sphinx = False
+html_static_path = ["static"]
+html_css_files = ["tables.css"]
+smartquotes = False
+"""Smart quotes would turn the two hyphens of an option into a dash."""
 myst_heading_anchors = 3
 default_role = "code"
 """Docstrings write names in single backticks."""

@@ -64,7 +64,11 @@ class Process:
         try:
             from mockcontroller.control.auth import is_loopback
         except ModuleNotFoundError as error:
-            text = f"--control: the package {error.name} is missing: pip install 'kafkaproto[control]'"
+            # The project is not on PyPI, and pip may belong to another environment than this program.
+            text = (
+                f"--control: the package {error.name} is missing; reinstall this project with its control extra, "
+                'as in: pipx install --force ".[control]"'
+            )
             raise OptionError(text) from None
         try:
             address = self._given["control"] = Address.parse(self._given["control"])

@@ -1,36 +1,74 @@
-"""What CONTRIBUTING.md says is there: rooms in their order, files, make targets."""
-
-from __future__ import annotations
+"""The packages, files and make targets that CONTRIBUTING.md and the architecture page name exist."""
 
 import re
+import subprocess
 import tomllib
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
-PAGE = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
+import pytest
+
+from .console import ROOT
+
+CONTRIBUTING = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
+ARCHITECTURE = (ROOT / "docs" / "architecture.md").read_text("utf-8")
 MOCK = ROOT / "server" / "mockcontroller"
 
 
-def test_the_rooms_are_those_that_the_borders_are_checked_for() -> None:
-    """The same names as the folders, in the order of the layers."""
-    (tree,) = re.findall(r"which `make lint` checks:\n\n```\n(.*?)```", PAGE, re.DOTALL)
-    rooms = [line.split()[0] for line in tree.splitlines()]
-    settings = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["tool"]["importlinter"]
-    (layers,) = (one["layers"] for one in settings["contracts"] if one.get("containers") == ["mockcontroller"])
-    assert set(rooms) == {path.parent.name for path in MOCK.glob("*/__init__.py")}
-    order = {room: index for index, layer in enumerate(layers) for room in layer.split(" | ")}
-    assert [order[room] for room in rooms] == sorted(order.values())
+def list_documented_packages():
+    (listing,) = re.findall(r"which `make lint` checks:\n\n```text\n(.*?)```", ARCHITECTURE, re.DOTALL)
+    return [line.split()[0] for line in listing.splitlines()]
 
 
-def test_the_files_that_it_names_are_there() -> None:
-    named = {one for one in re.findall(r"`([\w./-]+)`", PAGE) if "/" in one or one.endswith((".py", ".toml"))}
-    assert len(named) > 10
-    places = (ROOT, MOCK)
-    assert [one for one in sorted(named) if not any((place / one).exists() for place in places)] == []
+def read_layer_numbers():
+    """Return the layer of each package of the mock, as the import linter enforces it. The top layer is 0."""
+    settings = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
+    contracts = settings["tool"]["importlinter"]["contracts"]
+    (contract,) = [contract for contract in contracts if contract.get("containers") == ["mockcontroller"]]
+    numbers = {}
+    for number, layer in enumerate(contract["layers"]):
+        numbers |= dict.fromkeys(layer.split(" | "), number)
+    return numbers
 
 
-def test_the_commands_that_it_names_are_targets_of_make() -> None:
-    targets = set(re.findall(r"^([a-z-]+):.*##", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE))
-    named = set(re.findall(r"`make ([a-z-]+)", PAGE))
-    assert named
-    assert named <= targets
+def list_make_targets():
+    return set(re.findall(r"^([a-z-]+):.*##", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE))
+
+
+def test_architecture_lists_every_package_of_the_mock():
+    packages = {path.parent.name for path in MOCK.glob("*/__init__.py")}
+
+    assert set(list_documented_packages()) == packages
+
+
+def test_architecture_lists_the_packages_in_the_order_of_their_layers():
+    layer_numbers = read_layer_numbers()
+
+    assert [layer_numbers[package] for package in list_documented_packages()] == sorted(layer_numbers.values())
+
+
+@pytest.mark.parametrize("page", [CONTRIBUTING, ARCHITECTURE], ids=["contributing", "architecture"])
+def test_named_files_exist(page):
+    names = set(re.findall(r"`([\w./-]+)`", page))
+    # These two stand for several modules each.
+    names -= {"node.py", "cluster.py"}
+    paths = [name for name in sorted(names) if "/" in name or name.endswith((".py", ".toml"))]
+
+    missing = [path for path in paths if not (ROOT / path).exists() and not (MOCK / path).exists()]
+
+    assert len(paths) > 10
+    assert missing == []
+
+
+def test_named_make_targets_exist():
+    named_targets = set(re.findall(r"`make ([a-z-]+)", CONTRIBUTING))
+
+    assert named_targets
+    assert named_targets <= list_make_targets()
+
+
+def test_make_help_lists_each_target_in_one_group():
+    help_text = subprocess.check_output(["make", "--no-print-directory", "help"], cwd=ROOT, text=True)
+
+    listed_targets = re.findall(r"^  make (\S+)", help_text, re.MULTILINE)
+
+    assert sorted(listed_targets) == sorted(list_make_targets())
+    assert re.findall(r"^(\S.*):$", help_text, re.MULTILINE) == ["Daily work", "Long tests", "Releases"]

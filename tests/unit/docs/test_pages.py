@@ -63,6 +63,8 @@ def metadata(tmp_path: Path) -> None:
 @pytest.mark.parametrize("name", PAGES)
 def test_it_is_as_the_page_says(name: str, tmp_path: Path) -> None:
     page = (ROOT / name).read_text("utf-8").replace("/var/lib/kafka/", "")
+    # This project's tool prints the same and needs no Java. tests/interop/test_readme.py runs Kafka's own.
+    page = page.replace("$ real-kafka 4.4.0 kafka-cluster ", "$ kafka-cluster ")
     assert [command for command in PAGES[name] if not re.search(rf"^\$ {command}\b", page, re.MULTILINE)] == []
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(page)

@@ -1,0 +1,14 @@
+"""The examples of README.md work as written, with Apache Kafka's own ``kafka-cluster``."""
+
+from tests.unit.docs.console import ROOT, Session
+from tests.unit.docs.pages import Reader
+
+
+def test_readme_examples_print_what_they_show_with_real_kafka(kafka_tools, tmp_path):
+    # Downloads the release, or skips the test on a machine that cannot run it.
+    kafka_tools("4.4.0")
+    page = (ROOT / "README.md").read_text("utf-8")
+    assert "$ real-kafka 4.4.0 kafka-cluster " in page
+
+    with Session(tmp_path) as session:
+        Reader(tmp_path, session).read(page)
