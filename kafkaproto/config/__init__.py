@@ -1,16 +1,17 @@
 """Configs of brokers and topics: their definitions, constraints by metadata.version, and secrets.
 
-Each release's configs are read from data files. Nothing here connects to a server or shows a sensitive value.
+The configs of each release are read from data files. This package never connects to a server or shows a sensitive
+value.
 
     >>> from kafkaproto.config import ConfigDef, ConfigType, broker_configs, collect_static_configs, validators
-    >>> own = broker_configs().define("acme.tier", ConfigType.STRING, "gold", mv_validators={
+    >>> configs = broker_configs().define("acme.tier", ConfigType.STRING, "gold", mv_validators={
     ...     31: validators.in_list(["gold", "silver"])})
-    >>> [str(violation) for violation in own.violations("acme.tier", "tin", 33)]
+    >>> [str(violation) for violation in configs.violations("acme.tier", "tin", metadata_version=33)]
     ['acme.tier=tin: must be one of gold, silver']
     >>> dict(collect_static_configs("node.id=1\\nssl.key.password=secret"))["ssl.key.password"] is None
     True
 
-Each part is imported only when it is first used.
+Each submodule is imported when one of its names is first used.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ if _typing.TYPE_CHECKING:
     from kafkaproto.config.values import ConfigValue as ConfigValue
     from kafkaproto.config.values import Password as Password
 
-_HOMES = {
+_EXPORTS_BY_MODULE = {
     "constraints": ("EXAMPLES", "Constraint", "Constraints", "load_constraints"),
     "definitions": ("NO_DEFAULT", "ConfigDef", "ConfigKey", "Importance", "Violation", "Width"),
     "builtin": ("broker_configs", "topic_configs"),
@@ -51,19 +52,21 @@ _HOMES = {
     "static": ("collect_static_configs", "read_properties"),
     "values": ("ConfigError", "ConfigType", "ConfigValue", "Password"),
 }
-_HOME = {name: module for module, names in _HOMES.items() for name in names}
+_MODULE_BY_EXPORT = {name: module for module, names in _EXPORTS_BY_MODULE.items() for name in names}
 
 # Hidden from type checkers, which accept any name from a module with __getattr__, and can't compute __all__.
 if not _typing.TYPE_CHECKING:
-    __all__ = sorted(_HOME)  # noqa: PLE0605 - the table above is the one list
+    __all__ = sorted(_MODULE_BY_EXPORT)  # noqa: PLE0605 - derived from the table above
 
     def __getattr__(name: str) -> object:
-        module = _HOME.get(name)
-        if module is None:
+        module_name = _MODULE_BY_EXPORT.get(name)
+        if module_name is None:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        found = getattr(_importlib.import_module(f"{__name__}.{module}"), name)
-        globals()[name] = found
-        return found
+
+        module = _importlib.import_module(f"{__name__}.{module_name}")
+        value = getattr(module, name)
+        globals()[name] = value  # Later lookups bypass this function.
+        return value
 
     def __dir__() -> list[str]:
-        return sorted({*globals(), *_HOME})
+        return sorted({*globals(), *_MODULE_BY_EXPORT})

@@ -1,34 +1,34 @@
-"""Constraints: which values of a config are allowed from which metadata.version on.
+"""Constraints, which restrict the values of a config from a given metadata.version on.
 
-Each cluster defines its own constraints in a TOML or Python file. Those in `EXAMPLES`, and Kafka's own limits by
-release (`BUILTIN`), apply only on request. In TOML::
+Each cluster defines its own constraints in a TOML or Python file. The constraints in `EXAMPLES` and Kafka's own limits
+by release (`BUILTIN`) apply only on request. A TOML file looks like this::
 
     [[config]]                      # a config of your own
-    resource = "broker"             # or "topic"; broker where it is left out
+    resource = "broker"             # "broker" (the default) or "topic"
     name = "acme.tier"
-    type = "STRING"                 # Kafka's names of types
-    default = "gold"                # none: must be given
+    type = "STRING"                 # one of Kafka's config types
+    default = "gold"                # without a default, the config is required
     one_of = ["gold", "silver"]     # the base rule, with the same keys as below
 
     [[constraint]]
     resource = "topic"
     config = "segment.bytes"
-    from = "4.3-IV0"                # a level, a name of it, or a release; replaces a constraint at a lower level
-    at_least = 16777216             # also at_most, one_of, each_of (of a list), pattern, not_empty = true,
-                                    # empty = true, any = true; all of those given apply
+    from = "4.3-IV0"                # a level, its name, or a release; replaces any constraint at a lower level
+    at_least = 16777216             # also at_most, one_of, each_of (for a list), pattern, not_empty = true,
+                                    # empty = true and any = true; the value must satisfy every rule that is given
     source = "illustrative"
 
-A pattern is one of Python's ``re``, and has to match the whole value. No value can make it slow. The price is that a
-pattern can't refer to its own groups, and can look ahead (``(?!...)``) only at its beginning.
+A pattern uses the syntax of Python's ``re`` and must match the whole value. Matching takes linear time for any value.
+In return, a pattern cannot use backreferences, and can use a lookahead (``(?!...)``) only at its beginning.
 
-A file of Python may have ``CONSTRAINTS``, an iterable of `Constraint`. It may also have functions ``broker`` and
-``topic``, which get a `ConfigDef` and add definitions and constraints to it. Such a file is executed, so it can do
-anything.
+A Python file may define ``CONSTRAINTS``, an iterable of `Constraint`. It may also define the functions ``broker`` and
+``topic``, which receive a `ConfigDef` and add definitions and constraints to it. The file is executed, so it can run
+arbitrary code.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from os import PathLike
 from pathlib import Path
@@ -43,20 +43,21 @@ from kafkaproto.text_files import TextFileError, parse_toml, read_text_file
 Resource: TypeAlias = Literal["broker", "topic"]
 
 BUILTIN = "builtin"
-"""In place of a file, this selects the constraints that were measured on Kafka's releases."""
+"""The name that selects the constraints measured on Kafka's releases, when it is passed instead of a path."""
 
 ILLUSTRATIVE = "illustrative"
-"""The source of a constraint that is only an example, and that no release of Kafka has."""
+"""The source of a constraint that is only an example and exists in no Kafka release."""
 
-_Step: TypeAlias = Callable[[ConfigDef], object]
+_Customizer: TypeAlias = Callable[[ConfigDef], object]
+"""A function that modifies config definitions in place. Its result is ignored."""
 
 
 @dataclass(frozen=True, slots=True)
 class Constraint:
-    """From ``level`` of metadata.version on, ``validator`` has to accept the value of ``config``.
+    """Requires ``validator`` to accept the value of ``config`` from metadata.version ``level`` on.
 
     ``source`` documents the constraint's origin. Raises ``ConfigError`` for an invalid level or validator, and for any
-    resource but broker and topic.
+    resource other than broker and topic.
     """
 
     config: str
@@ -66,19 +67,19 @@ class Constraint:
     source: str = ""
 
     def __post_init__(self) -> None:
-        # Checked here, since a file of Python may pass anything.
-        given: Any = self
-        if type(given.level) is not int:
-            raise ConfigError(str(self.config), f"level must be a number of metadata.version, not {self.level!r}")
-        if not hasattr(given.validator, "accepts") or not hasattr(given.validator, "rule"):
+        # The types are checked at run time, because a user's Python file may pass anything.
+        level: object = self.level
+        if type(level) is not int:
+            raise ConfigError(str(self.config), f"level must be a number of metadata.version, not {level!r}")
+        if not hasattr(self.validator, "accepts") or not hasattr(self.validator, "rule"):
             raise ConfigError(str(self.config), f"a {type(self.validator).__name__} is not a validator")
         if self.resource not in get_args(Resource):
             raise ConfigError(str(self.config), f"resource must be broker or topic, not {self.resource!r}")
 
     def apply(self, configs: ConfigDef) -> None:
-        """Add it to definitions.
+        """Add this constraint to ``configs``.
 
-        Raises ``ConfigError`` if the config is not defined there, or has a constraint at that level already.
+        Raises ``ConfigError`` if the config is not defined there, or already has a constraint at this level.
         """
         key = configs.keys.get(self.config)
         if key is not None and self.level in key.mv_validators:
@@ -88,56 +89,74 @@ class Constraint:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Constraints:
-    """Constraints, and definitions of configs that Kafka does not have.
+    """A set of constraints, together with definitions of configs that Kafka does not have.
 
-    Two of these are equal only if they are the same object. So they can be hashed, even if their validators can't.
+    Instances compare by identity, so they are hashable even if their validators are not.
     """
 
     constraints: tuple[Constraint, ...] = ()
-    own: tuple[tuple[Resource, _Step], ...] = ()
+    own: tuple[tuple[Resource, _Customizer], ...] = ()
+    """Functions that add or change the definitions of a resource. They run before the constraints are added."""
 
     def broker(self, configs: ConfigDef) -> ConfigDef:
-        """A copy of these definitions for brokers, with the constraints added. Raises ``ConfigError``."""
-        return self._applied("broker", configs)
+        """Return a copy of the broker definitions with the constraints added. Raises ``ConfigError``."""
+        return self._apply_to_copy("broker", configs)
 
     def topic(self, configs: ConfigDef) -> ConfigDef:
-        """A copy of these definitions for topics, with the constraints added. Raises ``ConfigError``."""
-        return self._applied("topic", configs)
+        """Return a copy of the topic definitions with the constraints added. Raises ``ConfigError``."""
+        return self._apply_to_copy("topic", configs)
 
-    def _applied(self, resource: Resource, configs: ConfigDef) -> ConfigDef:
+    def _apply_to_copy(self, resource: Resource, configs: ConfigDef) -> ConfigDef:
         configs = configs.copy()
-        for of, step in self.own:
-            if of == resource:
-                step(configs)
+        for customized_resource, customize in self.own:
+            if customized_resource == resource:
+                customize(configs)
         for constraint in self.constraints:
             if constraint.resource == resource:
                 constraint.apply(configs)
         return configs
 
 
+_SIXTEEN_MIB = 16 << 20
+
 EXAMPLES = Constraints(
     (
         Constraint(
             "cordoned.log.dirs",
-            7,
-            validators.empty(),
+            level=7,
+            validator=validators.empty(),
             source="Kafka 4.4: the controller rejects it below 4.3-IV0 (ConfigurationControlManager)",
         ),
         Constraint(
-            "cordoned.log.dirs", 30, validators.anything(), source="Kafka 4.4: cordoned log directories require 4.3-IV0"
+            "cordoned.log.dirs",
+            level=30,
+            validator=validators.anything(),
+            source="Kafka 4.4: cordoned log directories require 4.3-IV0",
         ),
-        Constraint("log.segment.bytes", 30, validators.at_least(16 << 20), source=ILLUSTRATIVE),
-        Constraint("segment.bytes", 30, validators.at_least(16 << 20), "topic", source=ILLUSTRATIVE),
-        # Eligible leader replicas are on in clusters that begin at 4.1-IV0.
-        Constraint("min.insync.replicas", 26, validators.range_of(1, 3), source=ILLUSTRATIVE),
-        Constraint("min.insync.replicas", 26, validators.range_of(1, 3), "topic", source=ILLUSTRATIVE),
+        Constraint("log.segment.bytes", level=30, validator=validators.at_least(_SIXTEEN_MIB), source=ILLUSTRATIVE),
+        Constraint(
+            "segment.bytes",
+            level=30,
+            validator=validators.at_least(_SIXTEEN_MIB),
+            resource="topic",
+            source=ILLUSTRATIVE,
+        ),
+        # Eligible leader replicas are enabled in clusters that are formatted at 4.1-IV0 (level 26).
+        Constraint("min.insync.replicas", level=26, validator=validators.range_of(1, 3), source=ILLUSTRATIVE),
+        Constraint(
+            "min.insync.replicas",
+            level=26,
+            validator=validators.range_of(1, 3),
+            resource="topic",
+            source=ILLUSTRATIVE,
+        ),
     )
 )
-"""Examples, each with its source. The defaults of Kafka 4.4 satisfy all of them at every level."""
+"""Example constraints, each with its source. The defaults of Kafka 4.4 satisfy all of them at every level."""
 
 
 def load_constraints(path: str | PathLike[str]) -> Constraints:
-    """The constraints in a file, which is Python if its name ends in ``.py``, and else TOML.
+    """Load constraints from a file: Python if its name ends in ``.py``, otherwise TOML.
 
     `BUILTIN` selects the bundled constraints, unless a file has that name. Raises ``OSError``, or ``ConfigError`` for
     an invalid key, an undefined config, or two constraints on one config at the same level.
@@ -146,172 +165,222 @@ def load_constraints(path: str | PathLike[str]) -> Constraints:
         from kafkaproto.config.release_constraints import build_release_constraints
 
         return build_release_constraints()
+
     path = Path(path)
-    loaded = _from_python(path) if path.suffix == ".py" else _from_toml(path)
-    # Both are tried now, so that a mistake is found when the file is read.
+    constraints = _load_python(path) if path.suffix == ".py" else _load_toml(path)
+
     from kafkaproto.config.builtin import broker_configs, topic_configs
 
-    loaded.broker(broker_configs())
-    loaded.topic(topic_configs())
-    return loaded
+    # Apply the constraints once, so that a mistake is reported when the file is loaded.
+    constraints.broker(broker_configs())
+    constraints.topic(topic_configs())
+    return constraints
 
 
-def _from_python(path: Path) -> Constraints:
+def _load_python(path: Path) -> Constraints:
     import runpy
 
-    path.read_bytes()  # raises the OSError, if any
+    # An unreadable file must raise OSError, which the handler below would convert to ConfigError.
+    path.read_bytes()
     try:
-        names = runpy.run_path(str(path))
+        namespace = runpy.run_path(str(path))
     except Exception as error:
         raise ConfigError(path.name, f"{type(error).__name__}: {error}") from error
-    given = names.get("CONSTRAINTS", ())
-    if not isinstance(given, Iterable):
-        raise ConfigError(path.name, "CONSTRAINTS must be a list of them")
-    constraints = tuple(given)
+
+    declared = namespace.get("CONSTRAINTS", ())
+    if not isinstance(declared, Iterable):
+        raise ConfigError(path.name, "CONSTRAINTS must be a list of Constraint objects")
+    constraints = tuple(declared)
     for constraint in constraints:
         if not isinstance(constraint, Constraint):
             raise ConfigError(path.name, f"CONSTRAINTS has a {type(constraint).__name__}, which is not a Constraint")
-    own = tuple((of, _step(path.name, of, names[of])) for of in get_args(Resource) if callable(names.get(of)))
-    return Constraints(constraints, own)
+
+    customizers = []
+    for resource in get_args(Resource):
+        function = namespace.get(resource)
+        if callable(function):
+            customizers.append((resource, _wrap_errors(path.name, resource, function)))
+    return Constraints(constraints, own=tuple(customizers))
 
 
-def _step(file: str, resource: Resource, function: _Step) -> _Step:
-    """The function of a file. Whatever it raises becomes a ``ConfigError``, since the mistake is in the file."""
+def _wrap_errors(file_name: str, resource: Resource, function: _Customizer) -> _Customizer:
+    """Wrap a function from a user's file, so that its exceptions become a ``ConfigError`` that names the file."""
 
-    def define(configs: ConfigDef) -> None:
+    def customize(configs: ConfigDef) -> None:
         try:
             function(configs)
         except ConfigError:
             raise
         except Exception as error:
-            raise ConfigError(file, f"{resource}: {type(error).__name__}: {error}") from error
+            raise ConfigError(file_name, f"{resource}: {type(error).__name__}: {error}") from error
 
-    return define
+    return customize
 
 
-def _from_toml(path: Path) -> Constraints:
+def _load_toml(path: Path) -> Constraints:
     try:
-        parts = parse_toml(read_text_file(path))
+        document = parse_toml(read_text_file(path))
     except TextFileError as error:
         raise ConfigError(path.name, str(error)) from None
-    for part, entries in parts.items():
-        if part not in ("config", "constraint") or not isinstance(entries, list):
-            raise ConfigError(path.name, f"{part}: expected [[config]] or [[constraint]]")
-    readers = [_Table(path.name, f"{part} {n}", entry) for part in parts for n, entry in enumerate(parts[part], 1)]
-    own = tuple(_own(table) for table in readers if table.what.startswith("config "))
-    return Constraints(tuple(_constraint(table) for table in readers if table.what.startswith("constraint ")), own)
+
+    for section, entries in document.items():
+        if section not in ("config", "constraint") or not isinstance(entries, list):
+            raise ConfigError(path.name, f"{section}: expected [[config]] or [[constraint]]")
+
+    tables: dict[str, list[_TableReader]] = {"config": [], "constraint": []}
+    for section, entries in document.items():
+        for number, entry in enumerate(entries, start=1):
+            tables[section].append(_TableReader(path.name, f"{section} {number}", entry))
+
+    customizers = tuple(_read_definition(table) for table in tables["config"])
+    constraints = tuple(_read_constraint(table) for table in tables["constraint"])
+    return Constraints(constraints, own=customizers)
 
 
-class _Table:
-    """One table of TOML. Its keys are taken out one by one, and none may be left at the end."""
+class _TableReader:
+    """Consumes the keys of one TOML table, so that any key that remains at the end can be reported as unknown.
 
-    def __init__(self, file: str, what: str, entry: object) -> None:
-        self.file, self.what = file, what
-        if not isinstance(entry, dict):
-            raise self.error("must be a table")
-        self._left: dict[str, Any] = dict(entry)
+    ``label`` identifies the table in error messages, as in ``constraint 2``.
+    """
 
-    def error(self, rule: str) -> ConfigError:
-        return ConfigError(self.file, f"{self.what}: {rule}")
+    def __init__(self, file_name: str, label: str, table: object) -> None:
+        self._file_name = file_name
+        self._label = label
+        if not isinstance(table, dict):
+            raise self.build_error("must be a table")
+        self._remaining: dict[str, Any] = dict(table)
 
-    def take(self, key: str, kind: type | tuple[type, ...], default: Any = NO_DEFAULT) -> Any:
-        value = self._left.pop(key, default)
-        if value is NO_DEFAULT:
-            raise self.error(f"{key} is missing")
-        # To Python a bool is an int.
-        if value is not default and (not isinstance(value, kind) or (isinstance(value, bool) and kind is not bool)):
-            raise self.error(f"{key} is of the wrong type")
+    def build_error(self, reason: str) -> ConfigError:
+        return ConfigError(self._file_name, f"{self._label}: {reason}")
+
+    def take(self, key: str, expected_type: type | tuple[type, ...], default: object = NO_DEFAULT) -> Any:
+        """Consume a key and return its value. Without a default, the key is required."""
+        if key not in self._remaining:
+            if default is NO_DEFAULT:
+                raise self.build_error(f"{key} is missing")
+            return default
+
+        value = self._remaining.pop(key)
+        # bool is a subclass of int, so isinstance alone would accept true as a number.
+        is_unexpected_bool = isinstance(value, bool) and expected_type is not bool
+        if is_unexpected_bool or not isinstance(value, expected_type):
+            raise self.build_error(f"{key} has an invalid type")
         return value
 
-    def resource(self) -> Resource:
-        found = self.take("resource", str, "broker")
-        if found not in get_args(Resource):
-            raise self.error("resource must be broker or topic")
-        return cast("Resource", found)
+    def take_resource(self) -> Resource:
+        resource = self.take("resource", str, default="broker")
+        if resource not in get_args(Resource):
+            raise self.build_error("resource must be broker or topic")
+        return cast("Resource", resource)
 
-    def validator(self) -> Validator | None:
-        """One validator for all rules of the table."""
-        rules = [make(self._left.pop(key)) for key, make in self._makers().items() if key in self._left]
-        low, high = self.take("at_least", (int, float), None), self.take("at_most", (int, float), None)
-        if low is not None or high is not None:
-            try:
-                rules.append(validators.range_of(low, high))
-            except ValueError as error:
-                raise self.error(str(error)) from None
+    def take_validator(self) -> Validator | None:
+        """Consume all rules of the table and combine them into one validator. Return ``None`` if there are none."""
+        rules = []
+        if "one_of" in self._remaining:
+            rules.append(self._take_choices("one_of"))
+        if "each_of" in self._remaining:
+            rules.append(validators.list_of(self._take_choices("each_of")))
+        if "pattern" in self._remaining:
+            rules.append(self._take_pattern())
+        if self._take_flag("not_empty"):
+            rules.append(validators.non_empty())
+        if self._take_flag("empty"):
+            rules.append(validators.empty())
+        if self._take_flag("any"):
+            rules.append(validators.anything())
+        if "at_least" in self._remaining or "at_most" in self._remaining:
+            rules.append(self._take_range())
+
         if not rules:
             return None
-        return rules[0] if len(rules) == 1 else validators.both(*rules)
+        if len(rules) == 1:
+            return rules[0]
+        return validators.both(*rules)
 
-    def _makers(self) -> Mapping[str, Callable[[Any], Validator]]:
-        def texts(value: Any) -> list[str]:
-            if not isinstance(value, list) or not value or not all(isinstance(element, str) for element in value):
-                raise self.error("one_of and each_of must be lists of strings")
-            return value
+    def reject_unknown_keys(self) -> None:
+        if self._remaining:
+            raise self.build_error(f"unknown: {', '.join(sorted(self._remaining))}")
 
-        def flag(validator: Validator) -> Callable[[Any], Validator]:
-            def make(value: Any) -> Validator:
-                if value is not True:
-                    raise self.error("empty, not_empty and any can only be true")
-                return validator
+    def _take_choices(self, key: str) -> Validator:
+        choices = self._remaining.pop(key)
+        is_string_list = isinstance(choices, list) and all(isinstance(choice, str) for choice in choices)
+        if not is_string_list or not choices:
+            raise self.build_error("one_of and each_of must be lists of strings")
+        return validators.in_list(choices)
 
-            return make
+    def _take_pattern(self) -> Validator:
+        pattern = self._remaining.pop("pattern")
+        try:
+            return validators.regex(pattern)
+        except (TypeError, ValueError) as error:
+            raise self.build_error(f"pattern: {error}") from None
 
-        def pattern(value: Any) -> Validator:
-            try:
-                return validators.regex(value)
-            except (TypeError, ValueError) as error:
-                raise self.error(f"pattern: {error}") from None
+    def _take_flag(self, key: str) -> bool:
+        """Consume a key whose only valid value is ``true``, and return whether it was present."""
+        if key not in self._remaining:
+            return False
+        value = self._remaining.pop(key)
+        if value is not True:
+            raise self.build_error("empty, not_empty and any can only be true")
+        return True
 
-        return {
-            "one_of": lambda value: validators.in_list(texts(value)),
-            "each_of": lambda value: validators.list_of(validators.in_list(texts(value))),
-            "pattern": pattern,
-            "not_empty": flag(validators.non_empty()),
-            "empty": flag(validators.empty()),
-            "any": flag(validators.anything()),
-        }
-
-    def finish(self) -> None:
-        if self._left:
-            raise self.error(f"unknown: {', '.join(sorted(self._left))}")
+    def _take_range(self) -> Validator:
+        low = self.take("at_least", (int, float), default=None)
+        high = self.take("at_most", (int, float), default=None)
+        try:
+            return validators.range_of(low, high)
+        except ValueError as error:
+            raise self.build_error(str(error)) from None
 
 
-def _constraint(table: _Table) -> Constraint:
+def _read_constraint(table: _TableReader) -> Constraint:
+    """Read a ``[[constraint]]`` table."""
     from kafkaproto.protocol.releases import RELEASES, release_facts
 
-    resource, config, source = table.resource(), table.take("config", str), table.take("source", str, "")
-    requested = table.take("from", (int, str))
+    resource = table.take_resource()
+    config = table.take("config", str)
+    source = table.take("source", str, default="")
+
+    first_version = table.take("from", (int, str))
     try:
-        level = release_facts(RELEASES[-1]).metadata_version(str(requested)).level
+        level = release_facts(RELEASES[-1]).metadata_version(str(first_version)).level
     except ValueError as error:
-        raise table.error(f"from: {error}") from None
-    validator = table.validator()
+        raise table.build_error(f"from: {error}") from None
+
+    validator = table.take_validator()
     if validator is None:
-        raise table.error("has no rule")
-    table.finish()
-    return Constraint(config, level, validator, resource, source)
+        raise table.build_error("has no rule")
+    table.reject_unknown_keys()
+    return Constraint(config, level, validator, resource=resource, source=source)
 
 
-def _own(table: _Table) -> tuple[Resource, _Step]:
-    resource, name, kind = table.resource(), table.take("name", str), table.take("type", str)
-    if kind not in ConfigType.__members__:
-        raise table.error(f"type must be one of {', '.join(ConfigType.__members__)}")
-    default = table.take("default", (str, int, float, bool), None)
-    documentation = table.take("documentation", str, "")
-    validator = table.validator()
-    table.finish()
+def _read_definition(table: _TableReader) -> tuple[Resource, _Customizer]:
+    """Read a ``[[config]]`` table, and return its resource and a function that defines the config."""
+    resource = table.take_resource()
+    name = table.take("name", str)
+    type_name = table.take("type", str)
+    if type_name not in ConfigType.__members__:
+        raise table.build_error(f"type must be one of {', '.join(ConfigType.__members__)}")
+
+    default = table.take("default", (str, int, float, bool), default=None)
+    documentation = table.take("documentation", str, default="")
+    validator = table.take_validator()
+    table.reject_unknown_keys()
 
     def define(configs: ConfigDef) -> None:
-        text = NO_DEFAULT if default is None else text_of(default)
-        configs.define(name, ConfigType[kind], text, validator, documentation=documentation)
+        default_text = NO_DEFAULT if default is None else text_of(default)
+        configs.define(name, ConfigType[type_name], default_text, validator, documentation=documentation)
 
     return resource, define
 
 
 def describe(constraints: Iterable[Constraint]) -> list[str]:
-    """One line per constraint, with its rule and source."""
-    return [
-        f"{rule.resource} {rule.config} from metadata.version {rule.level}: {rule.validator.rule}"
-        + (f" ({rule.source})" if rule.source else "")
-        for rule in constraints
-    ]
+    """Return one line of text per constraint, with its rule and its source."""
+    lines = []
+    for constraint in constraints:
+        subject = f"{constraint.resource} {constraint.config}"
+        line = f"{subject} from metadata.version {constraint.level}: {constraint.validator.rule}"
+        if constraint.source:
+            line += f" ({constraint.source})"
+        lines.append(line)
+    return lines

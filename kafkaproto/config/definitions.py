@@ -1,7 +1,7 @@
 """Definitions of configs, like Kafka's ``ConfigDef`` and ``ConfigKey``, with validators by metadata.version.
 
-No violation or error holds the value of a sensitive config, or of one that has no definition. Configs are not
-checked against each other.
+Violations and errors never contain the value of a sensitive or undefined config. Each config is validated on its own,
+not against other configs.
 """
 
 from __future__ import annotations
@@ -43,11 +43,11 @@ class NoDefault(Enum):
 
 
 NO_DEFAULT: Final = NoDefault.NO_DEFAULT
-"""The default of a config that must be given. If a config may go without a value, its default is ``None``."""
+"""The default of a required config. An optional config without a value has the default ``None`` instead."""
 
 
 class Importance(Enum):
-    """How much a config matters, in Kafka's terms."""
+    """The importance of a config, as in Kafka's ``ConfigDef.Importance``."""
 
     HIGH = "HIGH"
     MEDIUM = "MEDIUM"
@@ -64,17 +64,17 @@ class Width(Enum):
 
 
 Recommender: TypeAlias = Callable[[str, Mapping[str, ConfigValue]], Sequence[ConfigValue]]
-"""Gets the name of a config and the values parsed so far. Returns the values to offer."""
+"""A function that recommends values for a config, given its name and the values parsed so far."""
 
 _NO_VALIDATORS: Final[Mapping[int, Validator]] = MappingProxyType({})
 
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """A value and the rules that it breaks. There is at least one, and the base rule is the first.
+    """A config value and the rules that it violates.
 
-    ``value`` is the text to show. It is ``[hidden]`` for a sensitive or unknown config, and ``null`` if there is no
-    value.
+    ``rules`` has at least one entry, and a violated base rule comes first. ``value`` is the text to display: it is
+    ``[hidden]`` for a sensitive or unknown config, and ``null`` if the config has no value.
     """
 
     config: str
@@ -83,7 +83,7 @@ class Violation:
 
     @property
     def rule(self) -> str:
-        """All rules as one text."""
+        """All violated rules, joined into one phrase."""
         return " and ".join(self.rules)
 
     def __str__(self) -> str:
@@ -92,10 +92,10 @@ class Violation:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ConfigKey:
-    """One config, with the fields of Kafka's ``ConfigKey``.
+    """The definition of one config, with the fields of Kafka's ``ConfigKey``.
 
-    * ``default_value`` is parsed.
-    * ``alternative_string`` is what the documentation shows instead of the default.
+    * ``default_value`` is the parsed default, not its text.
+    * ``alternative_string`` is the text that documentation shows instead of the default.
     * ``mv_validators`` are validators by level of metadata.version, in ascending order.
     """
 
@@ -122,40 +122,44 @@ class ConfigKey:
 
     @property
     def has_default(self) -> bool:
-        """False for a config that must be given."""
+        """Whether the config has a default. A config without one is required."""
         return self.default_value is not NO_DEFAULT
 
     @property
     def default_text(self) -> str | None:
-        """The default in Kafka's text form. ``None`` if there is none."""
-        return None if isinstance(self.default_value, NoDefault) else text_of(self.default_value)
+        """The default in Kafka's text form, or ``None`` if there is no default."""
+        if isinstance(self.default_value, NoDefault):
+            return None
+        return text_of(self.default_value)
 
     @property
     def is_sensitive(self) -> bool:
-        """Whether its values are not to be shown."""
+        """Whether the config's values must be hidden."""
         return self.type.is_sensitive
 
     def mv_validator_at(self, metadata_version: int | None) -> Validator | None:
-        """The validator of the highest level that is not above ``metadata_version``.
+        """Return the validator with the highest level that does not exceed ``metadata_version``.
 
-        ``None`` if all levels are above it.
+        Returns ``None`` if there is no such level, or if ``metadata_version`` is ``None``.
         """
         if metadata_version is None:
             return None
         levels = list(self.mv_validators)
-        place = bisect_right(levels, metadata_version)
-        return self.mv_validators[levels[place - 1]] if place else None
+        index = bisect_right(levels, metadata_version) - 1
+        if index < 0:
+            return None
+        return self.mv_validators[levels[index]]
 
     def with_mv_validators(self, more: Mapping[int, Validator]) -> ConfigKey:
-        """The same config with more validators. They replace its own at the same levels."""
+        """Return a copy with additional validators, which replace existing validators at the same levels."""
         return replace(self, mv_validators={**self.mv_validators, **more})
 
 
 class ConfigDef:
-    """Configs by name, in the order of their definition.
+    """A collection of config definitions by name, in the order in which they were defined.
 
-    With ``listener_overrides``, a name such as ``listener.name.<listener>.ssl.key.password`` means the config that is
-    named at its end. Brokers have such names.
+    With ``listener_overrides``, a name such as ``listener.name.<listener>.ssl.key.password`` refers to the config that
+    follows the listener prefix. Broker configs allow such names.
     """
 
     def __init__(self, keys: Mapping[str, ConfigKey] | None = None, *, listener_overrides: bool = False) -> None:
@@ -164,7 +168,7 @@ class ConfigDef:
 
     @property
     def keys(self) -> Mapping[str, ConfigKey]:
-        """All configs, read-only."""
+        """A read-only view of all definitions by name."""
         return MappingProxyType(self._keys)
 
     def define(
@@ -186,17 +190,19 @@ class ConfigDef:
         internal_config: bool = False,
         alternative_string: str | None = None,
     ) -> ConfigDef:
-        """Add a config. Returns this object, as Kafka's ``define`` does.
+        """Add a config and return ``self`` for chaining, as Kafka's ``define`` does.
 
         A string or numeric default is parsed. Raises ``ConfigError`` for a duplicate name or an invalid default.
         ``mv_validators`` do not check the default.
         """
         if name in self._keys:
             raise ConfigError(name, "is defined twice")
+
         if not isinstance(default_value, NoDefault):
-            default_value = _default(name, type, default_value)
-        if validator is not None and default_value is not NO_DEFAULT and rejects(validator, _plain(default_value)):
-            raise ConfigError(name, f"the default value breaks the rule: {validator.rule}")
+            default_value = _parse_default(name, type, default_value)
+            if validator is not None and rejects(validator, _unwrap_password(default_value)):
+                raise ConfigError(name, f"the default value breaks the rule: {validator.rule}")
+
         self._keys[name] = ConfigKey(
             name=name,
             type=type,
@@ -217,7 +223,7 @@ class ConfigDef:
         return self
 
     def copy(self) -> ConfigDef:
-        """A copy, which can be added to without changing this one."""
+        """Return a copy that can be modified without affecting these definitions."""
         return ConfigDef(self._keys, listener_overrides=self._listener_overrides)
 
     def constrain(self, name: str, mv_validators: Mapping[int, Validator]) -> ConfigDef:
@@ -228,21 +234,27 @@ class ConfigDef:
         return self
 
     def drop_base_rule(self, name: str) -> None:
-        """Leave a config to its type and its validators by metadata.version. It is parsed as before."""
+        """Remove a config's base validator, so that only its type and its metadata.version validators apply.
+
+        Parsing is unchanged: a list whose duplicates were removed still has them removed.
+        """
         key = self._keys[name]
-        unlimited = DistinctEntries("may be anything", lambda _: True)
-        self._keys[name] = replace(key, validator=unlimited if isinstance(key.validator, DistinctEntries) else None)
+        validator = None
+        if isinstance(key.validator, DistinctEntries):
+            validator = DistinctEntries("may be anything", lambda _: True)
+        self._keys[name] = replace(key, validator=validator)
 
     def key_of(self, name: str) -> ConfigKey | None:
-        """Look up a config, ignoring any listener prefix."""
-        found = self._keys.get(name)
-        if found is None and self._listener_overrides:
+        """Look up the definition of a config. With ``listener_overrides``, a listener prefix is ignored."""
+        key = self._keys.get(name)
+        if key is None and self._listener_overrides:
             suffix = listener_suffix(name)
-            found = self._keys.get(suffix) if suffix else None
-        return found
+            if suffix:
+                return self._keys.get(suffix)
+        return key
 
     def is_open(self, name: str) -> bool:
-        """Whether the value may be shown: only if the config is known and not sensitive."""
+        """Return whether a config's value may be shown, which requires that it is defined and not sensitive."""
         key = self.key_of(name)
         return key is not None and not key.is_sensitive
 
@@ -251,59 +263,66 @@ class ConfigDef:
 
         Raises ``ConfigError``, which names the config and the rule, but never the value.
 
-        If the entries of a list must differ, each is kept only once. Kafka's ``ConfigDef.parse`` does this too, before
-        it validates.
+        If the entries of a list must be distinct, duplicates are removed. Kafka's ``ConfigDef.parse`` also does this
+        before it validates.
         """
         key = self.key_of(name)
         if key is None:
             raise ConfigError(name, "no definition has this name")
-        return _each_once(key, parse_value(name, key.type, text))
+        value = parse_value(name, key.type, text)
+        if isinstance(value, tuple) and isinstance(key.validator, DistinctEntries):
+            return tuple(dict.fromkeys(value))
+        return value
 
     def violations(self, name: str, text: str | None, metadata_version: int | None) -> list[Violation]:
-        """The violations of a value: of its type, or else of the base and metadata.version validators.
+        """Check a value against the config's type, and then against its base and metadata.version validators.
 
-        There is at most one violation, which names every broken rule. If ``text`` is ``None``, the config has no value.
-        If ``metadata_version`` is ``None``, only the base validator counts. A name without a definition breaks nothing
-        here.
+        The result has at most one violation, which names every violated rule. A ``text`` of ``None`` means that the
+        config has no value. If ``metadata_version`` is ``None``, only the base validator applies. An undefined config
+        has no violations.
         """
         key = self.key_of(name)
         if key is None:
             return []
-        shown = HIDDEN if key.is_sensitive else "null" if text is None else text
-        if text is None:
-            if not key.has_default:
-                return [Violation(name, shown, ("must be given: it has no default",))]
-            value: ConfigValue = None
+
+        if key.is_sensitive:
+            display_text = HIDDEN
+        elif text is None:
+            display_text = "null"
         else:
+            display_text = text
+
+        value: ConfigValue = None
+        if text is not None:
             try:
-                value = self.parse(name, text)
+                value = _unwrap_password(self.parse(name, text))
             except ConfigError as error:
-                return [Violation(name, shown, (error.rule,))]
-        plain = _plain(value)
-        requested = (key.validator, key.mv_validator_at(metadata_version))
-        rules = tuple(check.rule for check in requested if check is not None and rejects(check, plain))
-        return [Violation(name, shown, rules)] if rules else []
+                return [Violation(name, display_text, (error.rule,))]
+        elif not key.has_default:
+            return [Violation(name, display_text, ("must be given: it has no default",))]
+
+        candidates = (key.validator, key.mv_validator_at(metadata_version))
+        validators = [validator for validator in candidates if validator is not None]
+        violated_rules = tuple(validator.rule for validator in validators if rejects(validator, value))
+        if not violated_rules:
+            return []
+        return [Violation(name, display_text, violated_rules)]
 
 
-def _default(name: str, kind: ConfigType, value: ConfigValue) -> ConfigValue:
-    """The default as a value of the type."""
+def _parse_default(name: str, config_type: ConfigType, value: ConfigValue) -> ConfigValue:
+    """Convert a default to the config's type. Raises ``ConfigError`` if that is not possible."""
     match value:
         case None:
             return None
         case tuple() | Password():
-            expected = ConfigType.LIST if isinstance(value, tuple) else ConfigType.PASSWORD
-            if kind is not expected:
-                raise ConfigError(name, f"the default value is not of the type {kind.name}")
+            value_type = ConfigType.LIST if isinstance(value, tuple) else ConfigType.PASSWORD
+            if config_type is not value_type:
+                raise ConfigError(name, f"the default value is not of the type {config_type.name}")
             return value
         case _:
-            return parse_value(name, kind, text_of(value) or "")
+            return parse_value(name, config_type, text_of(value) or "")
 
 
-def _each_once(key: ConfigKey, value: ConfigValue) -> ConfigValue:
-    if isinstance(value, tuple) and isinstance(key.validator, DistinctEntries):
-        return tuple(dict.fromkeys(value))
-    return value
-
-
-def _plain(value: ConfigValue) -> ConfigValue:
+def _unwrap_password(value: ConfigValue) -> ConfigValue:
+    """Return the value as validators receive it: the text of a password, and any other value unchanged."""
     return value.value if isinstance(value, Password) else value

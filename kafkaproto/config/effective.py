@@ -1,4 +1,4 @@
-"""The value that a config has in effect, through its synonyms, and the constraint that such a value violates."""
+"""Resolves the effective value of a broker config through its synonyms, and checks it against constraints."""
 
 from __future__ import annotations
 
@@ -14,50 +14,62 @@ from kafkaproto.schema.config_facts import config_facts
 
 
 class EffectiveValue(NamedTuple):
-    """``source`` is the config that has the value, such as ``log.retention.hours`` for ``log.retention.ms``."""
+    """The value that applies to a config, and the config that provides it."""
 
     source: str
+    """The name of the config that is set, such as ``log.retention.hours`` for ``log.retention.ms``."""
     text: str
-    """In the unit of the config that was asked for."""
+    """The value, converted to the unit of the requested config."""
 
 
 @cache
 def _map_fallbacks() -> Mapping[str, Mapping[str, int]]:
-    """The broker configs that others stand in for, and the milliseconds per unit of each."""
+    """Map each broker config that has fallbacks to their names and the length of their units in milliseconds."""
     fallbacks = {broker_synonym(name): broker_fallbacks(name) for name in config_facts("topic")}
     return {name: units for name, units in fallbacks.items() if name and units}
 
 
 def find_effective_value(values: Mapping[str, str | None], name: str) -> EffectiveValue | None:
-    """The value of a broker config, or else that of the first of its synonyms that has one."""
-    if (text := values.get(name)) is not None:
+    """Return the value of a broker config, or else the value of its first fallback that is set to a number."""
+    text = values.get(name)
+    if text is not None:
         return EffectiveValue(name, text)
+
     for fallback, unit_ms in _map_fallbacks().get(name, {}).items():
-        number = whole_number((values.get(fallback) or "").strip(), 64)
+        fallback_text = values.get(fallback) or ""
+        number = whole_number(fallback_text.strip(), bits=64)
         if number is not None:
-            # Any negative time means no limit.
-            return EffectiveValue(fallback, str(max(number * unit_ms, -1)))
+            # Any negative time means no limit, which is written as -1.
+            milliseconds = max(number * unit_ms, -1)
+            return EffectiveValue(fallback, str(milliseconds))
     return None
 
 
 def find_broken_constraint(configs: ConfigDef, name: str, text: str, level: int) -> str | None:
-    """The rule of that level, if the value violates it. A value of another type is left to its own definition."""
+    """Return the rule of the constraint at metadata.version ``level`` if the value violates it, or else ``None``."""
     key = configs.keys.get(name)
-    validator = None if key is None else key.mv_validator_at(level)
+    if key is None:
+        return None
+    validator = key.mv_validator_at(level)
     if validator is None:
         return None
+
     try:
-        return validator.rule if rejects(validator, configs.parse(name, text)) else None
+        value = configs.parse(name, text)
     except ConfigError:
+        # A value of an invalid type violates the definition, not the constraint.
         return None
+    return validator.rule if rejects(validator, value) else None
 
 
 def find_synonym_violations(values: Mapping[str, str | None], broker: ConfigDef, level: int) -> Iterator[Violation]:
-    """The values that violate the constraint of a config that they stand in for."""
+    """Yield a violation for each fallback config whose value violates the constraint of the config it replaces."""
     for name in _map_fallbacks():
-        value = find_effective_value(values, name)
-        if value is None or value.source == name:
+        effective = find_effective_value(values, name)
+        if effective is None or effective.source == name:
             continue
-        rule = find_broken_constraint(broker, name, value.text, level)
+        rule = find_broken_constraint(broker, name, effective.text, level)
         if rule is not None:
-            yield Violation(value.source, values[value.source] or "", (f"counts as {name}={value.text}, which {rule}",))
+            source_text = values[effective.source] or ""
+            reason = f"counts as {name}={effective.text}, which {rule}"
+            yield Violation(effective.source, source_text, rules=(reason,))

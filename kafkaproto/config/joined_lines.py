@@ -1,4 +1,8 @@
-"""Recognizes a value that has absorbed another line of its file. That line may hold a secret, so it is not shown."""
+"""Detects a config value that has absorbed another line of its properties file.
+
+This happens when a line break is missing or a line ends in a stray backslash. The absorbed line may hold a secret, so
+its value must not be shown.
+"""
 
 from __future__ import annotations
 
@@ -15,58 +19,73 @@ _END_OF_DOTTED_NAME = r"[a-z0-9]\.[a-z][\w-]*+"
 _ASSIGNMENT = re.compile(rf"(?:{_END_OF_DOTTED_NAME}|[A-Z0-9]_[A-Z0-9]++)\s*=")
 _NAME_AND_SPACE = re.compile(rf"{_END_OF_DOTTED_NAME}:?\s")
 _SECRET_NAME = re.compile(r"(?:password|secret|token|jaas\.config|\.key)\s*[=:](?!\d+/)|\.password\s", re.IGNORECASE)
-"""A name and its separator, except a host and port in a URL."""
+"""The name of a secret and its separator. A host and port in a URL, such as ``token:8080/``, do not match."""
 _SEPARATOR = re.compile("[=:]")
 
 _ADDRESS = re.compile(r"(?:[\w.-]+://|\d+@)?[\w.-]*(?<!\.password):\d+")
 _PROTOCOL_MAPPING = re.compile(rf"[\w.-]+:(?:{'|'.join(SecurityProtocol.__members__)})", re.IGNORECASE)
 _URL_PARAMETER = re.compile(r"[?&][\w.-]+=")
-_MAY_HAVE_SPACES = ("/", "RULE:")
-"""The starts of paths, and of the rules that map principals."""
+_PREFIXES_ALLOWING_SPACES = ("/", "RULE:")
+"""The prefixes of paths and of principal mapping rules, both of which may contain spaces."""
 
 
 def holds_another_setting(text: str, kind: ConfigType) -> bool:
-    """Whether the value of a config of this type seems to include the name and value of another one."""
+    """Return whether a config value of the given type seems to include the name and value of another config."""
     return _find_absorbed_value(text, kind) is not None
 
 
 def hide_absorbed_values(message: str, properties: Mapping[str, str]) -> str:
-    """Hide each word of the absorbed values, since a message may quote a part of one, or change its letter case."""
+    """Hide the values that ``properties`` have absorbed wherever they occur in ``message``.
+
+    Each word is hidden separately and regardless of case, because a message may quote only a part of a value or change
+    its case.
+    """
     configs = broker_configs()
-    words: set[str] = set()
+    secret_words: set[str] = set()
     for name, text in properties.items():
         key = configs.key_of(name)
         if key is not None and not key.is_sensitive:
-            # A placeholder has separators of its own.
+            # The colons in a placeholder would be mistaken for separators.
             absorbed = _find_absorbed_value(remove_placeholders(text), key.type)
-            words.update(re.findall(r"\w+", absorbed or ""))
-    if not words:
+            secret_words.update(re.findall(r"\w+", absorbed or ""))
+
+    if not secret_words:
         return message
-    return re.sub(rf"\b(?:{'|'.join(words)})\b", HIDDEN, message, flags=re.IGNORECASE)
+    alternatives = "|".join(secret_words)
+    return re.sub(rf"\b(?:{alternatives})\b", HIDDEN, message, flags=re.IGNORECASE)
 
 
-def _find_absorbed_value(text: str, kind: ConfigType) -> str | None:
-    """All that follows the other setting's name."""
-    # Only strings and lists have separators of their own, as in addresses and principal mapping rules.
-    if kind not in (ConfigType.STRING, ConfigType.LIST) and (separator := _SEPARATOR.search(text)):
-        return text[separator.end() :]
-    has_free_syntax = text.startswith("RULE:")
-    entries = [text] if has_free_syntax else text.split(",")
+def _find_absorbed_value(text: str, config_type: ConfigType) -> str | None:
+    """Return all the text after the name of an absorbed config, or ``None`` if there is no such name."""
+    # Only strings and lists can legitimately contain separators, as in addresses and principal mapping rules.
+    if config_type not in (ConfigType.STRING, ConfigType.LIST):
+        separator = _SEPARATOR.search(text)
+        if separator is not None:
+            return text[separator.end() :]
+
+    # A principal mapping rule may contain commas that do not separate entries.
+    is_mapping_rule = text.startswith("RULE:")
+    entries = [text] if is_mapping_rule else text.split(",")
     for index, entry in enumerate(entries):
         start_of_value = _find_start_of_value(entry.strip())
         if start_of_value is not None:
-            return ",".join([start_of_value, *entries[index + 1 :]])
+            later_entries = entries[index + 1 :]
+            return ",".join([start_of_value, *later_entries])
     return None
 
 
 def _find_start_of_value(entry: str) -> str | None:
-    """The part of a list's entry that follows the name of a setting."""
+    """Return the part of a list entry that follows a config name, or ``None`` if the entry contains no name."""
     if _ADDRESS.fullmatch(entry) or _PROTOCOL_MAPPING.fullmatch(entry):
         return None
+
+    # The query parameters of a URL look like assignments.
     is_url = entry.startswith(("http://", "https://"))
     without_parameters = _URL_PARAMETER.sub("&", entry) if is_url else entry
     matches = [_SECRET_NAME.search(entry), _ASSIGNMENT.search(without_parameters)]
-    if not entry.startswith(_MAY_HAVE_SPACES):
+    if not entry.startswith(_PREFIXES_ALLOWING_SPACES):
         matches.append(_NAME_AND_SPACE.search(entry))
-    rests = [match.string[match.end() :] for match in matches if match]
-    return max(rests, key=len, default=None)
+
+    # If several patterns match, the longest remainder hides the most.
+    remainders = [match.string[match.end() :] for match in matches if match]
+    return max(remainders, key=len, default=None)

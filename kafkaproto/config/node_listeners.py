@@ -1,6 +1,6 @@
-"""The listeners of a node, as its ``server.properties`` has them.
+"""Reads the listeners of a node from its ``server.properties``.
 
-Names are in capitals here, since Kafka compares them so.
+Listener names are converted to upper case, because Kafka compares them that way.
 """
 
 from __future__ import annotations
@@ -18,47 +18,53 @@ PROTOCOLS = "listener.security.protocol.map"
 
 
 def split_list(text: str) -> list[str]:
-    """The entries of a comma-separated value."""
+    """Split a comma-separated value into its stripped, non-empty entries."""
     return [entry.strip() for entry in text.split(",") if entry.strip()]
 
 
 def build_config_prefix(listener: str) -> str:
-    """The start of the configs that apply to this listener alone."""
+    """Return the prefix of the configs that apply only to this listener."""
     return f"{LISTENER_PREFIX}{listener.lower()}."
 
 
 def addresses(properties: Mapping[str, str], setting: str) -> dict[str, Address]:
-    """The address of each listener that the setting names, as in ``PLAINTEXT://:9092,CONTROLLER://:9093``.
+    """Return the address of each listener in a setting such as ``PLAINTEXT://:9092,CONTROLLER://:9093``.
 
-    Of two with one name the later counts. Raises ``ConfigError``.
+    If a name occurs twice, the last entry wins. Raises ``ConfigError`` for an invalid entry.
     """
-    found = {}
+    addresses_by_name = {}
     for entry in split_list(properties.get(setting, "")):
         name, separator, address = entry.partition("://")
         if not separator:
             raise ConfigError(setting, f"{entry!r} is not a valid listener: expected NAME://HOST:PORT")
         try:
-            found[name.upper()] = Address.parse(address)
+            addresses_by_name[name.upper()] = Address.parse(address)
         except ValueError as error:
             raise ConfigError(setting, str(error)) from None
-    return found
+    return addresses_by_name
 
 
 def controller_listeners(properties: Mapping[str, str]) -> list[str]:
-    """The names of those listeners that are for controllers."""
+    """Return the names in ``controller.listener.names``."""
     return [name.upper() for name in split_list(properties.get(OF_CONTROLLERS, ""))]
 
 
 def protocols(
     properties: Mapping[str, str], controllers: Iterable[str], otherwise: str = SecurityProtocol.PLAINTEXT.name
 ) -> dict[str, str]:
-    """The name of the security protocol that each listener has.
+    """Map each listener name to the name of its security protocol.
 
-    By default a listener that is named like a protocol has that one, and the ``controllers`` have that of
-    ``otherwise``.
+    If ``listener.security.protocol.map`` is not set, a listener that is named after a protocol uses that protocol. The
+    other listeners in ``controllers`` then use the protocol ``otherwise``.
     """
-    given = split_list(properties.get(PROTOCOLS, ""))
-    if not given:
-        return dict.fromkeys(controllers, otherwise) | {member: member for member in SecurityProtocol.__members__}
-    pairs = (entry.partition(":") for entry in given)
-    return {name.strip().upper(): protocol.strip().upper() for name, _, protocol in pairs}
+    entries = split_list(properties.get(PROTOCOLS, ""))
+    if not entries:
+        controller_defaults = dict.fromkeys(controllers, otherwise)
+        named_after_protocol = {name: name for name in SecurityProtocol.__members__}
+        return controller_defaults | named_after_protocol
+
+    protocols_by_name = {}
+    for entry in entries:
+        name, _, protocol = entry.partition(":")
+        protocols_by_name[name.strip().upper()] = protocol.strip().upper()
+    return protocols_by_name

@@ -10,6 +10,7 @@ import os
 import re
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
+from typing import NamedTuple
 
 from kafkaproto.config.values import TRIMMED, ConfigError
 from kafkaproto.properties import entries
@@ -17,12 +18,17 @@ from kafkaproto.text_files import read_text_file
 
 PROVIDERS = "config.providers"
 
-_PLACEHOLDER = re.compile(r"\$\{([^}]*+)(\})?")
-"""An unclosed one matches too, which keeps the search linear."""
+_PLACEHOLDER = re.compile(r"\$\{(?P<body>[^}]*+)(?P<closing_brace>\})?")
+"""A placeholder. An unclosed placeholder also matches, which keeps the search linear."""
 
 
 def remove_placeholders(text: str) -> str:
-    return _PLACEHOLDER.sub(lambda match: "" if match[2] else match[0], text)
+    """Return the text without its ``${...}`` placeholders. An unclosed placeholder is kept."""
+
+    def remove_if_closed(match: re.Match[str]) -> str:
+        return "" if match["closing_brace"] else match.group()
+
+    return _PLACEHOLDER.sub(remove_if_closed, text)
 
 
 class ResolvedProperties(Mapping[str, str]):
@@ -33,13 +39,19 @@ class ResolvedProperties(Mapping[str, str]):
     """
 
     def __init__(self, properties: Mapping[str, str]) -> None:
-        self.raw: Mapping[str, str] = properties.raw if isinstance(properties, ResolvedProperties) else properties
+        if isinstance(properties, ResolvedProperties):
+            properties = properties.raw
+        self.raw: Mapping[str, str] = properties
+        """The properties with their placeholders unresolved."""
         self._aliases = {alias.strip() for alias in self.raw.get(PROVIDERS, "").split(",")} - {""}
         self._resolved: dict[tuple[str, str], str] = {}
+        """The values that have been resolved, by property name and placeholder."""
 
     def __getitem__(self, name: str) -> str:
         value = self.raw[name]
-        return _PLACEHOLDER.sub(lambda match: self._resolve(name, match), value) if self._aliases else value
+        if not self._aliases:
+            return value
+        return _PLACEHOLDER.sub(lambda match: self._resolve(name, match), value)
 
     def __contains__(self, name: object) -> bool:
         return name in self.raw
@@ -54,21 +66,31 @@ class ResolvedProperties(Mapping[str, str]):
         return f"ResolvedProperties({', '.join(self)})"
 
     def redact(self, message: str, about: str = "") -> str:
-        """Put the placeholders back into an error message that names a property, or is ``about`` one."""
+        """Replace resolved values in an error message with their placeholders, because the values may be secret.
+
+        This covers the property ``about`` and every property that the message names.
+        """
         for (name, placeholder), value in self._resolved.items():
             value = value.strip(TRIMMED)
             if value and (name == about or name in message):
-                forms = "|".join(map(re.escape, (value, repr(value)[1:-1])))
-                message = placeholder.join(re.split(rf"(?<![\w.])(?:{forms})(?!\w)", message, flags=re.IGNORECASE))
+                # The message may quote the value with repr(), which escapes some characters.
+                escaped_value = repr(value)[1:-1]
+                pattern = rf"(?<![\w.])(?:{re.escape(value)}|{re.escape(escaped_value)})(?!\w)"
+                message = placeholder.join(re.split(pattern, message, flags=re.IGNORECASE))
         return message
 
     def _resolve(self, name: str, match: re.Match[str]) -> str:
-        placeholder, (alias, *parts) = match[0], match[1].split(":", 2)
-        if not match[2] or not parts or alias not in self._aliases:
+        """Return the replacement for one placeholder, ``${ALIAS:KEY}`` or ``${ALIAS:PATH:KEY}``, in a property."""
+        placeholder = match.group()
+        alias, *arguments = match["body"].split(":", maxsplit=2)
+        if not match["closing_brace"] or not arguments or alias not in self._aliases:
             return placeholder
+
         if (name, placeholder) not in self._resolved:
+            path = arguments[0] if len(arguments) == 2 else ""
+            key = arguments[-1]
             try:
-                self._resolved[name, placeholder] = self._look_up(alias, "".join(parts[:-1]), parts[-1])
+                self._resolved[name, placeholder] = self._look_up(alias, path, key)
             except (OSError, ValueError) as error:
                 reason = error.strerror if isinstance(error, OSError) else error
                 raise ConfigError(name, f"cannot resolve {placeholder}: {reason}") from None
@@ -77,17 +99,20 @@ class ResolvedProperties(Mapping[str, str]):
     def _look_up(self, alias: str, path: str, key: str) -> str:
         if alias not in self.raw[PROVIDERS].split(","):
             raise ValueError(f"Kafka ignores an alias with spaces around it; remove them from {PROVIDERS}")
+
         prefix = f"{PROVIDERS}.{alias}"
         java_class = self.raw.get(f"{prefix}.class", "").strip()
         if not java_class:
             raise ValueError(f"{prefix}.class is missing")
-        if java_class not in _PROVIDERS:
+        if java_class not in _PROVIDERS_BY_CLASS:
             raise ValueError(f"{java_class} needs Java; Kafka's EnvVar, File and Directory providers are supported")
-        provide, restriction = _PROVIDERS[java_class]
-        return provide(path, key, self.raw.get(f"{prefix}.param.{restriction}"))
+
+        provider = _PROVIDERS_BY_CLASS[java_class]
+        restriction = self.raw.get(f"{prefix}.param.{provider.restriction_parameter}")
+        return provider.read(path, key, restriction)
 
 
-def _from_environment(path: str, key: str, allowlist: str | None) -> str:
+def _read_from_environment(path: str, key: str, allowlist: str | None) -> str:
     if path:
         raise ValueError("the environment provider takes no path")
     try:
@@ -100,32 +125,48 @@ def _from_environment(path: str, key: str, allowlist: str | None) -> str:
     return os.environ[key]
 
 
-def _from_file(path: str, key: str, allowed: str | None) -> str:
-    # Unlike server.properties, Kafka reads this file as UTF-8.
-    values = {entry.key: entry.value for entry in entries(read_text_file(_check_path(path, allowed)))}
+def _read_from_file(path: str, key: str, allowed_paths: str | None) -> str:
+    # Kafka reads this file as UTF-8, unlike server.properties.
+    text = read_text_file(_validate_path(path, allowed_paths))
+    values = {entry.key: entry.value for entry in entries(text)}
     if key not in values:
         raise ValueError(f"the file has no property {key}")
     return values[key]
 
 
-def _from_directory(path: str, key: str, allowed: str | None) -> str:
+def _read_from_directory(path: str, key: str, allowed_paths: str | None) -> str:
     if Path(key).name != key:
         raise ValueError("expected the name of a file directly in the directory")
-    return read_text_file(_check_path(path, allowed) / key)
+    directory = _validate_path(path, allowed_paths)
+    return read_text_file(directory / key)
 
 
-def _check_path(path: str, allowed: str | None) -> Path:
+def _validate_path(path: str, allowed_paths: str | None) -> Path:
+    """Return the path if it is within one of the comma-separated ``allowed_paths``, or if there are none."""
     if not path:
         raise ValueError("expected ${ALIAS:PATH:KEY}")
-    roots = [os.path.realpath(root.strip()) for root in (allowed or "").split(",") if root.strip()]
-    if roots and not any(map(Path(os.path.realpath(path)).is_relative_to, roots)):
-        raise ValueError("the path is outside the provider's allowed.paths")
+
+    roots = [root.strip() for root in (allowed_paths or "").split(",")]
+    real_roots = [os.path.realpath(root) for root in roots if root]
+    if real_roots:
+        real_path = Path(os.path.realpath(path))
+        if not any(real_path.is_relative_to(root) for root in real_roots):
+            raise ValueError("the path is outside the provider's allowed.paths")
     return Path(path)
 
 
-_PROVIDERS: Mapping[str, tuple[Callable[[str, str, str | None], str], str]] = {
-    "org.apache.kafka.common.config.provider.EnvVarConfigProvider": (_from_environment, "allowlist.pattern"),
-    "org.apache.kafka.common.config.provider.FileConfigProvider": (_from_file, "allowed.paths"),
-    "org.apache.kafka.common.config.provider.DirectoryConfigProvider": (_from_directory, "allowed.paths"),
+class _Provider(NamedTuple):
+    """The implementation of one of Kafka's config providers."""
+
+    read: Callable[[str, str, str | None], str]
+    """Returns the value for a path and a key. The third argument is the value of the restriction parameter."""
+    restriction_parameter: str
+    """The name of the parameter that restricts what the provider may read."""
+
+
+_PACKAGE = "org.apache.kafka.common.config.provider"
+_PROVIDERS_BY_CLASS = {
+    f"{_PACKAGE}.EnvVarConfigProvider": _Provider(_read_from_environment, "allowlist.pattern"),
+    f"{_PACKAGE}.FileConfigProvider": _Provider(_read_from_file, "allowed.paths"),
+    f"{_PACKAGE}.DirectoryConfigProvider": _Provider(_read_from_directory, "allowed.paths"),
 }
-"""By Java class: the lookup function, and the parameter that restricts it."""

@@ -1,6 +1,7 @@
-"""The bundled constraints: a limit that a release has tightened applies from the first level of that release.
+"""Builds the bundled constraints from the measured config limits of each Kafka release.
 
-A value that a later release allows passes at every level, since that release may run there with it as its default.
+A limit that a release has tightened applies from the first metadata.version of that release. A value that a later
+release allows is valid at every level, because that release may run at any level with the value as its default.
 """
 
 from __future__ import annotations
@@ -19,50 +20,75 @@ from kafkaproto.protocol.releases import REGISTERING_RELEASES, get_measured_vers
 
 @cache
 def build_release_constraints() -> Constraints:
-    """They replace the base rule of their configs, which would otherwise apply the newest limits at every level."""
-    broker_names = {name for name in definitions("broker").keys if len(_list_constraints("broker", name)) > 1}
-    topic_names = {name for name in definitions("topic").keys if len(_list_constraints("topic", name)) > 1}
+    """Return the constraints for the configs whose limits a release has tightened.
+
+    The constraints replace the base rules of those configs, which would apply the newest limits at every level.
+    """
+    broker_names = _find_tightened_configs("broker")
+    topic_names = _find_tightened_configs("topic")
     # A topic config without constraints of its own would be audited by those of its broker synonym.
     topic_names.update(name for name in definitions("topic").keys if broker_synonym(name) in broker_names)
-    names: Mapping[Resource, list[str]] = {"broker": sorted(broker_names), "topic": sorted(topic_names)}
-    constraints = [each for part in names for name in names[part] for each in _list_constraints(part, name)]
-    return Constraints(tuple(constraints), tuple((part, partial(_drop_base_rules, names[part])) for part in names))
+    names_by_part: Mapping[Resource, list[str]] = {"broker": sorted(broker_names), "topic": sorted(topic_names)}
+
+    constraints = []
+    customizers = []
+    for part, names in names_by_part.items():
+        for name in names:
+            constraints += _list_constraints(part, name)
+        customizers.append((part, partial(_drop_base_rules, names)))
+    return Constraints(tuple(constraints), own=tuple(customizers))
+
+
+def _find_tightened_configs(part: Resource) -> set[str]:
+    return {name for name in definitions(part).keys if len(_list_constraints(part, name)) > 1}
 
 
 def _list_constraints(part: Resource, name: str) -> list[Constraint]:
-    """One for the first release that defines the config, and one for each that tightens its limits."""
+    """Return a constraint for the first release that defines a config, and for each release that tightens it."""
     releases = [release for release in REGISTERING_RELEASES if name in definitions(part, release).keys]
-    measured = [get_limits(part, name, release) for release in releases]
+    limits_per_release = [get_limits(part, name, release) for release in releases]
+    config_type = definitions(part).keys[name].type
+
     constraints: list[Constraint] = []
-    previous = None
+    previous_limits = None
     for index, release in enumerate(releases):
-        limits = _merge_limits(measured[index:])
-        if limits == previous:
+        limits = _merge_limits(limits_per_release[index:])
+        if limits == previous_limits:
             continue
-        # The oldest limits also stand for the releases before them.
-        level = _find_first_level(release) if constraints else min(known_metadata_versions())
-        validator = build_validator(definitions(part).keys[name].type, limits, null=True) or validators.anything()
-        constraints.append(Constraint(name, level, validator, part, f"Kafka {get_measured_version(release)}"))
-        previous = limits
+        previous_limits = limits
+
+        # The oldest limits also apply to all earlier levels.
+        is_oldest = not constraints
+        level = min(known_metadata_versions()) if is_oldest else _find_first_level(release)
+        validator = build_validator(config_type, limits, null=True) or validators.anything()
+        source = f"Kafka {get_measured_version(release)}"
+        constraints.append(Constraint(name, level, validator, resource=part, source=source))
     return constraints
 
 
-def _merge_limits(measured: Sequence[Limits]) -> Limits:
-    """The limits that admit what any of these do."""
+def _merge_limits(limits_per_release: Sequence[Limits]) -> Limits:
+    """Return limits that allow every value that at least one of the releases allows."""
     merged: dict[str, Any] = {}
-    for key, loosest in (("min", min), ("max", max), ("empty", max), ("empty_entry", max)):
-        if all(key in limits for limits in measured):
-            merged[key] = loosest(limits[key] for limits in measured)
-    if all("choices" in limits for limits in measured):
-        merged["choices"] = sorted({choice for limits in measured for choice in limits["choices"]})
-        merged["ignore_case"] = any(limits.get("ignore_case") for limits in measured)
-    exceptions = [limits["also"] for limits in measured if "also" in limits]
-    if exceptions and "min" in merged:
-        merged["also"] = exceptions[0]
+    # For the two flags, max() selects True, which allows the empty value or entry.
+    for key, pick_loosest in (("min", min), ("max", max), ("empty", max), ("empty_entry", max)):
+        if all(key in limits for limits in limits_per_release):
+            merged[key] = pick_loosest(limits[key] for limits in limits_per_release)
+
+    if all("choices" in limits for limits in limits_per_release):
+        choices: set[str] = set()
+        for limits in limits_per_release:
+            choices.update(limits["choices"])
+        merged["choices"] = sorted(choices)
+        merged["ignore_case"] = any(limits.get("ignore_case") for limits in limits_per_release)
+
+    values_below_minimum = [limits["also"] for limits in limits_per_release if "also" in limits]
+    if values_below_minimum and "min" in merged:
+        merged["also"] = values_below_minimum[0]
     return merged
 
 
 def _find_first_level(release: str) -> int:
+    """Return the lowest metadata.version level that a release introduced."""
     return min(level for level, version in known_metadata_versions().items() if version.release == release)
 
 

@@ -1,4 +1,7 @@
-"""Corrections for an invalid value that keep its intent. Any other correction is the operator's choice."""
+"""Suggests corrections for invalid config values.
+
+A correction is suggested only if it keeps the intent of the value. Any other correction is left to the operator.
+"""
 
 from __future__ import annotations
 
@@ -13,54 +16,63 @@ from kafkaproto.config.values import ConfigType, whole_number
 from kafkaproto.constants import PROCESS_ROLES
 
 Repair = Mapping[str, str | None]
-"""The value to set, or ``None`` to remove the config. It is empty if there is no correction."""
+"""Maps a config name to its new value, or to ``None`` to remove the config. It is empty if there is no correction."""
 
 
 def repair_value(part: str, name: str, text: str, release: str) -> Repair:
-    """A correction for a ``broker`` or ``topic`` config that the release's definition rejects."""
+    """Suggest a correction for a ``broker`` or ``topic`` config value that the release's definition rejects."""
     configs = definitions(part, release)
     for candidate in _list_candidates(part, name, text, release):
-        if candidate is None or not configs.violations(name, candidate, None):
+        if candidate is None or not configs.violations(name, candidate, metadata_version=None):
             return {name: candidate}
     return {}
 
 
 def repair_node_config(values: Mapping[str, str | None], name: str, release: str) -> Repair:
-    """A correction after which no rule objects to this config of the node."""
+    """Suggest a correction for one config of a node, provided that the config then passes all node rules."""
     text = values.get(name)
     if text is None:
         return {}
+
     is_only_controller = split_list(values.get(PROCESS_ROLES) or "") == ["controller"]
     needs_addresses = name == LISTENERS or (name == ADVERTISED and not is_only_controller)
     if needs_addresses and not split_list(text):
-        # No release starts with this, and the default would be an address that nobody chose.
+        # No release starts with an empty list here, and the default is an address that the operator did not choose.
         return {}
+
     repair: Repair = {}
-    if definitions("broker", release).violations(name, text, None):
+    if definitions("broker", release).violations(name, text, metadata_version=None):
         repair = repair_value("broker", name, text, release)
     elif name == INTER_BROKER_LISTENER and is_only_controller:
-        # A controller has no use for it.
+        # A controller does not use the inter-broker listener.
         repair = {name: None}
-    repaired = {key: value for key, value in values.items() if key != name}
-    repaired.update({key: value for key, value in repair.items() if value is not None})
-    remaining = validate_node(repaired, release).violations
-    return {} if any(violation.config == name for violation in remaining) else repair
+
+    repaired_values = {key: value for key, value in values.items() if key != name}
+    repaired_values.update({key: value for key, value in repair.items() if value is not None})
+    remaining_violations = validate_node(repaired_values, release).violations
+    if any(violation.config == name for violation in remaining_violations):
+        return {}
+    return repair
 
 
 def _list_candidates(part: str, name: str, text: str, release: str) -> Iterator[str | None]:
+    """Yield possible replacements for an invalid value, in order of preference. ``None`` removes the config."""
     key = definitions(part, release).key_of(name)
     if key is None:
         return
+
+    non_empty_entries = split_list(text)
     if key.type is ConfigType.LIST:
-        yield ",".join(split_list(text))
-    if not split_list(text):
+        yield ",".join(non_empty_entries)
+    if not non_empty_entries:
         yield None
-    number = whole_number(text.strip(), 64)
-    limits = get_limits(part, key.name, release)
+
+    number = whole_number(text.strip(), bits=64)
     if number is None:
         return
-    if number < limits.get("min", number):
-        # A negative number has stood for "choose it yourself".
+    limits = get_limits(part, key.name, release)
+    if "min" in limits and number < limits["min"]:
+        # A negative number was a request to let Kafka choose, so the default keeps its intent.
         yield key.default_text if number < 0 else str(limits["min"])
-    elif number > limits.get("max", number):
+    elif "max" in limits and number > limits["max"]:
         yield str(limits["max"])

@@ -1,4 +1,4 @@
-"""Which configs may be shown, and how the others are hidden in messages.
+"""Hides secret values, such as sensitive configs, in protocol messages.
 
 ``kafkaproto.secrets`` defines the secret names and fields. This module applies them to message objects.
 """
@@ -18,57 +18,62 @@ __all__ = ["HIDDEN", "count_hidden", "hide_in_form", "is_hidden", "is_open", "sh
 
 
 def is_hidden(struct: Struct, field: str) -> bool:
-    """Whether the value of that field must not be shown, if the struct is shown on its own."""
-    return getattr(struct, field) is not None and hides_alone(
-        type(struct).__name__, field, lambda name: getattr(struct, name, None)
-    )
+    """Return whether a field's value must be hidden when its struct is shown outside a message."""
+    if getattr(struct, field) is None:
+        return False
+    return hides_alone(type(struct).__name__, field, lambda name: getattr(struct, name, None))
 
 
 def hide_in_form(message: Message, form: dict[str, JsonValue]) -> int:
-    """Put ``[hidden]`` into the JSON form of a message, wherever a value must not be shown.
-
-    Returns how many there were.
-    """
-    places = _places(message, form)
-    for holder, key in places:
-        holder[key] = HIDDEN
-    return len(places)
+    """Replace each secret value in the JSON form of a message with ``[hidden]``, and return the number replaced."""
+    locations = _locate_secrets(message, form)
+    for json_object, key in locations:
+        json_object[key] = HIDDEN
+    return len(locations)
 
 
 def count_hidden(message: Message, form: object) -> int:
-    """How many secret values are replaced by ``[hidden]`` in the JSON form of a message."""
-    return sum(holder[key] == HIDDEN for holder, key in _places(message, form))
+    """Count the secret values in the JSON form of a message that have been replaced with ``[hidden]``."""
+    return sum(json_object[key] == HIDDEN for json_object, key in _locate_secrets(message, form))
 
 
-def _places(message: Message, form: object) -> Sequence[tuple[dict[str, JsonValue], str]]:
-    """The object and the key of each value in the form that must not be shown."""
+def _locate_secrets(message: Message, form: object) -> Sequence[tuple[dict[str, JsonValue], str]]:
+    """Return the JSON object and the key of each secret value in the JSON form of a message."""
     if not may_hold_secrets(message.NAME):
         return ()
     schema = message.schema()
-    found: list[tuple[dict[str, JsonValue], str]] = []
+    locations: list[tuple[dict[str, JsonValue], str]] = []
 
-    def visit(struct: Struct, shape: object, around: tuple[Struct, ...], within: str) -> None:
-        assert isinstance(shape, dict)
-        around = (struct, *around)
-        kind = type(struct).__name__
-        for spec in schema.struct(kind).fields:
+    def visit(struct: Struct, json_object: object, ancestors: tuple[Struct, ...], parent_field: str) -> None:
+        assert isinstance(json_object, dict)
+        scopes = (struct, *ancestors)
+        struct_name = type(struct).__name__
+        for spec in schema.struct(struct_name).fields:
             value = getattr(struct, spec.attribute)
-            if value is None or spec.json_name not in shape:
+            if value is None or spec.json_name not in json_object:
                 continue
-            secret = secret_of(message.NAME, kind, spec.attribute, within)
-            if secret is not None and secret.hides(lambda name: _nearest(around, name)):
-                found.append((shape, spec.json_name))
+
+            json_value = json_object[spec.json_name]
+            secret = secret_of(message.NAME, struct_name, spec.attribute, parent_field)
+            if secret is not None and secret.hides(lambda name: _look_up_field(scopes, name)):
+                locations.append((json_object, spec.json_name))
             elif isinstance(value, Struct):
-                visit(value, shape[spec.json_name], around, spec.attribute)
+                visit(value, json_value, scopes, spec.attribute)
             elif isinstance(value, list | tuple) and value and isinstance(value[0], Struct):
-                elements = shape[spec.json_name]
-                assert isinstance(elements, list)
-                for child, its_shape in zip(value, elements, strict=True):
-                    visit(child, its_shape, around, spec.attribute)
+                assert isinstance(json_value, list)
+                for element, json_element in zip(value, json_value, strict=True):
+                    visit(element, json_element, scopes, spec.attribute)
 
-    visit(message, form, (), "")
-    return found
+    visit(message, form, ancestors=(), parent_field="")
+    return locations
 
 
-def _nearest(around: Sequence[Struct], name: str) -> object:
-    return next((getattr(parent, name) for parent in around if name in parent.FIELDS), None)
+def _look_up_field(scopes: Sequence[Struct], name: str) -> object:
+    """Return a field's value from the innermost struct that has the field, or ``None`` if no struct has it.
+
+    Whether a value is secret can depend on the fields around it, such as the name of a config.
+    """
+    for struct in scopes:
+        if name in struct.FIELDS:
+            return getattr(struct, name)
+    return None

@@ -14,34 +14,45 @@ from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError, text_of
 from kafkaproto.text_files import TextFileError, detect_encoding, read_small_file, read_text_file
 
+_KAFKA_ENCODING = "ISO-8859-1"
+_SEPARATOR = re.compile(r"[\s=:]")
+
 
 def read_properties(source: str | PathLike[str]) -> dict[str, str]:
-    """The entries of a ``.properties`` file, or of its text. The last of duplicate names wins.
+    """Read the entries of a ``.properties`` file, given its path or its text. The last of duplicate names wins.
 
     A ``str`` is a path if it names a file or is a single word. A file is ISO-8859-1, as in Kafka, unless it has a BOM
     or is UTF-16. Placeholders are left to ``ResolvedProperties``. Raises ``OSError`` or ``ConfigError``.
     """
     is_text = isinstance(source, str) and _is_text(source)
     try:
-        return _parse(str(source).lstrip("\ufeff") if is_text else read_text_file(source, _KAFKA_ENCODING))
+        if is_text:
+            return _parse(str(source).lstrip("\ufeff"))
+        return _parse(read_text_file(source, _KAFKA_ENCODING))
     except (properties.EscapeError, TextFileError) as error:
-        rule = str(error)
-    # Raised outside the handler, because the context would hold the text.
-    raise ConfigError("the text" if is_text else Path(source).name, rule)
+        reason = str(error)
+
+    # This is raised outside the handler, because the exception context would hold the text, which may be secret.
+    source_name = "the text" if is_text else Path(source).name
+    raise ConfigError(source_name, reason)
 
 
 def check_kafka_encoding(path: str | PathLike[str]) -> None:
     """Raise ``ConfigError`` if Kafka would read a property of this file differently than `read_properties`."""
-    intended, data = read_properties(Path(path)), read_small_file(path)
+    intended = read_properties(Path(path))
+    data = read_small_file(path)
     encoding = detect_encoding(data)
     if encoding is None:
         return
+
     try:
-        actual = _parse(data.decode(_KAFKA_ENCODING))
+        read_by_kafka = _parse(data.decode(_KAFKA_ENCODING))
     except properties.EscapeError:
-        actual = {}
+        # Kafka could not read any property of this file.
+        read_by_kafka = {}
+
     for name, value in intended.items():
-        if actual.get(name) != value:
+        if read_by_kafka.get(name) != value:
             cause = "starts with a UTF-8 byte order mark (BOM)" if encoding == "UTF-8" else f"is encoded in {encoding}"
             advice = f"save it as {_KAFKA_ENCODING} or ASCII, without a BOM"
             raise ConfigError(str(path), f"{cause}, so Kafka would misread {name}; {advice}")
@@ -51,45 +62,54 @@ def _parse(text: str) -> dict[str, str]:
     return {entry.key: entry.value for entry in properties.entries(text)}
 
 
-_KAFKA_ENCODING = "ISO-8859-1"
-_SEPARATOR = re.compile(r"[\s=:]")
-
-
 def _is_text(source: str) -> bool:
-    # File content is never tried as a path, because the error would print it.
-    return not source or (_SEPARATOR.search(source) is not None and not _is_file(source))
+    """Return whether a string is the content of a properties file rather than its path."""
+    if not source:
+        return True
+    # Content must never be opened as a path, because the resulting error would print it.
+    has_separator = _SEPARATOR.search(source) is not None
+    return has_separator and not _is_file(source)
 
 
 def _is_file(source: str) -> bool:
     try:
         return "\n" not in source and Path(source).is_file()
     except (OSError, ValueError):
+        # The text is not a usable path, for example because it is too long.
         return False
 
 
 def collect_static_configs(
     source: str | PathLike[str] | Mapping[str, str], definitions: ConfigDef | None = None
 ) -> list[tuple[str, str | None]]:
-    """The name and value of each broker config to report, ordered by name.
+    """Return the name and value of each config that a broker reports at registration, ordered by name.
 
-    ``source`` has the entries of a ``server.properties``, or is its path or text, as for `read_properties`. Each value
-    is the one given there, or else the default, in Kafka's text form. The value of a sensitive config is ``None``.
+    ``source`` is the entries of a ``server.properties``, or its path or text as for `read_properties`. Each value is
+    the configured value or else the default, in Kafka's text form. The value of a sensitive config is ``None``.
 
-    Internal configs are left out, and so are names that no definition has, and configs without a value. Raises
-    ``ConfigError`` for a value that is not of its config's type, with which no broker starts. Constraints are not
-    checked.
+    Internal configs, undefined configs and configs without a value are omitted. Raises ``ConfigError`` for a value
+    that is not of its config's type, because no broker would start with it. Constraints are not checked.
     """
-    given = source if isinstance(source, Mapping) else ResolvedProperties(read_properties(source))
+    configured = source if isinstance(source, Mapping) else ResolvedProperties(read_properties(source))
     definitions = definitions or broker_configs()
-    found: dict[str, str | None] = {}
-    for name in (*definitions.keys, *(name for name in given if name not in definitions.keys)):
+    # These may be listener overrides, which have no definition under their full name.
+    other_names = [name for name in configured if name not in definitions.keys]
+
+    reported: dict[str, str | None] = {}
+    for name in (*definitions.keys, *other_names):
         key = definitions.key_of(name)
         if key is None or key.internal_config:
             continue
-        if key.is_sensitive and name in given:
-            found[name] = None  # without a lookup, which would resolve its placeholders
+
+        if key.is_sensitive:
+            # The value is not looked up, because that would resolve its placeholders.
+            if name in configured or key.default_text is not None:
+                reported[name] = None
             continue
-        text = text_of(definitions.parse(name, given[name])) if name in given else key.default_text
+
+        text = key.default_text
+        if name in configured:
+            text = text_of(definitions.parse(name, configured[name]))
         if text is not None:
-            found[name] = None if key.is_sensitive else text
-    return sorted(found.items())
+            reported[name] = text
+    return sorted(reported.items())

@@ -1,4 +1,4 @@
-"""Validators of config values: the standard ones, and what any other must have.
+"""The `Validator` protocol for config values, and functions that build the standard validators.
 
 A validator accepts or rejects a parsed value; raising counts as rejecting. Its rule, such as "must be at least 1",
 never contains the value. Null and NaN are treated as in Kafka 4.4's ``ConfigDef``.
@@ -14,9 +14,10 @@ from kafkaproto.config.values import ConfigValue, text_of
 
 
 class Validator(Protocol):
-    """``rule`` is the description, and ``accepts`` receives the parsed value.
+    """Decides whether a parsed config value is valid.
 
-    That is the text of a PASSWORD, the tuple of a LIST, and ``None`` if the config has no value.
+    ``rule`` describes the valid values. ``accepts`` receives the parsed value: the text of a PASSWORD, the tuple of a
+    LIST, and ``None`` if the config has no value.
     """
 
     @property
@@ -36,81 +37,89 @@ class Check:
         return self.function(value)
 
 
-def _number(value: float) -> str:
+def _format_number(value: float) -> str:
     return text_of(value) or ""
 
 
 def range_of(low: float | None = None, high: float | None = None) -> Validator:
-    """A number from ``low`` to ``high``, both inclusive. A limit of ``None`` is no limit.
+    """Require a number from ``low`` to ``high``, both inclusive. Null is rejected.
 
-    Rejects null.
+    A bound of ``None`` leaves that side unbounded. Raises ``ValueError`` if the range is empty.
     """
     match low, high:
         case None, None:
             rule = "must be a number"
         case int() | float(), None:
-            rule = f"must be at least {_number(low)}"
+            rule = f"must be at least {_format_number(low)}"
         case None, int() | float():
-            rule = f"must be at most {_number(high)}"
+            rule = f"must be at most {_format_number(high)}"
         case _:
             assert low is not None
             assert high is not None
             if low > high:
                 raise ValueError(f"a range from {low} to {high} is empty")
-            rule = f"must be between {_number(low)} and {_number(high)}"
+            rule = f"must be between {_format_number(low)} and {_format_number(high)}"
 
-    def within(value: ConfigValue) -> bool:
+    def is_in_range(value: ConfigValue) -> bool:
         if not isinstance(value, int | float) or isinstance(value, bool):
             return False
-        # NaN is neither below nor above anything, and Kafka accepts it.
-        return not (low is not None and value < low) and not (high is not None and value > high)
+        # NaN is neither below nor above any bound, so it is accepted, as in Kafka.
+        is_too_low = low is not None and value < low
+        is_too_high = high is not None and value > high
+        return not is_too_low and not is_too_high
 
-    return Check(rule, within)
+    return Check(rule, is_in_range)
 
 
 def at_least(low: float) -> Validator:
-    """A number that is not below ``low``."""
-    return range_of(low)
+    """Require a number that is not below ``low``."""
+    return range_of(low=low)
 
 
 def at_most(high: float) -> Validator:
-    """A number that is not above ``high``."""
-    return range_of(None, high)
+    """Require a number that is not above ``high``."""
+    return range_of(high=high)
 
 
 def in_list(allowed: Sequence[str], *, ignore_case: bool = False) -> Validator:
-    """One of the allowed strings. Rejects null."""
-    names = frozenset(choice.lower() if ignore_case else choice for choice in allowed)
-    rule = f"must be one of {', '.join(allowed)}" + (" (in any case)" if ignore_case else "")
-    return Check(rule, lambda value: isinstance(value, str) and (value.lower() if ignore_case else value) in names)
+    """Require one of the allowed strings. Null is rejected."""
+    rule = f"must be one of {', '.join(allowed)}"
+    if ignore_case:
+        lowercase_choices = frozenset(choice.lower() for choice in allowed)
+        return Check(
+            f"{rule} (in any case)", lambda value: isinstance(value, str) and value.lower() in lowercase_choices
+        )
+
+    choices = frozenset(allowed)
+    return Check(rule, lambda value: isinstance(value, str) and value in choices)
 
 
 def non_null() -> Validator:
-    """Any value, but not a missing one."""
+    """Require any value other than null."""
     return Check("must have a value", lambda value: value is not None)
 
 
 def anything() -> Validator:
-    """Any value, or none. This ends a constraint of a lower level."""
+    """Accept every value, including null. Use this to lift a constraint of a lower metadata.version."""
     return Check("may be anything", lambda _: True)
 
 
 def empty() -> Validator:
-    """No value, or the empty text or list."""
+    """Require null, the empty string or the empty list."""
     return Check("must be empty", lambda value: value is None or value in ("", ()))
 
 
 def non_empty() -> Validator:
-    """A non-empty string or list. Accepts null, like Kafka's ``NonEmptyString``."""
+    """Require a non-empty string or list. Null is accepted, as by Kafka's ``NonEmptyString``."""
     return Check("must not be empty", lambda value: value is None or value not in ("", ()))
 
 
 def regex(pattern: str, rule: str = "") -> Validator:
-    """A string that fully matches a pattern in Python's ``re`` syntax. Rejects null.
+    """Require a string that fully matches a pattern in Python's ``re`` syntax. Null is rejected.
 
     Raises ``ValueError`` if `Pattern` rejects the pattern.
     """
-    # Imported here, since few need patterns.
+    # Imported here because patterns are rarely needed.
     from kafkaproto.config.patterns import Pattern
 
     matches = Pattern(pattern).matches
@@ -118,9 +127,9 @@ def regex(pattern: str, rule: str = "") -> Validator:
 
 
 class DistinctEntries(Check):
-    """Rejects a list with duplicates.
+    """A validator for a list whose entries must be distinct.
 
-    As in Kafka 4.4, ``ConfigDef.parse`` removes duplicates first.
+    As in Kafka 4.4, ``ConfigDef.parse`` removes the duplicates from such a list before it is validated.
     """
 
     __slots__ = ()
@@ -129,52 +138,57 @@ class DistinctEntries(Check):
 def list_of(
     each: Validator | None = None, *, empty: bool = True, null: bool = False, duplicates: bool = False
 ) -> Validator:
-    """A list. ``each`` has to accept every entry, and no entry may be the empty text.
+    """Require a list that has no empty entry, and whose entries the validator ``each`` accepts.
 
-    ``empty`` accepts a list without entries, ``null`` accepts a missing list, and ``duplicates`` accepts entries that
-    are there twice.
+    ``empty`` allows a list without entries, ``null`` allows a missing list, and ``duplicates`` allows repeated entries.
     """
-    parts = ["must be a list" if empty else "must be a list of at least one entry"]
+    requirement = "must be a list" if empty else "must be a list of at least one entry"
+    phrases = [requirement]
     if each is None:
-        parts.append("with no empty entry")
+        phrases.append("with no empty entry")
     if not duplicates:
-        parts.append("no entry twice")
+        phrases.append("no entry twice")
     if each is not None:
-        parts.append(f"each {each.rule}")
+        phrases.append(f"each {each.rule}")
+    rule = ", ".join(phrases)
 
     def accepts(value: ConfigValue) -> bool:
         if value is None:
             return null
-        if not isinstance(value, tuple) or (not value and not empty) or "" in value:
+        if not isinstance(value, tuple) or "" in value:
             return False
-        return (duplicates or len(set(value)) == len(value)) and (
-            each is None or all(each.accepts(element) for element in value)
-        )
+        if not value:
+            return empty
+        if not duplicates and len(set(value)) < len(value):
+            return False
+        return each is None or all(each.accepts(entry) for entry in value)
 
-    return (Check if duplicates else DistinctEntries)(", ".join(parts), accepts)
+    if duplicates:
+        return Check(rule, accepts)
+    return DistinctEntries(rule, accepts)
 
 
 def either(*choices: Validator) -> Validator:
-    """A value that any of the choices accepts."""
-    return Check(
-        " or ".join(choice.rule for choice in choices), lambda value: any(choice.accepts(value) for choice in choices)
-    )
+    """Require a value that at least one of the validators accepts."""
+    rule = " or ".join(choice.rule for choice in choices)
+    return Check(rule, lambda value: any(choice.accepts(value) for choice in choices))
 
 
 def equal_to(expected: ConfigValue) -> Validator:
-    """Exactly that value."""
+    """Require exactly the expected value. Null is rejected."""
     return Check(f"must be {text_of(expected)}", lambda value: value is not None and value == expected)
 
 
 def both(*parts: Validator) -> Validator:
-    """A value that all of the parts accept."""
-    return Check(" and ".join(part.rule for part in parts), lambda value: all(part.accepts(value) for part in parts))
+    """Require a value that all of the validators accept."""
+    rule = " and ".join(part.rule for part in parts)
+    return Check(rule, lambda value: all(part.accepts(value) for part in parts))
 
 
 def rejects(validator: Validator, value: ConfigValue) -> bool:
-    """Whether the validator rejects the value or raises.
+    """Return whether the validator rejects the value or raises an exception.
 
-    The error is dropped, since it may hold the value.
+    The exception is discarded, because it may contain the value.
     """
     try:
         return not validator.accepts(value)

@@ -1,7 +1,7 @@
-"""The types of config values, and how their text is read and written.
+"""The types of config values, and functions that parse and format them.
 
-Both are done as in Kafka 4.4 (``ConfigDef.parseType`` and ``convertToString``), but a CLASS is only a name and is not
-loaded. No error holds the value, neither in its text nor in an error that caused it.
+Parsing and formatting follow Kafka 4.4 (``ConfigDef.parseType`` and ``convertToString``), except that a CLASS is only a
+name and is not loaded. Errors never contain the value, either in their message or in their cause.
 """
 
 from __future__ import annotations
@@ -19,11 +19,12 @@ from kafkaproto.secrets import HIDDEN
 class ConfigError(KafkaProtoError, ValueError):
     """An invalid config. ``config`` is its name, and ``rule`` says what was expected.
 
-    The value is left out.
+    The error never contains the config's value.
     """
 
     def __init__(self, config: str, rule: str) -> None:
-        self.config, self.rule = config, rule
+        self.config = config
+        self.rule = rule
         super().__init__(config, rule)
 
     def __str__(self) -> str:
@@ -31,7 +32,7 @@ class ConfigError(KafkaProtoError, ValueError):
 
 
 class ConfigType(Enum):
-    """The types, by Kafka's names (``ConfigDef.Type``)."""
+    """The type of a config, named as in Kafka's ``ConfigDef.Type``."""
 
     BOOLEAN = "BOOLEAN"
     STRING = "STRING"
@@ -45,12 +46,12 @@ class ConfigType(Enum):
 
     @property
     def is_sensitive(self) -> bool:
-        """Only passwords are."""
+        """Whether values of this type must be hidden, which is true only for passwords."""
         return self is ConfigType.PASSWORD
 
 
 class Password:
-    """A sensitive value. Only ``value`` shows it."""
+    """A sensitive value. It prints as ``[hidden]``, and only the attribute ``value`` reveals it."""
 
     __slots__ = ("value",)
 
@@ -70,9 +71,9 @@ class Password:
 ConfigValue: TypeAlias = bool | int | float | str | tuple[str, ...] | Password | None
 """A parsed value. A LIST is a tuple, and ``None`` means that there is no value."""
 
-_BITS = {ConfigType.SHORT: 16, ConfigType.INT: 32, ConfigType.LONG: 64}
+_INTEGER_BITS = {ConfigType.SHORT: 16, ConfigType.INT: 32, ConfigType.LONG: 64}
 
-_RULES = {
+_TYPE_RULES = {
     ConfigType.BOOLEAN: "must be true or false",
     ConfigType.SHORT: "must be a whole number of 16 bits",
     ConfigType.INT: "must be a whole number of 32 bits",
@@ -83,72 +84,83 @@ _RULES = {
 TRIMMED = "".join(map(chr, range(0x21)))
 """The characters that Java's ``String.trim`` removes."""
 
-_BLANKS = " \t\n\x0b\f\r"
+_JAVA_WHITESPACE = " \t\n\x0b\f\r"
 """Java's whitespace class, which may surround the commas of a list."""
 
-_WHOLE = re.compile(r"[+-]?\d+")
-_MOST_DIGITS = 19
-"""No number of 64 bits has more digits, without leading zeros."""
+_INTEGER = re.compile(r"[+-]?\d+")
+_MAX_DIGITS = 19
+"""The maximum number of digits of a 64-bit integer, without leading zeros."""
 
 _DECIMAL = re.compile(r"([+-]?(?:\d++\.?\d*+|\.\d++)(?:[eE][+-]?\d{1,9})?)[fFdD]?", re.ASCII)
 _HEXADECIMAL = re.compile(
     r"([+-]?0[xX](?:[\da-fA-F]++\.?[\da-fA-F]*+|\.[\da-fA-F]++)[pP][+-]?\d{1,9})[fFdD]?", re.ASCII
 )
-_SPECIAL = {"NaN": math.nan, "Infinity": math.inf}
+_NON_FINITE = {"NaN": math.nan, "Infinity": math.inf}
 
 
 def parse_value(config: str, kind: ConfigType, text: str) -> ConfigValue:
-    """Parse a value. Raises ``ConfigError`` if it is not of that type."""
+    """Parse the text of a config value. Raises ``ConfigError`` if it is not valid for the type ``kind``."""
     text = text.strip(TRIMMED)
     value: ConfigValue
     match kind:
         case ConfigType.BOOLEAN:
             value = {"true": True, "false": False}.get(text.lower())
         case ConfigType.SHORT | ConfigType.INT | ConfigType.LONG:
-            value = whole_number(text, _BITS[kind])
+            value = whole_number(text, _INTEGER_BITS[kind])
         case ConfigType.DOUBLE:
-            value = _double(text)
+            value = _parse_double(text)
         case ConfigType.LIST:
-            return tuple(part.strip(_BLANKS) for part in text.split(",")) if text else ()
+            if not text:
+                return ()
+            return tuple(entry.strip(_JAVA_WHITESPACE) for entry in text.split(","))
         case ConfigType.PASSWORD:
             return Password(text)
         case ConfigType.STRING | ConfigType.CLASS:
             return text
     if value is None:
-        raise ConfigError(config, _RULES[kind])
+        raise ConfigError(config, _TYPE_RULES[kind])
     return value
 
 
 def whole_number(text: str, bits: int) -> int | None:
-    """The number as Java reads it. ``None`` if it isn't one, or has more bits."""
-    if not _WHOLE.fullmatch(text):
+    """Parse a signed integer as Java does. Return ``None`` if the text is invalid or does not fit in ``bits`` bits."""
+    if not _INTEGER.fullmatch(text):
         return None
-    # Removed first, since there may be more leading zeros than digits that Python's int takes.
+
+    # Leading zeros are removed first, because Python's int() limits the number of digits and counts them.
     digits = text.lstrip("+-").lstrip("0")
-    if len(digits) > _MOST_DIGITS:
+    if len(digits) > _MAX_DIGITS:
         return None
-    number = int(digits or "0") * (-1 if text.startswith("-") else 1)
-    return number if -(1 << bits - 1) <= number < 1 << bits - 1 else None
+    number = int(digits or "0")
+    if text.startswith("-"):
+        number = -number
+
+    limit = 1 << (bits - 1)
+    return number if -limit <= number < limit else None
 
 
-def _double(text: str) -> float | None:
-    unsigned = text.removeprefix("-") if text.startswith("-") else text.removeprefix("+")
-    if unsigned in _SPECIAL:
-        return math.copysign(_SPECIAL[unsigned], -1 if text.startswith("-") else 1)
-    if found := _DECIMAL.fullmatch(text):
-        return float(found[1])
-    if found := _HEXADECIMAL.fullmatch(text):
+def _parse_double(text: str) -> float | None:
+    """Parse a number as Java's ``Double.parseDouble`` does, or return ``None`` if the text is invalid."""
+    sign = -1 if text.startswith("-") else 1
+    unsigned = text[1:] if text.startswith(("+", "-")) else text
+    if unsigned in _NON_FINITE:
+        return math.copysign(_NON_FINITE[unsigned], sign)
+
+    if match := _DECIMAL.fullmatch(text):
+        return float(match[1])
+    if match := _HEXADECIMAL.fullmatch(text):
         try:
-            return float.fromhex(found[1])
+            return float.fromhex(match[1])
         except OverflowError:
-            return math.copysign(math.inf, -1 if text.startswith("-") else 1)
+            # Java rounds an overflow to infinity, where Python raises.
+            return math.copysign(math.inf, sign)
     return None
 
 
 def text_of(value: ConfigValue) -> str | None:
-    """The text in which Kafka writes a value, such as ``true``, ``a,b`` or ``1.0E10``.
+    """Format a value as Kafka does, such as ``true``, ``a,b`` or ``1.0E10``.
 
-    A password is ``[hidden]``. Without a value, the text is ``None``.
+    A password is formatted as ``[hidden]``, and ``None`` is returned unchanged.
     """
     match value:
         case None:
@@ -156,27 +168,30 @@ def text_of(value: ConfigValue) -> str | None:
         case bool():
             return "true" if value else "false"
         case float():
-            return _double_text(value)
+            return _format_double(value)
         case tuple():
             return ",".join(value)
         case _:
             return str(value)
 
 
-def _double_text(value: float) -> str:
-    """The text that Java's ``Double.toString`` makes since Java 19. Older ones may have a digit too many.
+def _format_double(value: float) -> str:
+    """Format a number as ``Double.toString`` does since Java 19. Older versions may print one more digit.
 
-    It has the fewest digits that are exact, with at least one after the point. There is an exponent below 1E-3, and
-    from 1E7 on.
+    The text has the fewest digits that identify the number, with at least one after the point. It has an exponent if
+    the magnitude is below 1E-3 or at least 1E7.
     """
     if math.isnan(value):
         return "NaN"
     if math.isinf(value):
         return "Infinity" if value > 0 else "-Infinity"
     if value == 0 or 1e-3 <= abs(value) < 1e7:
-        # Python writes an exponent only outside of this range.
+        # Python writes no exponent in this range either.
         return repr(value)
-    # repr has the same digits. Only the exponent is written in another form.
-    sign, mantissa, _ = Decimal(repr(value)).as_tuple()
-    digits = "".join(map(str, mantissa)).rstrip("0")
-    return f"{'-' if sign else ''}{digits[0]}.{digits[1:] or '0'}E{Decimal(repr(value)).adjusted()}"
+
+    # repr() yields the same digits as Java, and only the notation of the exponent differs.
+    number = Decimal(repr(value))
+    digits = "".join(map(str, number.as_tuple().digits)).rstrip("0")
+    sign = "-" if value < 0 else ""
+    fraction = digits[1:] or "0"
+    return f"{sign}{digits[0]}.{fraction}E{number.adjusted()}"

@@ -1,10 +1,14 @@
-"""Whether a release of Kafka starts with a node's configs: each value by its limits, and all of them together.
+"""Checks whether a Kafka release would start with the configs of a node.
+
+Each value is checked against its own limits, and then all values are checked against the rules that span configs.
 
 >>> from kafkaproto.config.node_rules import validate_node
 >>> configs = {"process.roles": "controller", "node.id": "1", "controller.listener.names": "CONTROLLER",
 ...            "listeners": "CONTROLLER://:9093,", "controller.quorum.voters": "1@localhost:9093"}
->>> [[violation.config for violation in validate_node(configs, release).violations] for release in ("4.1", "4.2")]
-[[], ['listeners']]
+>>> validate_node(configs, "4.1").violations
+()
+>>> [violation.config for violation in validate_node(configs, "4.2").violations]
+['listeners']
 """
 
 from __future__ import annotations
@@ -22,18 +26,24 @@ RULES: tuple[NodeRule, ...] = (*quorum.RULES, *listeners.RULES, *lists.RULES, *n
 
 
 class NodeValidation(NamedTuple):
+    """The result of validating the configs of a node."""
+
     violations: tuple[Violation, ...]
     undecided: frozenset[str]
-    """The configs with an unknown value that might be invalid."""
+    """The names of the configs whose values are unknown and might be invalid."""
 
 
 def validate_node(values: Mapping[str, str | None], release: str, *, is_complete: bool = True) -> NodeValidation:
-    """A value of ``None`` is set, but unknown. Unless the configs are complete, each is validated only alone.
+    """Validate the configs of a node as the given release does at startup.
 
-    Releases before 3.7 were not measured, and reject nothing here.
+    A value of ``None`` means that the config is set but its value is unknown. Pass ``is_complete=False`` if ``values``
+    has only some of the node's configs: the rules that span configs are then skipped.
+
+    Releases before 3.7 were not measured, so no violations are reported for them.
     """
     if not is_since(release, OLDEST_MEASURED):
-        return NodeValidation((), frozenset())
+        return NodeValidation(violations=(), undecided=frozenset())
+
     config = NodeConfig(values, release)
     violations = list(config.find_invalid_values())
     if is_complete:
@@ -42,15 +52,16 @@ def validate_node(values: Mapping[str, str | None], release: str, *, is_complete
 
 
 def find_contradictions(config: NodeConfig, rules: Iterable[NodeRule] = RULES) -> Iterator[Violation]:
-    """Each config's first violation of a rule across settings. A rule that needs an undecided value is skipped."""
-    seen = set()
+    """Apply the rules that span configs, and yield the first violation of each config."""
+    reported_names = set()
     for rule in rules:
         if not rule.applies_to(config.release):
             continue
         try:
-            for name, text in rule.function(config):
-                if name not in seen:
-                    seen.add(name)
-                    yield Violation(name, config.show(name), (text,))
+            for name, requirement in rule.function(config):
+                if name not in reported_names:
+                    reported_names.add(name)
+                    yield Violation(name, config.show(name), rules=(requirement,))
         except UndecidedError:
+            # The rule needs a value that is unknown or invalid, and such values are reported separately.
             continue

@@ -1,4 +1,4 @@
-"""A node's configs as one release of Kafka reads them, and the form of a rule about them."""
+"""The configs of a node as one Kafka release reads them, and the type of the rules that check them."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigKey, ConfigType, Violation
 from kafkaproto.config.node_listeners import LISTENERS, build_config_prefix, split_list
-from kafkaproto.config.values import text_of
+from kafkaproto.config.values import ConfigValue, text_of
 from kafkaproto.constants import LISTENER_PREFIX, PROCESS_ROLES
 from kafkaproto.protocol.releases import is_since
 from kafkaproto.secrets import HIDDEN
@@ -17,54 +17,73 @@ _ID_SYNONYMS = {"node.id": "broker.id", "broker.id": "node.id"}
 
 
 class UndecidedError(Exception):
-    """A rule needs a value that is unknown, or that is invalid and reported as such."""
+    """A rule cannot be evaluated, because it needs a value that is unknown or invalid.
+
+    Unknown and invalid values are reported separately, so the caller skips the rule.
+    """
 
 
 class NodeConfig:
-    """A value of ``None`` is set, but unknown. ``undecided`` collects those that were needed."""
+    """The configs of one node, parsed on demand with the definitions of one release.
+
+    In ``values``, ``None`` means that the config is set but its value is unknown. ``undecided`` collects the names of
+    the unknown values that validation needed.
+    """
 
     def __init__(self, values: Mapping[str, str | None], release: str) -> None:
         self.release = release
         self.undecided: set[str] = set()
         self._values = values
         self._definitions = definitions("broker", release)
-        self._parsed: dict[str, Any] = {}
+        self._parsed: dict[str, ConfigValue] = {}
 
     def is_since(self, release: str) -> bool:
+        """Return whether the node's release is the given release or a later one."""
         return is_since(self.release, release)
 
     def is_defined(self, name: str) -> bool:
+        """Return whether the node's release defines this config."""
         return name in self._definitions.keys
 
     def is_set(self, name: str) -> bool:
+        """Return whether the node sets this config explicitly."""
         return name in self._values
 
     def get(self, name: str) -> Any:
-        """The parsed value, or else the default. Raises ``UndecidedError``."""
+        """Return the parsed value of a config, or else its default.
+
+        Raises ``UndecidedError`` if the value is unknown or invalid, or if a required config is not set.
+        """
         if name not in self._parsed:
             self._parsed[name] = self._parse(name)
         return self._parsed[name]
 
     def get_list(self, name: str) -> list[str]:
-        """The entries of a list, also in a release that defines it as a string."""
+        """Return the entries of a list config, even if the release defines the config as a string."""
         return split_list(text_of(self.get(name)) or "")
 
     def find_first_set(self, *synonyms: str) -> str:
-        """The one that counts. The last has a default."""
+        """Return the name of the first synonym that has a value. The last synonym must have a default."""
         return next(name for name in synonyms if self.get(name) is not None)
 
-    def _parse(self, name: str) -> Any:
-        source = name if name in self._values else _ID_SYNONYMS.get(name, name)
+    def _parse(self, name: str) -> ConfigValue:
+        source = name
+        if name not in self._values:
+            source = _ID_SYNONYMS.get(name, name)
+
         if source not in self._values:
             default = self._definitions.keys[name].default_value
             if default is NO_DEFAULT:
                 raise UndecidedError(name)
             return default
+
         text = self._values[source]
         if text is None:
             self.undecided.add(source)
+            raise UndecidedError(name)
+
         key = self.find_key(name)
-        if text is None or key is None or self._definitions.violations(key.name, text, None):
+        if key is None or self._definitions.violations(key.name, text, metadata_version=None):
             raise UndecidedError(name)
         return self._definitions.parse(key.name, text)
 
@@ -77,53 +96,76 @@ class NodeConfig:
         return "controller" in self.get(PROCESS_ROLES)
 
     def show(self, name: str) -> str:
-        """The value for a message."""
+        """Return the value of a config as text for a message. Unknown and sensitive values are hidden."""
         if name not in self._values:
             key = self._definitions.key_of(name)
-            return "null" if key is None or key.default_text is None else key.default_text
+            if key is None or key.default_text is None:
+                return "null"
+            return key.default_text
+
         text = self._values[name]
-        return text if text is not None and self._definitions.is_open(name) else HIDDEN
+        if text is None or not self._definitions.is_open(name):
+            return HIDDEN
+        return text
 
     def find_invalid_values(self) -> Iterator[Violation]:
-        """The values that their definitions reject."""
+        """Yield a violation for each value that its config definition rejects.
+
+        An unknown value is added to ``undecided`` if its definition could reject it.
+        """
         for name in sorted(self._values):
             key = self.find_key(name)
             if key is None or key.is_sensitive:
                 continue
+
             text = self._values[name]
-            if text is not None:
-                yield from (
-                    Violation(name, text, each.rules) for each in self._definitions.violations(key.name, text, None)
-                )
-            elif key.validator is not None or key.type not in (ConfigType.STRING, ConfigType.LIST):
-                self.undecided.add(name)
+            if text is None:
+                accepts_any_text = key.validator is None and key.type in (ConfigType.STRING, ConfigType.LIST)
+                if not accepts_any_text:
+                    self.undecided.add(name)
+                continue
+
+            for violation in self._definitions.violations(key.name, text, metadata_version=None):
+                yield Violation(name, text, violation.rules)
 
     def list_missing(self) -> list[str]:
-        """The configs that have neither a value nor a default."""
-        required = (name for name, key in self._definitions.keys.items() if key.default_value is NO_DEFAULT)
-        return [name for name in required if not self.is_set(name) and not self.is_set(_ID_SYNONYMS.get(name, name))]
+        """Return the names of the configs that have neither a value nor a default."""
+        missing = []
+        for name, key in self._definitions.keys.items():
+            synonym = _ID_SYNONYMS.get(name, name)
+            has_value = self.is_set(name) or self.is_set(synonym)
+            if not has_value and not key.has_default:
+                missing.append(name)
+        return missing
 
     def find_key(self, name: str) -> ConfigKey | None:
-        """A node parses the overrides of its own listeners only, with or without the name of a SASL mechanism."""
+        """Return the definition that the node uses to parse a config, or ``None`` if the node ignores the config.
+
+        A node parses listener overrides only for its own listeners. The name of a SASL mechanism may follow the
+        listener prefix.
+        """
         keys = self._definitions.keys
         if not name.startswith(LISTENER_PREFIX):
             return keys.get(name)
+
         for entry in split_list(self._values.get(LISTENERS, "PLAINTEXT") or ""):
-            prefix = build_config_prefix(entry.partition(":")[0])
+            listener_name, _, _ = entry.partition(":")
+            prefix = build_config_prefix(listener_name)
             if name.startswith(prefix):
-                rest = name.removeprefix(prefix)
-                return keys.get(rest) or keys.get(rest.partition(".")[2])
+                after_listener = name.removeprefix(prefix)
+                _, _, after_mechanism = after_listener.partition(".")
+                return keys.get(after_listener) or keys.get(after_mechanism)
         return None
 
 
-Objections = Iterable[tuple[str, str]]
-"""The name of a config, and what it must be."""
+RuleViolations = Iterable[tuple[str, str]]
+"""Pairs of a config name and the requirement that it fails, such as ``("node.id", "must be set")``."""
 
 
 class NodeRule(NamedTuple):
-    """A rule across settings. It applies from the release ``since`` on, and no longer from ``before`` on."""
+    """A rule that spans configs. It applies from release ``since`` (inclusive) to release ``before`` (exclusive)."""
 
-    function: Callable[[NodeConfig], Objections]
+    function: Callable[[NodeConfig], RuleViolations]
     since: str | None = None
     before: str | None = None
 

@@ -14,7 +14,7 @@ from tests.unit.codec.test_imports import loaded_after
 def test_each_name_is_there() -> None:
     for name in config.__all__:
         found = getattr(config, name)
-        home = importlib.import_module(f"kafkaproto.config.{config._HOME[name]}")
+        home = importlib.import_module(f"kafkaproto.config.{config._MODULE_BY_EXPORT[name]}")
         assert found is getattr(home, name)
     assert {"ConfigDef", "collect_static_configs", "load_constraints"} <= set(dir(config))
     with pytest.raises(AttributeError, match="no_such"):

@@ -54,7 +54,7 @@ def test_no_text_makes_a_pattern_slow(pattern: str) -> None:
     [
         ("(", "'(' is not a valid pattern: "),
         ("(" * 5000 + ")" * 5000, "is not a valid pattern: "),
-        ("(" * 300 + "a" + ")*" * 300, "has too many groups in each other"),
+        ("(" * 300 + "a" + ")*" * 300, "has too many nested groups"),
         (r"(a)\1", "refers to a group"),
         ("(a)?(?(1)b|c)", "refers to a group"),
         ("a*+b", "has a possessive repetition"),
