@@ -1,14 +1,14 @@
-"""Record batches, the metadata log and its snapshots, and the small files beside them.
+"""Record batches, the metadata log and its snapshots, and the state files that accompany them.
 
-Nothing here uses sockets or an event loop. Functions get bytes, or the names of files. The modules, from the inside
-out:
+This package uses no sockets and no event loop: its functions take bytes or file paths. The modules, from the lowest
+layer up:
 
 * ``record``, ``backend`` and ``compression`` read and write the records of a batch.
-* ``record_decoder`` and ``record_encoder`` do that in Python.
+* ``record_decoder`` and ``record_encoder`` are the pure Python implementation of ``backend``.
 * ``batch`` and ``batch_builder`` read and write batches; ``legacy`` reads message formats 0 and 1.
-* ``entries`` makes typed messages of records, and records of messages.
+* ``entries`` converts between records and typed messages.
 * ``segment``, ``log`` and ``snapshot`` read and write files of batches.
-* ``state_files`` and ``indexes`` are about the files beside these.
+* ``state_files`` and ``indexes`` handle the other files in a log directory.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""Reads and writes the records of a batch by the fastest way there is.
+"""Selects the fastest available implementation for reading and writing the records of a batch.
 
-That is the C codec, if available. The Python code handles what it rejects, or reports the error.
+The C codec is used if it is available. For any input that it rejects, the Python implementation takes over, and either
+handles the input or reports the error.
 """
 
 from __future__ import annotations
@@ -19,19 +20,29 @@ if TYPE_CHECKING:
 
 P = TypeVar("P")
 Programs = dict[bytes, "tuple[_native.Program, int]"]
-"""The codec in C and the version of metadata records, by the first three bytes of their values."""
+"""The C decoder and the version of each metadata record type, keyed by the first three bytes of the record value."""
 
-_BATCH = struct.Struct(">8xi4xb4xh34xi")
-"""Length, magic, attributes and record count."""
+_BATCH_HEADER = struct.Struct(">8xi4xb4xh34xi")
+"""A batch header, of which only the length, magic, attributes and record count are unpacked."""
+
+# The module ``batch`` defines these too, but it imports this module.
+_LENGTH_END = 12
+_MAGIC = 2
+_CONTROL = 0x20
 
 
 def _count_records(data: bytes, position: int, /) -> tuple[int, int]:
-    """Count records by batch headers alone, up to a control, legacy or invalid batch. Also returns its position."""
+    """Count records from the batch headers alone, stopping at the first control, legacy or invalid batch.
+
+    Returns the count and the position at which counting stopped.
+    """
     total = 0
-    while position + _BATCH.size <= len(data):
-        length, magic, attributes, count = _BATCH.unpack_from(data, position)
-        end = position + 12 + length
-        if magic != 2 or attributes & 0x20 or count < 0 or not position + _BATCH.size <= end <= len(data):
+    while position + _BATCH_HEADER.size <= len(data):
+        length, magic, attributes, count = _BATCH_HEADER.unpack_from(data, position)
+        if magic != _MAGIC or attributes & _CONTROL or count < 0:
+            break
+        end = position + _LENGTH_END + length
+        if not position + _BATCH_HEADER.size <= end <= len(data):
             break
         total += count
         position = end
@@ -47,7 +58,7 @@ if backend == "native":
     def read_records(
         data: bytes, start: int, index: int, count: int, base_offset: int, base_timestamp: int
     ) -> tuple[list[Record], int]:
-        """As in the module ``record_decoder``."""
+        """Decode records like ``record_decoder.read_records``, using the C codec where possible."""
         try:
             return _in_c.read(data, start, count, base_offset, base_timestamp)
         except Refused:
@@ -56,26 +67,30 @@ if backend == "native":
     def read_metadata(
         data: bytes, start: int, count: int, programs: Programs, pair: type[P]
     ) -> tuple[tuple[P, ...], int] | None:
-        """Read metadata records as messages, each in a ``pair`` with its version. ``None`` if one is rejected."""
+        """Decode metadata records directly into messages, each in a ``pair`` with its version.
+
+        Returns the pairs and the position after the last record, or ``None`` if the C codec rejects a record.
+        """
         try:
             return _in_c.read_metadata(data, start, count, programs, pair)
         except Refused:
             return None
 
     def encode_records(records: Sequence[Record], base_offset: int, base_timestamp: int) -> bytes:
-        """As in the module ``record_encoder``."""
+        """Encode records like ``record_encoder.encode_records``, using the C codec where possible."""
         try:
             return _in_c.write(records, base_offset, base_timestamp)
-        except Exception:  # an unusual value may cause any error
+        except Exception:
+            # An unusual value can cause any exception. The Python encoder handles the value or reports a precise error.
             return record_encoder.encode_records(records, base_offset, base_timestamp)
 
 else:
     count_records = _count_records
+    read_records = record_decoder.read_records
+    encode_records = record_encoder.encode_records
 
     def read_metadata(
         data: bytes, start: int, count: int, programs: Programs, pair: type[P]
     ) -> tuple[tuple[P, ...], int] | None:
-        """Only the codec in C can do this."""
+        """Return ``None``, because only the C codec can decode metadata records directly into messages."""
         return None
-
-    read_records, encode_records = record_decoder.read_records, record_encoder.encode_records

@@ -1,12 +1,12 @@
-"""Record batches of format 2 (KIP-98). Their records are decoded on demand.
+"""Decodes record batches of message format 2 (KIP-98). The records of a batch are decoded on demand.
 
     for batch in iter_batches(data):
         for record in batch: ...
 
     data = encode_batch([Record(b"value", offset=7, timestamp=now_ms)], leader_epoch=3)
 
-Offsets and timestamps of records are absolute, not deltas. The checksum does not cover base offset, length and leader
-epoch. So ``restamp`` can give a batch its place in a log, as a leader does.
+The offsets and timestamps of records are absolute, not deltas. The checksum does not cover the base offset, length and
+leader epoch, so ``restamp`` can assign a batch its place in a log, as a leader does.
 """
 
 from __future__ import annotations
@@ -25,34 +25,46 @@ from kafkaproto.records.record import Record
 from kafkaproto.records.record_decoder import MIN_RECORD
 
 HEADER = struct.Struct(">qiibIhiqqqhii")
-"""Base offset, length, leader epoch, magic, checksum, attributes, last offset delta, base and maximal timestamp,
-producer id and epoch, base sequence, count."""
+"""The batch header: base offset, length, leader epoch, magic, checksum, attributes, last offset delta, base timestamp,
+maximum timestamp, producer id, producer epoch, base sequence and record count."""
 
-MAGIC, MAGIC_AT = 2, 16
+MAGIC = 2
+"""The current message format."""
 _MIN_SIZES = {0: 26, 1: 34, MAGIC: HEADER.size}
 """The size of the smallest batch in each message format."""
 
+# Positions of fields within the header.
+LENGTH_AT = 8
 LENGTH_END = 12
-"""The length of a batch does not count these first bytes."""
-
+"""The end of the length field. The length counts only the bytes after this position."""
+MAGIC_AT = 16
 ATTRIBUTES_AT = 21
-"""Where the checksummed part begins."""
-
-COMPRESSION_MASK, LOG_APPEND_TIME, TRANSACTIONAL, CONTROL, DELETE_HORIZON = 0x07, 0x08, 0x10, 0x20, 0x40
-"""Bits of the attributes."""
-
+"""The position of the attributes, where the checksummed part of a batch begins."""
 _COUNT_AT = HEADER.size - 4
-_START = struct.Struct(">qiib")
-_CHUNK = 1024
+
+# Bits of the attributes.
+COMPRESSION_MASK = 0x07
+LOG_APPEND_TIME = 0x08
+TRANSACTIONAL = 0x10
+CONTROL = 0x20
+DELETE_HORIZON = 0x40
+
+_HEADER_START = struct.Struct(">qiib")
+"""The header up to the magic, which has the same position in every message format."""
+_RECORDS_PER_CHUNK = 1024
+"""The number of records that iteration decodes at a time."""
+_SEQUENCE_LIMIT = 2**31
 
 
 @dataclass(slots=True)
 class RecordBatch:
-    """A batch, with the fields of its header. Each iteration decodes the records again.
+    """A record batch, with the fields of its header. Each iteration decodes the records again.
 
-    ``position`` is where the batch begins in ``data``. ``size`` is the number of its bytes, including the header.
+    ``position`` is where the batch begins in ``data``, and ``size`` is its size in bytes, including the header.
+    ``limit`` is the maximum size of the decompressed records.
 
-    The class isn't frozen, since making a frozen object takes five times as long, and a log may have millions.
+    The class is not frozen, because a frozen object takes five times as long to create, and a log may have millions of
+    batches.
     """
 
     base_offset: int
@@ -84,13 +96,15 @@ class RecordBatch:
 
     @property
     def last_sequence(self) -> int:
-        """The sequence of the last record, or -1 without a producer. After 2³¹-1, sequences start again at 0."""
-        last = self.base_sequence + self.last_offset_delta
-        return -1 if self.base_sequence == -1 else last if last < 2**31 else last - 2**31
+        """The sequence number of the last record, or -1 without a producer. Sequences wrap to 0 after 2³¹-1."""
+        if self.base_sequence == -1:
+            return -1
+        sequence = self.base_sequence + self.last_offset_delta
+        return sequence if sequence < _SEQUENCE_LIMIT else sequence - _SEQUENCE_LIMIT
 
     @property
     def compression(self) -> Compression:
-        """Raises ``BatchError`` for an unknown codec."""
+        """The compression codec. Raises ``BatchError`` if the codec is unknown."""
         try:
             return Compression(self.attributes & COMPRESSION_MASK)
         except ValueError:
@@ -107,14 +121,14 @@ class RecordBatch:
 
     @property
     def has_log_append_time(self) -> bool:
-        """Whether the timestamp of each record is the maximal timestamp of the batch."""
+        """Whether every record has the maximum timestamp of the batch instead of its own timestamp."""
         return bool(self.attributes & LOG_APPEND_TIME)
 
     @property
     def delete_horizon_ms(self) -> int | None:
-        """From when on tombstones may be deleted, in ms (KIP-534).
+        """The time in ms from which tombstones may be deleted (KIP-534), or ``None`` if the batch has no horizon.
 
-        A batch that has this keeps it in its base timestamp.
+        The horizon is stored in the base timestamp.
         """
         return self.base_timestamp if self.attributes & DELETE_HORIZON else None
 
@@ -125,154 +139,182 @@ class RecordBatch:
 
     @property
     def checksum(self) -> int:
-        """The CRC-32C of the bytes as they are now."""
-        return _checksum(self.data, self.position, self.size)
+        """The CRC-32C computed from the bytes of the batch, as opposed to the stored ``crc``."""
+        return _compute_checksum(self.data, self.position, self.size)
 
     @property
     def is_valid(self) -> bool:
-        """Whether the checksum is the one in the header."""
+        """Whether the computed checksum matches the checksum in the header."""
         return self.checksum == self.crc
 
     def check(self) -> None:
-        """Raise ``ChecksumError`` unless the batch is valid."""
-        found = self.checksum
-        if found != self.crc:
-            reason = f"the checksum is {found}, the header says {self.crc}"
+        """Raise ``ChecksumError`` unless the computed checksum matches the checksum in the header."""
+        checksum = self.checksum
+        if checksum != self.crc:
+            reason = f"the checksum is {checksum}, the header says {self.crc}"
             raise ChecksumError(reason, ("crc", self.position + self.CRC_AT))
 
     def __iter__(self) -> Iterator[Record]:
-        """The records one after the other. An error is raised only when its place is reached.
+        """Decode the records lazily, so that an error is raised only when iteration reaches its chunk of records.
 
-        Raises ``BatchError`` for broken records, and ``DecompressedSizeError`` if they take more than ``limit`` bytes.
+        Raises ``BatchError`` for an invalid record, and ``DecompressedSizeError`` if the records exceed ``limit``.
         """
-        return chain.from_iterable(self._chunks())
+        return chain.from_iterable(self._iter_chunks())
 
-    def _chunks(self) -> Iterator[list[Record]]:
+    def _iter_chunks(self) -> Iterator[list[Record]]:
         data, pos, origin = self._isolate_records()
-        for done in range(0, self.count, _CHUNK):
-            records, pos = self._read(data, pos, origin, done, min(_CHUNK, self.count - done))
+        for first_index in range(0, self.count, _RECORDS_PER_CHUNK):
+            chunk_size = min(_RECORDS_PER_CHUNK, self.count - first_index)
+            records, pos = self._decode_records(data, pos, origin, first_index=first_index, count=chunk_size)
             yield records
         self.check_end(origin + pos, origin + len(data))
 
     def records(self) -> list[Record]:
-        """All records at once. Raises the same errors as iterating."""
+        """Decode all records at once. Raises the same errors as iteration."""
         data, pos, origin = self._isolate_records()
-        records, pos = self._read(data, pos, origin, 0, self.count)
+        records, pos = self._decode_records(data, pos, origin, first_index=0, count=self.count)
         self.check_end(origin + pos, origin + len(data))
         return records
 
     def metadata(self, programs: Programs, pair: type[P]) -> tuple[P, ...] | None:
-        """All metadata records as messages, each in a ``pair`` with its version. They are read in one call.
+        """Decode all metadata records into messages in one call, each in a ``pair`` with its version.
 
-        ``None`` if a record has none of these ``programs``, or is rejected. The records are then to be read one by one.
+        Returns ``None`` if a record has no decoder in ``programs`` or is rejected. The caller must then decode the
+        records one by one.
         """
         data, pos, _ = self._isolate_records()
-        found = read_metadata(data, pos, self.count, programs, pair)
-        return found[0] if found is not None and found[1] == len(data) else None
+        result = read_metadata(data, pos, self.count, programs, pair)
+        if result is None:
+            return None
+        pairs, end = result
+        return pairs if end == len(data) else None
 
     def record_bytes(self) -> tuple[bytes, int, int]:
-        """Like ``record_span``, but the bytes end with the records."""
+        """Return the same as ``record_span``, but with the buffer cut off at the end of the records."""
         data, start, end = self.record_span()
         return data[:end], start, end
 
     def record_span(self) -> tuple[bytes, int, int]:
-        """The bytes that hold the records, where these begin, and where they end."""
-        data, start, end = self.data, self.position + HEADER.size, self.position + self.size
+        """Return a buffer that holds the uncompressed records, and their start and end positions in it."""
+        data = self.data
+        start = self.position + HEADER.size
+        end = self.position + self.size
         if self.attributes & COMPRESSION_MASK:
-            data = self._decompressed(data[start:end], start)
-            start, end = 0, len(data)
+            data = self._decompress(data[start:end], start)
+            start = 0
+            end = len(data)
+
         if not 0 <= self.count * MIN_RECORD <= end - start:
             reason = f"{self.count} records, but there are {end - start} bytes of them"
             raise BatchError(reason, ("count", self.position + _COUNT_AT))
         return data, start, end
 
     def _isolate_records(self) -> tuple[bytes, int, int]:
-        """Bytes that end with the records, where these begin, and the offset of those bytes in ``record_span``.
+        """Return a buffer that ends with the records, the start of the records in it, and the buffer's origin.
 
-        The readers stop only at the end of their bytes. Copying the earlier batches would take quadratic time.
+        The origin is the position of the buffer within the buffer of ``record_span``, to which error offsets refer.
+
+        The decoders stop only at the end of their buffer, so later batches must be cut off. The slice omits the earlier
+        batches too, because copying them for each batch would take quadratic time.
         """
         data, start, end = self.record_span()
-        return (data, start, 0) if end == len(data) else (data[start:end], 0, start)
+        if end == len(data):
+            return data, start, 0
+        return data[start:end], 0, start
 
-    def _decompressed(self, data: bytes, at: int) -> bytes:
+    def _decompress(self, data: bytes, position: int) -> bytes:
+        """Decompress ``data`` with the codec of this batch. Errors are reported at ``position``."""
         compression = self.compression
         try:
             return decompress(compression, data, self.limit)
         except TooLargeError:
             reason = f"{len(data)} bytes of {compression.name.lower()} are more than {self.limit} bytes decompressed"
-            raise DecompressedSizeError(reason, ("records", at)) from None
+            raise DecompressedSizeError(reason, ("records", position)) from None
         except ValueError as error:
-            raise BatchError(f"invalid {compression.name.lower()}: {error}", ("records", at)) from None
+            raise BatchError(f"invalid {compression.name.lower()}: {error}", ("records", position)) from None
 
-    def _read(self, data: bytes, pos: int, origin: int, index: int, count: int) -> tuple[list[Record], int]:
+    def _decode_records(
+        self, data: bytes, pos: int, origin: int, *, first_index: int, count: int
+    ) -> tuple[list[Record], int]:
+        """Decode ``count`` records from the result of ``_isolate_records``. Return them and the position after them."""
         try:
-            records, pos = read_records(data, pos, index, count, self.base_offset, self.base_timestamp)
+            records, pos = read_records(data, pos, first_index, count, self.base_offset, self.base_timestamp)
         except BatchError as error:
             raise BatchError(error.reason, (error.path, origin + error.offset)) from None
+
         if self.has_log_append_time:
             for record in records:
                 record.timestamp = self.max_timestamp
         return records, pos
 
     def check_end(self, pos: int, end: int) -> None:
-        """Raise ``BatchError`` unless the records, which were read up to ``pos``, are all there is."""
+        """Raise ``BatchError`` if bytes remain between ``pos``, where the last record ended, and ``end``."""
         if pos != end:
             raise BatchError(f"{end - pos} bytes left over after {self.count} records", ("records", pos))
 
 
-def _checksum(data: bytes, position: int, size: int) -> int:
-    # A batch can be large, and a slice would copy it.
-    return _crc32c()(memoryview(data)[position + ATTRIBUTES_AT : position + size])
+def _compute_checksum(data: bytes, position: int, size: int) -> int:
+    # A memoryview avoids copying the batch, which can be large.
+    checksummed = memoryview(data)[position + ATTRIBUTES_AT : position + size]
+    crc32c = _import_crc32c()
+    return crc32c(checksummed)
 
 
 @cache
-def _crc32c() -> Callable[[memoryview], int]:
-    """Imported on first use, and cached because even a repeated import statement takes time."""
+def _import_crc32c() -> Callable[[memoryview], int]:
+    """Import ``crc32c`` on first use. The result is cached, because even a repeated import statement takes time."""
     from crc32c import crc32c
 
     return crc32c
 
 
 def batch_size(start: bytes, position: int = 0, *, legacy: bool = False) -> int:
-    """The size of a batch in bytes, from at least its first 17 bytes.
+    """Return the size of a batch in bytes, given at least its first 17 bytes.
 
-    Raises ``BatchCutShortError`` for fewer bytes, ``MagicError`` for another format, and ``BatchError`` for a length
-    that no batch has. Offsets in errors count from ``position``. ``legacy`` also accepts formats 0 and 1.
+    Raises ``BatchCutShortError`` for fewer bytes, ``MagicError`` for another message format, and ``BatchError`` for a
+    length that is too small. Offsets in errors count from ``position``. ``legacy`` also accepts formats 0 and 1.
     """
-    if len(start) < _START.size:
+    if len(start) < _HEADER_START.size:
         raise BatchCutShortError(f"{len(start)} bytes, less than the start of a batch", ("", position))
-    _, length, _, magic = _START.unpack_from(start)
-    if magic != MAGIC and not (legacy and magic in _MIN_SIZES):
-        what = "older than Kafka 0.11 and written by no release since 4.0" if magic in {0, 1} else "unknown"
-        raise MagicError(f"message format {magic} is {what}", ("magic", position + MAGIC_AT))
+    _, length, _, magic = _HEADER_START.unpack_from(start)
+
+    is_supported = magic == MAGIC or (legacy and magic in _MIN_SIZES)
+    if not is_supported:
+        status = "older than Kafka 0.11 and written by no release since 4.0" if magic in {0, 1} else "unknown"
+        raise MagicError(f"message format {magic} is {status}", ("magic", position + MAGIC_AT))
+
     size = LENGTH_END + int(length)
     if size < _MIN_SIZES[magic]:
-        raise BatchError(f"a length of {length} bytes, less than a header's", ("length", position + 8))
+        raise BatchError(f"a length of {length} bytes, less than a header's", ("length", position + LENGTH_AT))
     return size
 
 
 def decode_batch(
     data: bytes, position: int = 0, *, verify: bool = True, limit: int = DECOMPRESSED_LIMIT, legacy: bool = False
 ) -> RecordBatch:
-    """The batch that begins at ``position``. The bytes after it are ignored.
+    """Decode the header of the batch that begins at ``position``. The bytes after the batch are ignored.
 
-    ``verify`` checks the checksum now. ``limit`` is how many bytes the records may take when they are decompressed.
-    ``legacy`` also accepts message formats 0 and 1, as a ``LegacyBatch``.
-    Raises ``BatchError`` or one of its kinds. Errors in single records are found only when these are read.
+    ``verify`` checks the checksum immediately. ``limit`` is the maximum size of the decompressed records. ``legacy``
+    also accepts message formats 0 and 1, and returns a ``LegacyBatch`` for them.
+
+    Raises ``BatchError`` or a subclass. An invalid record is detected only when the records are decoded.
     """
     data = bytes(data)
-    size = batch_size(data[position : position + _START.size], position, legacy=legacy)
+    size = batch_size(data[position : position + _HEADER_START.size], position, legacy=legacy)
     if size > len(data) - position:
         reason = f"a batch of {size} bytes, but only {len(data) - position} are left"
-        raise BatchCutShortError(reason, ("length", position + 8))
+        raise BatchCutShortError(reason, ("length", position + LENGTH_AT))
+
     if data[position + MAGIC_AT] == MAGIC:
-        # The class has its fields in the order of the header, but without length and format.
+        # The fields of RecordBatch are in header order, without the length and the magic.
         base_offset, _, leader_epoch, _, *rest = HEADER.unpack_from(data, position)
         batch = RecordBatch(base_offset, leader_epoch, *rest, position, size, data, limit)  # type: ignore[call-arg]
     else:
+        # Imported here because the module ``legacy`` imports this module.
         from kafkaproto.records.legacy import LegacyBatch
 
         batch = LegacyBatch.at(data, position, limit)
+
     if verify:
         batch.check()
     if batch.count < 0:
@@ -283,10 +325,10 @@ def decode_batch(
 def iter_batches(
     data: bytes, position: int = 0, *, verify: bool = True, limit: int = DECOMPRESSED_LIMIT, legacy: bool = False
 ) -> Iterator[RecordBatch]:
-    """The batches of data that hold nothing else, such as the records of a fetch response.
+    """Yield each batch in a buffer of consecutive batches, such as the records of a fetch response.
 
-    Raises the errors of ``decode_batch``. If the last batch is cut short, all others come before its
-    ``BatchCutShortError``.
+    Raises the errors of ``decode_batch``. If the last batch is truncated, all earlier batches are yielded before
+    ``BatchCutShortError`` is raised.
     """
     data = bytes(data)
     while position < len(data):
@@ -296,6 +338,10 @@ def iter_batches(
 
 
 def restamp(data: bytes, base_offset: int, leader_epoch: int) -> bytes:
-    """The batch with another offset and epoch. Its checksum stays valid. Raises the errors of ``batch_size``."""
-    batch_size(data)
-    return struct.pack(">q", base_offset) + data[8:12] + struct.pack(">i", leader_epoch) + data[16:]
+    """Return a batch with a new base offset and leader epoch. Its checksum stays valid.
+
+    Raises the errors of ``batch_size``.
+    """
+    batch_size(data)  # Called only to validate the start of the header.
+    length = data[LENGTH_AT:LENGTH_END]
+    return struct.pack(">q", base_offset) + length + struct.pack(">i", leader_epoch) + data[MAGIC_AT:]

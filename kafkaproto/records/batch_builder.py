@@ -1,4 +1,4 @@
-"""Batches from records."""
+"""Encodes records as a batch of message format 2."""
 
 from __future__ import annotations
 
@@ -21,8 +21,8 @@ from kafkaproto.records.batch import (
 from kafkaproto.records.compression import Compression, compress
 from kafkaproto.records.record import Record
 
-_time_of = attrgetter("timestamp")
-_INT32 = 2**31
+_get_timestamp = attrgetter("timestamp")
+_INT32_LIMIT = 2**31
 
 
 def encode_batch(
@@ -39,32 +39,61 @@ def encode_batch(
     producer_epoch: int = -1,
     base_sequence: int = -1,
 ) -> bytes:
-    """The batch of these records, whose offsets must ascend.
+    """Encode records as one batch. Their offsets must ascend.
 
-    Without records it is the empty batch that compaction leaves.
+    Without records, the result is an empty batch like those that compaction leaves. ``base_offset`` defaults to the
+    offset of the first record. ``log_append_time``, in ms, overrides the timestamp of every record.
 
-    The base offset is that of the first record, unless it is given. ``log_append_time``, in ms, replaces the time of
-    every record. Raises ``EncodeError`` for offsets that do not ascend, numbers out of range, and a batch over 2 GiB.
+    Raises ``EncodeError`` for offsets that do not ascend, numbers out of range, and a batch over 2 GiB.
     """
-    first = records[0].offset if records and base_offset is None else base_offset or 0
-    base_timestamp = records[0].timestamp if records else -1
-    if delete_horizon_ms is not None:
-        base_timestamp = delete_horizon_ms
-    latest = max(map(_time_of, records), default=-1) if log_append_time is None else log_append_time
-    attributes = compression | TRANSACTIONAL * transactional | CONTROL * control
-    attributes |= LOG_APPEND_TIME * (log_append_time is not None) | DELETE_HORIZON * (delete_horizon_ms is not None)
-    body = compress(compression, encode_records(records, first, base_timestamp))
-    last = records[-1].offset - first if records else 0
-    if not last < _INT32 or len(body) + HEADER.size >= _INT32:
-        raise EncodeError(f"{len(body)} bytes up to offset {first + last} from {first}", message="RecordBatch")
-    length = HEADER.size - LENGTH_END + len(body)
-    head = (first, length, leader_epoch, MAGIC)
-    tail = (last, base_timestamp, latest, producer_id, producer_epoch, base_sequence, len(records))
     from crc32c import crc32c
 
+    if base_offset is None:
+        base_offset = records[0].offset if records else 0
+
+    attributes: int = compression
+    if transactional:
+        attributes |= TRANSACTIONAL
+    if control:
+        attributes |= CONTROL
+
+    if delete_horizon_ms is None:
+        base_timestamp = records[0].timestamp if records else -1
+    else:
+        # The delete horizon is stored in place of the base timestamp (KIP-534).
+        base_timestamp = delete_horizon_ms
+        attributes |= DELETE_HORIZON
+
+    if log_append_time is None:
+        max_timestamp = max(map(_get_timestamp, records), default=-1)
+    else:
+        max_timestamp = log_append_time
+        attributes |= LOG_APPEND_TIME
+
+    body = compress(compression, encode_records(records, base_offset, base_timestamp))
+    last_offset_delta = records[-1].offset - base_offset if records else 0
+    if last_offset_delta >= _INT32_LIMIT or len(body) + HEADER.size >= _INT32_LIMIT:
+        reason = f"{len(body)} bytes up to offset {base_offset + last_offset_delta} from {base_offset}"
+        raise EncodeError(reason, message="RecordBatch")
+
+    length = HEADER.size - LENGTH_END + len(body)
+    before_checksum = (base_offset, length, leader_epoch, MAGIC)
+    after_checksum = (
+        attributes,
+        last_offset_delta,
+        base_timestamp,
+        max_timestamp,
+        producer_id,
+        producer_epoch,
+        base_sequence,
+        len(records),
+    )
+
+    # The checksum covers the rest of the header, so the header is first packed with a checksum of 0.
     try:
-        unsigned = HEADER.pack(*head, 0, attributes, *tail)
+        draft_header = HEADER.pack(*before_checksum, 0, *after_checksum)
     except struct.error as error:
         raise EncodeError(str(error), message="RecordBatch") from None
-    checksum = crc32c(body, crc32c(unsigned[ATTRIBUTES_AT:]))
-    return HEADER.pack(*head, checksum, attributes, *tail) + body
+    header_checksum = crc32c(draft_header[ATTRIBUTES_AT:])
+    checksum = crc32c(body, header_checksum)
+    return HEADER.pack(*before_checksum, checksum, *after_checksum) + body

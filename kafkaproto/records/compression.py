@@ -1,10 +1,10 @@
-"""The compressions of record batches, in the forms that Kafka's own readers take.
+"""Compresses and decompresses the records of a batch, in the framings that Kafka reads.
 
-* gzip and zstd have their usual form. There may be several members or frames in a row.
-* snappy has the framing of xerial's Java library. It is read without a frame too.
-* lz4 has frames with independent blocks, since Kafka rejects linked ones.
+* gzip and zstd use their standard framing. Several members or frames may be concatenated.
+* snappy uses the framing of xerial's Java library. Unframed data can also be read.
+* lz4 uses frames with independent blocks, because Kafka rejects linked blocks.
 
-Decompression accepts more than Kafka does: see ``compression_support``. It has an exact size limit, which also
+Decompression accepts more than Kafka does: see ``compression_support``. It enforces an exact size limit, which also
 bounds its time and memory.
 """
 
@@ -16,14 +16,16 @@ from collections.abc import Callable
 from enum import IntEnum
 
 DECOMPRESSED_LIMIT = 64 * 1024 * 1024
-"""How many bytes the records of one batch may take when they are decompressed, unless another limit is given."""
+"""The default limit on the decompressed size of the records of one batch, in bytes."""
 
 XERIAL_MAGIC = b"\x82SNAPPY\x00"
 XERIAL_HEADER = XERIAL_MAGIC + struct.pack(">ii", 1, 1)
-_XERIAL_BLOCK = 32 * 1024
+_XERIAL_BLOCK_BYTES = 32 * 1024
 _INT32 = struct.Struct(">i")
 LZ4_MAGIC = b"\x04\x22\x4d\x18"
-_FIRST_GUESS = 64 * 1024
+_GZIP_WBITS = 31
+"""The value of ``wbits`` that selects the gzip framing and the largest window."""
+_MIN_BUFFER_BYTES = 64 * 1024
 
 
 class Compression(IntEnum):
@@ -37,15 +39,15 @@ class Compression(IntEnum):
 
 
 class TooLargeError(ValueError):
-    """The data decompress to more than the limit."""
+    """The decompressed data would exceed the size limit."""
 
 
 def compress(compression: Compression, data: bytes) -> bytes:
-    """The compressed form of some records, readable by Kafka."""
+    """Compress encoded records into a form that Kafka can read."""
     match compression:
         case Compression.GZIP:
-            packer = zlib.compressobj(wbits=31)
-            return packer.compress(data) + packer.flush()
+            compressor = zlib.compressobj(wbits=_GZIP_WBITS)
+            return compressor.compress(data) + compressor.flush()
         case Compression.SNAPPY:
             return _compress_snappy(data)
         case Compression.LZ4:
@@ -62,9 +64,9 @@ def compress(compression: Compression, data: bytes) -> bytes:
 
 
 def decompress(compression: Compression, data: bytes, limit: int = DECOMPRESSED_LIMIT) -> bytes:
-    """The data that were compressed.
+    """Decompress the records of a batch.
 
-    Raises ``TooLargeError`` beyond ``limit`` bytes, and ``ValueError`` for broken data.
+    Raises ``TooLargeError`` if the result would exceed ``limit`` bytes, and ``ValueError`` for invalid data.
     """
     match compression:
         case Compression.GZIP:
@@ -72,7 +74,7 @@ def decompress(compression: Compression, data: bytes, limit: int = DECOMPRESSED_
         case Compression.SNAPPY:
             return _decompress_snappy(data, limit)
         case Compression.LZ4:
-            if data[:4] != LZ4_MAGIC:
+            if data[: len(LZ4_MAGIC)] != LZ4_MAGIC:
                 raise ValueError("not an lz4 frame")
             import cramjam
 
@@ -89,40 +91,43 @@ def _decompress_gzip(data: bytes, limit: int) -> bytes:
     size = 0
     try:
         while data:
-            unpacker = zlib.decompressobj(wbits=31)
+            decompressor = zlib.decompressobj(wbits=_GZIP_WBITS)
             # One extra byte distinguishes oversized data from data that end exactly at the limit.
-            part = unpacker.decompress(data, limit - size + 1)
+            part = decompressor.decompress(data, limit - size + 1)
             size += len(part)
             if size > limit:
                 raise TooLargeError(limit)
-            if not unpacker.eof:
+            if not decompressor.eof:
                 raise ValueError("the gzip data end too early")
             parts.append(part)
-            data = unpacker.unused_data
+            data = decompressor.unused_data
     except zlib.error as error:
         raise ValueError(str(error)) from None
     return b"".join(parts)
 
 
-def _decompress_into(into: Callable[[bytes, bytearray], int], data: bytes, limit: int) -> bytes:
-    # The library has no limit of its own, but it never writes beyond the end of a buffer.
-    room = min(limit, max(_FIRST_GUESS, 4 * len(data)))
+def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: bytes, limit: int) -> bytes:
+    """Decompress into ever larger buffers, until the data fit or the buffer has reached ``limit``.
+
+    cramjam has no size limit of its own, but it never writes beyond the end of a buffer.
+    """
+    capacity = min(limit, max(_MIN_BUFFER_BYTES, 4 * len(data)))
     while True:
-        buffer = bytearray(room)
+        buffer = bytearray(capacity)
         try:
-            size = into(data, buffer)
+            size = decompress_into(data, buffer)
         except Exception as error:
-            if not _is_full(error):
+            if not _is_buffer_full(error):
                 raise ValueError(str(error)) from None
-            if room == limit:
+            if capacity == limit:
                 raise TooLargeError(limit) from None
-            room = min(limit, 8 * room)
+            capacity = min(limit, 8 * capacity)
         else:
             return bytes(memoryview(buffer)[:size])
 
 
-def _is_full(error: Exception) -> bool:
-    # The libraries have no class for this error. The text is Rust's, for a buffer that is full.
+def _is_buffer_full(error: Exception) -> bool:
+    # cramjam has no exception class for a full buffer, so Rust's error text has to identify it.
     return "whole buffer" in str(error)
 
 
@@ -130,34 +135,38 @@ def _compress_snappy(data: bytes) -> bytes:
     import cramjam
 
     parts = [XERIAL_HEADER]
-    for start in range(0, len(data), _XERIAL_BLOCK):
-        block = bytes(cramjam.snappy.compress_raw(data[start : start + _XERIAL_BLOCK]))
+    for start in range(0, len(data), _XERIAL_BLOCK_BYTES):
+        block = bytes(cramjam.snappy.compress_raw(data[start : start + _XERIAL_BLOCK_BYTES]))
         parts += (_INT32.pack(len(block)), block)
     return b"".join(parts)
 
 
 def _decompress_snappy(data: bytes, limit: int) -> bytes:
     if not data.startswith(XERIAL_MAGIC):
-        return _snappy_block(data, limit)
+        return _decompress_snappy_block(data, limit)
+
     parts: list[bytes] = []
-    at, size = 0, 0
-    while at < len(data):
-        # Streams may follow one another, each with its header.
-        if data.startswith(XERIAL_MAGIC, at):
-            at += len(XERIAL_HEADER)
+    position = 0
+    size = 0
+    while position < len(data):
+        # Streams may be concatenated, each with its own header.
+        if data.startswith(XERIAL_MAGIC, position):
+            position += len(XERIAL_HEADER)
             continue
-        length = int.from_bytes(data[at : at + 4], "big", signed=True)
-        at += 4
-        if length < 0 or at + length > len(data):
-            raise ValueError(f"a snappy block of {length} bytes, {max(0, len(data) - at)} are left")
-        part = _snappy_block(data[at : at + length], limit - size)
+
+        length = int.from_bytes(data[position : position + _INT32.size], "big", signed=True)
+        position += _INT32.size
+        if length < 0 or position + length > len(data):
+            raise ValueError(f"a snappy block of {length} bytes, {max(0, len(data) - position)} are left")
+
+        part = _decompress_snappy_block(data[position : position + length], limit - size)
         parts.append(part)
-        at += length
+        position += length
         size += len(part)
     return b"".join(parts)
 
 
-def _snappy_block(block: bytes, limit: int) -> bytes:
+def _decompress_snappy_block(block: bytes, limit: int) -> bytes:
     import cramjam
 
     try:

@@ -1,7 +1,7 @@
 """Finds compressed data that this package can decompress, but Kafka cannot.
 
 Kafka reads only a subset of each format. The rules are measured on 4.4.0 in ``tests/differential/test_batches.py``.
-Only the framing is read here. Damaged data get no finding, since decompression reports them.
+This module reads only the framing. It does not report damaged data, because decompression does.
 """
 
 from __future__ import annotations
@@ -13,65 +13,92 @@ from kafkaproto.records.compression import LZ4_MAGIC, XERIAL_HEADER, XERIAL_MAGI
 from kafkaproto.records.errors import BatchError
 from kafkaproto.records.legacy import LegacyBatch
 
-_LZ4_DICTIONARY, _LZ4_CONTENT_CHECKSUM, _LZ4_CONTENT_SIZE = 0x01, 0x04, 0x08
-_LZ4_BLOCK_CHECKSUM, _LZ4_INDEPENDENT = 0x10, 0x20
+# Bits of the flags byte of an LZ4 frame.
+_LZ4_DICTIONARY = 0x01
+_LZ4_CONTENT_CHECKSUM = 0x04
+_LZ4_CONTENT_SIZE = 0x08
+_LZ4_BLOCK_CHECKSUM = 0x10
+_LZ4_INDEPENDENT = 0x20
+
 _LZ4_UNCOMPRESSED = 2**31
+"""The bit of a block header that marks the block as uncompressed. The lower bits are its size."""
+_LZ4_EMPTY_BLOCK_HEADERS = (1, _LZ4_UNCOMPRESSED)
+"""An empty block is either one compressed byte, which states that there are no literals, or zero uncompressed bytes."""
 
 _ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
-_ZSTD_CHECKSUM, _ZSTD_SINGLE_SEGMENT = 0x04, 0x20
-_ZSTD_RUN_BLOCK = 1
+_ZSTD_RLE_BLOCK = 1
+"""The type of a block that stores one byte, which is repeated."""
+
+# Bits of the frame header descriptor of zstd.
+_ZSTD_CHECKSUM = 0x04
+_ZSTD_SINGLE_SEGMENT = 0x20
+
+_ZSTD_DICTIONARY_ID_BYTES = (0, 1, 2, 4)
+"""The size of the dictionary id, indexed by the lowest two bits of the descriptor."""
+_ZSTD_CONTENT_SIZE_BYTES = (0, 2, 4, 8)
+"""The size of the content size field, indexed by the highest two bits of the descriptor."""
 
 _SKIPPABLE_MAGICS = range(0x184D2A50, 0x184D2A60)
-"""LZ4 and zstd share these frames, which have no content."""
+"""The magic numbers of skippable frames, which LZ4 and zstd share and which decompress to nothing."""
 
 
 def describe_unsupported_compression(batch: RecordBatch) -> str:
-    """Why Kafka cannot decompress the records of this batch; empty if there is no such reason."""
+    """Return the reason why Kafka cannot decompress the records of a batch, or an empty string if none is found."""
     try:
         compression = batch.compression
         if compression is Compression.NONE:
             return ""
         data = _get_compressed_bytes(batch)
     except BatchError:
+        # The batch is damaged, which decoding reports.
         return ""
+
     if compression is Compression.LZ4:
-        return _check_lz4(data)
+        return _describe_unsupported_lz4(data)
     if compression is Compression.SNAPPY:
-        return _check_snappy(data)
-    if compression is Compression.ZSTD and isinstance(batch, LegacyBatch):
-        return f"Kafka rejects zstd in message format {batch.magic}"
-    return _check_zstd(data) if compression is Compression.ZSTD else ""
+        return _describe_unsupported_snappy(data)
+    if compression is Compression.ZSTD:
+        if isinstance(batch, LegacyBatch):
+            return f"Kafka rejects zstd in message format {batch.magic}"
+        return _describe_unsupported_zstd(data)
+    return ""
 
 
 def _get_compressed_bytes(batch: RecordBatch) -> bytes:
     if isinstance(batch, LegacyBatch):
-        return batch.key_and_value()[1] or b""
+        _, value = batch.key_and_value()
+        return value or b""
     return batch.data[batch.position + HEADER.size : batch.position + batch.size]
 
 
-def _read_little_endian(data: bytes, position: int, size: int) -> int:
+def _read_little_endian(data: bytes, position: int, *, size: int) -> int:
+    """Read an unsigned integer. Bytes beyond the end of the data count as zeros."""
     return int.from_bytes(data[position : position + size], "little")
 
 
 def _skip_skippable_frames(data: bytes, position: int) -> int:
-    while _read_little_endian(data, position, 4) in _SKIPPABLE_MAGICS:
-        position += 8 + _read_little_endian(data, position + 4, 4)
+    """Return the position after any skippable frames, each of which has a 4-byte magic and a 4-byte size."""
+    while _read_little_endian(data, position, size=4) in _SKIPPABLE_MAGICS:
+        payload_size = _read_little_endian(data, position + 4, size=4)
+        position += 8 + payload_size
     return position
 
 
-def _check_lz4(data: bytes) -> str:
+def _describe_unsupported_lz4(data: bytes) -> str:
     if not data.startswith(LZ4_MAGIC) or len(data) == len(LZ4_MAGIC):
         return ""
+
     flags = data[len(LZ4_MAGIC)]
     if not flags & _LZ4_INDEPENDENT:
         return "Kafka rejects an LZ4 frame with linked blocks: it requires independent blocks (bit 5 of the flags)"
     if flags & _LZ4_DICTIONARY:
         return "Kafka rejects an LZ4 frame with a dictionary id (bit 0 of the flags)"
+
     follows_empty_block = False
-    for frame_number, is_empty in _iter_lz4_blocks(data):
+    for frame_index, is_empty in _iter_lz4_blocks(data):
         if is_empty:
             follows_empty_block = True
-        elif frame_number > 0:
+        elif frame_index > 0:
             return "Kafka reads only the first LZ4 frame, but the records continue in another"
         elif follows_empty_block:
             return "Kafka stops at an empty LZ4 block, but the records continue after it"
@@ -79,34 +106,45 @@ def _check_lz4(data: bytes) -> str:
 
 
 def _iter_lz4_blocks(data: bytes) -> Iterator[tuple[int, bool]]:
-    """For each block, the number of its frame and whether it has no content."""
-    position = frame_number = 0
+    """Yield, for each complete LZ4 block, the index of its frame and whether the block is empty."""
+    position = 0
+    frame_index = 0
     while data.startswith(LZ4_MAGIC, position):
-        flags = _read_little_endian(data, position + len(LZ4_MAGIC), 1)
+        flags = _read_little_endian(data, position + len(LZ4_MAGIC), size=1)
         position += len(LZ4_MAGIC) + 3  # flags, block size and header checksum
-        position += 8 if flags & _LZ4_CONTENT_SIZE else 0
-        position += 4 if flags & _LZ4_DICTIONARY else 0
-        while block_header := _read_little_endian(data, position, 4):
-            size = block_header % _LZ4_UNCOMPRESSED
-            position += 4 + size + (4 if flags & _LZ4_BLOCK_CHECKSUM else 0)
+        if flags & _LZ4_CONTENT_SIZE:
+            position += 8
+        if flags & _LZ4_DICTIONARY:
+            position += 4
+
+        while block_header := _read_little_endian(data, position, size=4):
+            block_size = block_header & ~_LZ4_UNCOMPRESSED
+            position += 4 + block_size
+            if flags & _LZ4_BLOCK_CHECKSUM:
+                position += 4
             if position > len(data):
                 return
-            # A compressed block needs one byte to say that it has no literals.
-            yield frame_number, block_header in (1, _LZ4_UNCOMPRESSED)
-        position += 8 if flags & _LZ4_CONTENT_CHECKSUM else 4
+            yield frame_index, block_header in _LZ4_EMPTY_BLOCK_HEADERS
+
+        position += 4  # the end mark, which is a block header of zero
+        if flags & _LZ4_CONTENT_CHECKSUM:
+            position += 4
         position = _skip_skippable_frames(data, position)
-        frame_number += 1
+        frame_index += 1
 
 
-def _check_snappy(data: bytes) -> str:
+def _describe_unsupported_snappy(data: bytes) -> str:
     if not data.startswith(XERIAL_MAGIC):
         return ""
-    # Kafka does not check the version in the first header, only in later ones.
+
+    # Kafka does not check the version in the first stream header, only in later ones.
     position = len(XERIAL_HEADER)
     while position < len(data):
         if not data.startswith(XERIAL_MAGIC, position):
-            position += 4 + int.from_bytes(data[position : position + 4])
+            block_size = int.from_bytes(data[position : position + 4])
+            position += 4 + block_size
             continue
+
         version_at = position + len(XERIAL_MAGIC)
         position += len(XERIAL_HEADER)
         if position > len(data):
@@ -117,28 +155,38 @@ def _check_snappy(data: bytes) -> str:
     return ""
 
 
-def _check_zstd(data: bytes) -> str:
-    position = _skip_skippable_frames(data, 0)
+def _describe_unsupported_zstd(data: bytes) -> str:
+    position = _skip_skippable_frames(data, position=0)
     while data.startswith(_ZSTD_MAGIC, position):
-        position = _skip_skippable_frames(data, _skip_zstd_frame(data, position))
-    # The magic numbers of the drafts differ from the final one only in their first byte, which is lower.
+        position = _skip_zstd_frame(data, position)
+        position = _skip_skippable_frames(data, position)
+
+    # The magic numbers of the draft formats differ from the final magic only in their first byte, which is lower.
     if data.startswith(_ZSTD_MAGIC[1:], position + 1) and data[position] < _ZSTD_MAGIC[0]:
         return "Kafka rejects a frame in a format from before zstd 0.8"
     return ""
 
 
 def _skip_zstd_frame(data: bytes, position: int) -> int:
-    """The position after the frame (RFC 8878, section 3.1.1)."""
-    descriptor = _read_little_endian(data, position + len(_ZSTD_MAGIC), 1)
-    is_single_segment = bool(descriptor & _ZSTD_SINGLE_SEGMENT)
-    window_bytes = 0 if is_single_segment else 1
-    dictionary_bytes = (0, 1, 2, 4)[descriptor & 3]
-    content_size_bytes = (int(is_single_segment), 2, 4, 8)[descriptor >> 6]
-    position += len(_ZSTD_MAGIC) + 1 + window_bytes + dictionary_bytes + content_size_bytes
-    is_last = False
-    while not is_last and position < len(data):
-        block_header = _read_little_endian(data, position, 3)
-        is_last = bool(block_header & 1)
-        is_run = block_header >> 1 & 3 == _ZSTD_RUN_BLOCK
-        position += 3 + (1 if is_run else block_header >> 3)
-    return position + (4 if descriptor & _ZSTD_CHECKSUM else 0)
+    """Return the position after the zstd frame that begins at ``position`` (RFC 8878, section 3.1.1)."""
+    descriptor = _read_little_endian(data, position + len(_ZSTD_MAGIC), size=1)
+    dictionary_id_bytes = _ZSTD_DICTIONARY_ID_BYTES[descriptor & 0b11]
+    content_size_bytes = _ZSTD_CONTENT_SIZE_BYTES[descriptor >> 6]
+    window_bytes = 1
+    if descriptor & _ZSTD_SINGLE_SEGMENT:
+        # Such a frame has no window descriptor, and always states its content size.
+        window_bytes = 0
+        content_size_bytes = max(content_size_bytes, 1)
+    position += len(_ZSTD_MAGIC) + 1 + window_bytes + dictionary_id_bytes + content_size_bytes
+
+    is_last_block = False
+    while not is_last_block and position < len(data):
+        block_header = _read_little_endian(data, position, size=3)
+        is_last_block = bool(block_header & 1)
+        block_type = (block_header >> 1) & 0b11
+        stored_bytes = 1 if block_type == _ZSTD_RLE_BLOCK else block_header >> 3
+        position += 3 + stored_bytes
+
+    if descriptor & _ZSTD_CHECKSUM:
+        position += 4
+    return position

@@ -1,10 +1,10 @@
-"""The records of the metadata log and of snapshots, as typed messages.
+"""Converts between typed messages and the records of the metadata log and its snapshots.
 
     for entry in read_entries(batch):
         entry.offset, entry.message, entry.version, entry.control
 
-A record can be read only if the ``SchemaSet`` has its definition. If the log was written with overlays, give a set that
-has them.
+A record can be decoded only if the ``SchemaSet`` has its definition. If the log was written with overlays, pass a set
+that includes them.
 """
 
 from __future__ import annotations
@@ -47,14 +47,17 @@ CONTROL_MESSAGES: dict[ControlRecordType, type[Message]] = {
     ControlRecordType.KRAFT_VERSION: KRaftVersionRecord,
     ControlRecordType.KRAFT_VOTERS: VotersRecord,
 }
-_CONTROL_TYPES = {which: kind for kind, which in CONTROL_MESSAGES.items() if which is not EndTxnMarker}
+_CONTROL_TYPES = {
+    message_class: kind for kind, message_class in CONTROL_MESSAGES.items() if message_class is not EndTxnMarker
+}
+"""The control record type of each message class. ``EndTxnMarker`` is omitted, because it has two types."""
 
 
 class Entry(NamedTuple):
-    """A record as a message.
+    """A record whose value has been decoded into a message.
 
-    ``control`` is the type of a control record, and ``None`` for metadata. ``message`` is ``None`` for control records
-    of unknown types.
+    ``control`` is the type of a control record, and ``None`` for a metadata record. ``message`` is ``None`` for a
+    control record of an unknown type.
     """
 
     offset: int
@@ -65,9 +68,10 @@ class Entry(NamedTuple):
 
 
 class ControlRecord(NamedTuple):
-    """A decoded control record. ``type`` is the number in its key.
+    """A decoded control record.
 
-    ``message`` is ``None`` if that type is unknown.
+    ``type`` is the number in its key, and ``kind`` is that number as an enum member. If the type is unknown,
+    ``message`` is ``None`` and ``version`` is -1.
     """
 
     type: int
@@ -77,64 +81,71 @@ class ControlRecord(NamedTuple):
 
 
 def decode_control_record(record: Record, codec: SchemaSet | None = None) -> ControlRecord:
-    """The type and the message of a control record. Raises ``DecodeError`` for a broken key or value.
+    """Decode the type and the message of a control record. Raises ``DecodeError`` for an invalid key or value.
 
-    As in Kafka, bytes after the message are ignored, since a later version may have more.
+    As in Kafka, bytes after the message are ignored, because a later version may add fields.
     """
-    return read_control_record(record, codec or SchemaSet.bundled())[0]
+    control_record, _ = read_control_record(record, codec or SchemaSet.bundled())
+    return control_record
 
 
 def read_control_record(record: Record, codec: SchemaSet) -> tuple[ControlRecord, int]:
-    """The result of ``decode_control_record``, and the number of ignored bytes after the message."""
+    """Decode a control record, and also return the number of ignored bytes after its message."""
     key = decode_control_record_key(record.key or b"")
-    which = CONTROL_MESSAGES.get(key.kind)
-    if which is None:
-        return ControlRecord(key.type, key.kind, None, -1), 0
+    message_class = CONTROL_MESSAGES.get(key.kind)
+    if message_class is None:
+        return ControlRecord(key.type, key.kind, message=None, version=-1), 0
+
     value = record.value or b""
-    if which is EndTxnMarker:
-        found = decode_versioned(codec, which, value)
-        return ControlRecord(key.type, key.kind, found.message, found.version), found.trailing
-    # The first field of these messages is their version.
+    if message_class is EndTxnMarker:
+        marker = decode_versioned(codec, message_class, value)
+        return ControlRecord(key.type, key.kind, marker.message, marker.version), marker.trailing
+
+    # The other messages have no version prefix. Their first field is an int16 version instead.
     version = int.from_bytes(value[:2], "big", signed=True)
-    if len(value) < 2 or version not in which.schema().valid_versions:
-        raise DecodeError(f"version {version}, not one of {which.schema().valid_versions}", ("version", 0))
-    message, consumed = codec.decode_prefix(which, version, value)
+    valid_versions = message_class.schema().valid_versions
+    if len(value) < 2 or version not in valid_versions:
+        raise DecodeError(f"version {version}, not one of {valid_versions}", ("version", 0))
+    message, consumed = codec.decode_prefix(message_class, version, value)
     return ControlRecord(key.type, key.kind, message, version), len(value) - consumed
 
 
 def encode_control_record(
     message: Message, codec: SchemaSet | None = None, *, kind: ControlRecordType | None = None
 ) -> Record:
-    """The control record for this message, at the version in its own ``version`` field.
+    """Encode a message as a control record, at the version in the message's own ``version`` field.
 
-    ``kind`` only distinguishes a commit from an abort. Raises ``EncodeError`` for any other kind of message.
+    ``kind`` is needed only to distinguish a commit marker from an abort marker. Raises ``EncodeError`` if the message
+    is not that of a control record.
     """
     codec = codec or SchemaSet.bundled()
-    kind = _CONTROL_TYPES.get(type(message)) if kind is None else kind
+    if kind is None:
+        kind = _CONTROL_TYPES.get(type(message))
     if kind is None or CONTROL_MESSAGES.get(kind) is not type(message):
         raise EncodeError("not a control record message", message=message.NAME)
+
     key = encode_control_record_key(ControlRecordKey(kind))
     if isinstance(message, EndTxnMarker):
-        return Record(encode_versioned(codec, message, 0), key=key)
-    version: int = getattr(message, "version")  # noqa: B009 - each has it, their common base doesn't
+        return Record(encode_versioned(codec, message, version=0), key=key)
+    version: int = getattr(message, "version")  # noqa: B009 - the base class Message does not declare this field
     return Record(codec.encode(message, version), key=key)
 
 
 def read_entries(batch: RecordBatch, codec: SchemaSet | None = None) -> Iterator[Entry]:
-    """The records of a batch as messages. Raises ``BatchError`` with the number of a record that can't be read."""
+    """Decode the records of a batch into messages. Raises ``BatchError`` with the index of an invalid record."""
     codec = codec or SchemaSet.bundled()
-    control = batch.is_control
+    is_control = batch.is_control
     for index, record in enumerate(batch):
         try:
-            if control:
-                found = decode_control_record(record, codec)
-                yield Entry(record.offset, record.timestamp, found.message, found.version, found.kind)
+            if is_control:
+                control = decode_control_record(record, codec)
+                yield Entry(record.offset, record.timestamp, control.message, control.version, control.kind)
             else:
-                read = decode_metadata_record(codec, record.value or b"")
-                yield Entry(record.offset, record.timestamp, read.message, read.version)
+                metadata = decode_metadata_record(codec, record.value or b"")
+                yield Entry(record.offset, record.timestamp, metadata.message, metadata.version)
+        except BatchError:
+            raise
         except DecodeError as error:
-            if isinstance(error, BatchError):
-                raise
             reason = f"the record with offset {record.offset}: {error}"
             raise BatchError(reason, (f"records[{index}]", batch.position)) from error
 
@@ -147,24 +158,28 @@ def metadata_batch(
     timestamp: int,
     codec: SchemaSet | None = None,
 ) -> bytes:
-    """A batch of metadata records, as a controller writes it: not compressed, with null keys and one timestamp.
+    """Encode a batch of metadata records as a controller does: uncompressed, with null keys and one timestamp.
 
     ``messages`` has pairs of a message and its version.
     """
     codec = codec or SchemaSet.bundled()
-    values = [encode_metadata_record(codec, message, version) for message, version in messages]
-    return _batch([Record(value) for value in values], base_offset, leader_epoch, timestamp, control=False)
+    records = [Record(encode_metadata_record(codec, message, version)) for message, version in messages]
+    return _encode_consecutive(records, base_offset, leader_epoch, timestamp, control=False)
 
 
 def control_batch(
     messages: Iterable[Message], *, base_offset: int, leader_epoch: int, timestamp: int, codec: SchemaSet | None = None
 ) -> bytes:
-    """A batch of control records with these messages."""
+    """Encode a batch with one control record for each message."""
     records = [encode_control_record(message, codec) for message in messages]
-    return _batch(records, base_offset, leader_epoch, timestamp, control=True)
+    return _encode_consecutive(records, base_offset, leader_epoch, timestamp, control=True)
 
 
-def _batch(records: list[Record], base_offset: int, leader_epoch: int, timestamp: int, *, control: bool) -> bytes:
-    for offset, record in enumerate(records, base_offset):
-        record.offset, record.timestamp = offset, timestamp
+def _encode_consecutive(
+    records: list[Record], base_offset: int, leader_epoch: int, timestamp: int, *, control: bool
+) -> bytes:
+    """Assign consecutive offsets and one timestamp to the records, and encode them as a batch."""
+    for offset, record in enumerate(records, start=base_offset):
+        record.offset = offset
+        record.timestamp = timestamp
     return encode_batch(records, base_offset=base_offset, leader_epoch=leader_epoch, control=control)

@@ -1,6 +1,6 @@
-"""The errors about batches, logs and the files beside them.
+"""Exceptions for invalid record batches, logs and state files.
 
-Each is a ``KafkaProtoError``. Offsets count bytes from the start of the data or file that was given.
+All of them derive from ``KafkaProtoError``. Offsets count bytes from the start of the given data or file.
 """
 
 from __future__ import annotations
@@ -22,38 +22,46 @@ class BatchError(DecodeError):
 
 
 class BatchCutShortError(BatchError):
-    """The data end inside the batch. A crash leaves this at the end of a log, and a fetch at the end of a response."""
+    """The data end inside a batch, as at the end of a log after a crash, or at the end of a fetch response."""
 
 
 class ChecksumError(BatchError):
-    """The batch is not the one that was written, since its CRC-32C differs."""
+    """The checksum computed from a batch differs from the checksum in its header."""
 
 
 class MagicError(BatchError):
-    """The message format is not 2. Kafka before 0.11 had older ones, which 4.0 and later no longer write (KIP-724)."""
+    """The message format is not 2.
+
+    Kafka used formats 0 and 1 before 0.11, and no longer writes them from 4.0 on (KIP-724).
+    """
 
 
 class DecompressedSizeError(BatchError):
-    """The compressed records would take more than the limit. Nothing beyond the limit was kept."""
+    """The decompressed records would exceed the size limit. No data beyond the limit were kept."""
 
 
 class FileError(KafkaProtoError):
-    """A file is not what it should be. ``line`` counts from 1, and is ``None`` if the error is not in a single line."""
+    """A file has invalid content. ``line`` counts from 1, and is ``None`` if the error is not in a single line."""
 
     def __init__(self, reason: str, file: Path | str, line: int | None = None) -> None:
-        self.reason, self.file, self.line = reason, Path(file), line
+        self.reason = reason
+        self.file = Path(file)
+        self.line = line
         super().__init__(reason, file, line)
 
     def __str__(self) -> str:
-        return f"{self.file}{f':{self.line}' if self.line is not None else ''}: {self.reason}"
+        if self.line is None:
+            return f"{self.file}: {self.reason}"
+        return f"{self.file}:{self.line}: {self.reason}"
 
 
 class LogError(FileError):
-    """A batch of a log or snapshot is broken. ``position`` counts bytes from the start of the file."""
+    """A log or snapshot contains an invalid batch. ``position`` counts bytes from the start of the file."""
 
     def __init__(self, reason: str, file: Path | str, position: int) -> None:
         self.position = position
         super().__init__(reason, file)
+        # Pickling and copying call the constructor with ``args``.
         self.args = (reason, file, position)
 
     def __str__(self) -> str:

@@ -1,6 +1,6 @@
-"""Read the fields of a record one by one, and check each of them.
+"""Reads and validates the fields of a record one by one.
 
-This is slow, but it locates and describes errors exactly.
+This is slower than ``record_decoder``, but it locates and describes errors exactly.
 """
 
 from __future__ import annotations
@@ -9,82 +9,104 @@ from kafkaproto.layout.text import read_text
 from kafkaproto.records.errors import BatchError
 from kafkaproto.records.record import Header
 
-VARINT, LONG_VARINT = 32, 64
-"""Bits of the two kinds of varint."""
+# The widths in bits of the two kinds of varint.
+VARINT = 32
+LONG_VARINT = 64
 
 
 class FieldReader:
-    """Reads from ``pos`` up to ``end``. In its errors, the path of a field begins with ``name``."""
+    """A cursor over the fields of one record, which reads ``data`` from ``pos`` up to ``end``.
+
+    Each method advances ``pos``, or raises a ``BatchError`` whose path is ``name`` followed by the field's name.
+    """
 
     def __init__(self, data: bytes, pos: int, name: str, end: int | None = None) -> None:
-        self.data, self.pos, self.name = data, pos, name
+        self.data = data
+        self.pos = pos
+        self.name = name
         self.end = len(data) if end is None else end
 
     def error(self, reason: str, field: str, pos: int | None = None) -> BatchError:
-        return BatchError(reason, (f"{self.name}.{field}", self.pos if pos is None else pos))
+        """Build the error for an invalid field at ``pos``, which defaults to the current position."""
+        if pos is None:
+            pos = self.pos
+        return BatchError(reason, (f"{self.name}.{field}", pos))
 
     def varint(self, field: str, bits: int = VARINT) -> int:
-        """A signed number in zigzag form."""
+        """Read a zigzag-encoded signed varint of at most ``bits`` bits."""
         start = self.pos
-        value = shift = 0
+        value = 0
+        shift = 0
         while True:
             if self.pos >= self.end:
                 raise self.error("the data end inside a varint", field, start)
             byte = self.data[self.pos]
             self.pos += 1
-            value |= (byte & 127) << shift
+            value |= (byte & 0x7F) << shift
             shift += 7
-            if byte < 128:
+            if byte < 0x80:
                 break
             if shift >= bits:
-                raise self.error(f"a varint of more than {-(-bits // 7)} bytes", field, start)
+                raise self.error(f"a varint of more than {shift // 7} bytes", field, start)
+
         if value >> bits:
             raise self.error(f"a varint of more than {bits} bits", field, start)
-        return value >> 1 ^ -(value & 1)
+        # In zigzag encoding, the lowest bit is the sign.
+        return (value >> 1) ^ -(value & 1)
 
     def sized(self, field: str) -> bytes | None:
-        """Length-prefixed bytes; ``None`` for a negative length."""
+        """Read length-prefixed bytes. A negative length means ``None``."""
         start = self.pos
         length = self.varint(field)
         if length < 0:
             return None
-        if length > self.end - self.pos:
-            raise self.error(f"{length} bytes, but only {self.end - self.pos} are left", field, start)
+
+        remaining = self.end - self.pos
+        if length > remaining:
+            raise self.error(f"{length} bytes, but only {remaining} are left", field, start)
+        value = self.data[self.pos : self.pos + length]
         self.pos += length
-        return self.data[self.pos - length : self.pos]
+        return value
 
     def headers(self, end: int) -> tuple[Header, ...]:
-        """The headers of a record that ends at ``end``."""
+        """Read the header count and the headers of a record that ends at ``end``."""
         self.end = min(end, self.end)
         start = self.pos
         count = self.varint("headers")
-        if not 0 <= count <= self.end - self.pos:
-            raise self.error(f"{count} headers, but only {self.end - self.pos} bytes are left", "headers", start)
-        found = []
+        remaining = self.end - self.pos
+        if not 0 <= count <= remaining:
+            raise self.error(f"{count} headers, but only {remaining} bytes are left", "headers", start)
+
+        headers = []
         for index in range(count):
             field = f"headers[{index}]"
-            at = self.pos
+            key_at = self.pos
             key = self.sized(f"{field}.key")
             if key is None:
-                raise self.error("a header without a key", f"{field}.key", at)
-            found.append(Header(read_text(key), self.sized(f"{field}.value")))
-        return tuple(found)
+                raise self.error("a header without a key", f"{field}.key", key_at)
+            value = self.sized(f"{field}.value")
+            headers.append(Header(read_text(key), value))
+        return tuple(headers)
 
     def check_record(self) -> None:
-        """Raise a descriptive ``BatchError`` if the record that starts here is invalid."""
+        """Read a whole record, and raise a descriptive ``BatchError`` if it is invalid."""
         start = self.pos
         length = self.varint("length")
-        body = self.pos
-        if not 0 <= length <= self.end - body:
-            raise self.error(f"{length} bytes, but {self.end - body} are left", "length", start)
-        self.end = body + length
+        remaining = self.end - self.pos
+        if not 0 <= length <= remaining:
+            raise self.error(f"{length} bytes, but {remaining} are left", "length", start)
+        self.end = self.pos + length
+
         if self.pos >= self.end:
             raise self.error("the record ends before its attributes", "attributes")
-        self.pos += 1
+        self.pos += 1  # The attributes byte is unused.
         self.varint("timestampDelta", LONG_VARINT)
-        at = self.pos
-        if self.varint("offsetDelta") < 0:
-            raise self.error("an offset below the base offset", "offsetDelta", at)
+
+        offset_delta_at = self.pos
+        offset_delta = self.varint("offsetDelta")
+        if offset_delta < 0:
+            raise self.error("an offset below the base offset", "offsetDelta", offset_delta_at)
+
         self.sized("key")
         self.sized("value")
         self.headers(self.end)

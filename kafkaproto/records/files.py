@@ -1,9 +1,9 @@
-"""How the files and directories of a log are made.
+"""Creates the files and directories of a log privately and durably.
 
-Only their owner may read them, since a log holds secrets. After a power cut, each file is complete or absent.
+Only their owner may read them, because a log holds secrets. After a power failure, each file is complete or absent.
 
-On Windows a file inherits its directory's permissions, and directories can't be synced, so a power cut may lose the
-newest files. On macOS it may lose the last synced data, which the drive may still hold in its cache.
+On Windows, a file inherits its directory's permissions, and directories cannot be synced, so a power failure may lose
+the newest files. On macOS, it may lose the last synced data, which the drive may still hold in its cache.
 """
 
 from __future__ import annotations
@@ -20,43 +20,44 @@ UNFINISHED = ".part"
 
 
 def open_private(path: Path | str, flags: int) -> int:
-    """Open a file. A new file is accessible only to its owner.
+    """Open a file and return its descriptor. A new file is accessible only to its owner.
 
-    ``open`` takes this function as its opener.
+    This function can be passed to ``open`` as its ``opener``.
     """
     return os.open(path, flags | getattr(os, "O_BINARY", 0), 0o600)
 
 
 @contextmanager
 def open_atomically(path: Path) -> Iterator[BinaryIO]:
-    """Write a file that is on the disk after the block.
+    """Open a temporary file for writing, which durably replaces ``path`` when the ``with`` block ends.
 
-    Until then, or after an error, there is the old file or none.
+    Until then, and after an error, ``path`` is unchanged.
     """
-    part = path.with_name(f"{path.name}{UNFINISHED}")
-    # This always creates a new file, and never follows an existing link of that name.
-    part.unlink(missing_ok=True)
+    temporary_path = path.with_name(f"{path.name}{UNFINISHED}")
+    # Unlinking and then creating exclusively ensures that an existing link of that name is never followed.
+    temporary_path.unlink(missing_ok=True)
     try:
-        with open(part, "xb", opener=open_private) as file:
+        with open(temporary_path, "xb", opener=open_private) as file:
             yield file
             file.flush()
             os.fsync(file.fileno())
-        part.replace(path)
+        temporary_path.replace(path)
     except BaseException:
+        # A failed cleanup must not mask the original error.
         with suppress(OSError):
-            part.unlink()
+            temporary_path.unlink()
         raise
     sync_directory(path.parent)
 
 
 def write_atomically(path: Path, data: bytes) -> None:
-    """Replace a file. Whenever the machine stops, there is the old file or the new one."""
+    """Replace the content of a file, so that a crash at any time leaves either the old or the new content."""
     with open_atomically(path) as file:
         file.write(data)
 
 
 def make_directory(folder: Path) -> None:
-    """Create a directory and its parents. An existing one keeps its permissions."""
+    """Durably create a directory and its parents, for the owner only. An existing directory keeps its permissions."""
     if not folder.exists():
         make_directory(folder.parent)
         folder.mkdir(mode=0o700, exist_ok=True)
@@ -64,11 +65,11 @@ def make_directory(folder: Path) -> None:
 
 
 def sync_directory(folder: Path) -> None:
-    """Make sure that the names in a directory are on the disk."""
+    """Flush the entries of a directory to disk. Windows does not support this, so nothing happens there."""
     if sys.platform == "win32":
         return
-    handle = os.open(folder, os.O_RDONLY)
+    descriptor = os.open(folder, os.O_RDONLY)
     try:
-        os.fsync(handle)
+        os.fsync(descriptor)
     finally:
-        os.close(handle)
+        os.close(descriptor)

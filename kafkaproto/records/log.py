@@ -27,11 +27,11 @@ from kafkaproto.records.segment import (
 from kafkaproto.records.state_files import LEADER_EPOCHS_FILE, EpochStart, read_leader_epochs, write_leader_epochs
 
 SEGMENT_BYTES = 1024 * 1024 * 1024
-"""A new segment begins before one grows beyond this size, as with Kafka's ``metadata.log.segment.bytes``."""
+"""The default maximum size of a segment, like Kafka's ``metadata.log.segment.bytes``."""
 
 
 def log_segments(folder: Path) -> list[Path]:
-    """The segments in a directory, in ascending order of their offsets."""
+    """Return the paths of the segments in a directory, in ascending order of their base offsets."""
     return sorted(path for path in folder.iterdir() if segment_base_offset(path) is not None)
 
 
@@ -43,29 +43,32 @@ def read_log(
     tail: list[Recovery] | None = None,
     gapless: bool = False,
 ) -> Iterator[RecordBatch]:
-    """The batches that hold offsets from ``start_offset`` on. Only one of them is in memory at a time.
+    """Yield the batches that contain offsets from ``start_offset`` on. Only one batch is in memory at a time.
 
     An invalid batch raises ``LogError``. If ``tail`` is a list, crash damage at the end of the log is skipped instead,
-    and described in that list. Nothing on disk is changed.
+    and a ``Recovery`` that describes it is appended to the list. Nothing on disk is changed.
 
     ``gapless`` is for logs that are never compacted, such as the metadata log. A missing offset is then an error too.
     """
     segments = log_segments(folder)
     for index, path in enumerate(segments):
-        last = index == len(segments) - 1
         # A segment ends where the next one begins.
-        if not last and (segment_base_offset(segments[index + 1]) or 0) <= start_offset:
+        has_successor = index + 1 < len(segments)
+        if has_successor and _get_base_offset(segments[index + 1]) <= start_offset:
             continue
-        with BatchFile(path, limit=limit, next_offset=segment_base_offset(path), gapless=gapless) as file:
+
+        with BatchFile(path, limit=limit, next_offset=_get_base_offset(path), gapless=gapless) as file:
             while True:
                 try:
                     batch = file.read()
                 except BatchError as error:
-                    # A power cut may take the end of a segment that only empty ones follow.
-                    if tail is None or any(later_segment.stat().st_size for later_segment in segments[index + 1 :]):
+                    # Damage is at the end of the log, where a crash can cause it, only if all later segments are empty.
+                    later_segments = segments[index + 1 :]
+                    if tail is None or any(segment.stat().st_size > 0 for segment in later_segments):
                         raise LogError(str(error), path, file.position) from error
                     tail.append(file.broken_end(str(error)))
                     break
+
                 if batch is None:
                     break
                 if batch.last_offset >= start_offset:
@@ -73,29 +76,49 @@ def read_log(
 
 
 def cut_log(folder: Path, offset: int) -> int:
-    """Drop the batches that hold ``offset`` or later ones, even if they are broken. Returns where the log ends then.
+    """Drop the batches that contain ``offset`` or later offsets, and return the new log end offset.
 
-    Raises ``LogError`` if a batch before that is broken. Nothing is changed then.
+    The dropped batches may be invalid. An invalid earlier batch raises ``LogError`` and leaves the log unchanged.
     """
     segments = log_segments(folder)
-    later = [path for path in segments[1:] if (segment_base_offset(path) or 0) >= offset]
-    path = segments[-1 - len(later)]
-    position, end = 0, segment_base_offset(path) or 0
-    with BatchFile(path, next_offset=end) as file:
-        batches = iter(file)
-        while end < offset and (found := next(batches, None)) and found[1].last_offset < offset:
-            position, end = file.position, found[1].last_offset + 1
-    # The last segment goes first, so that there is no gap if the machine stops meanwhile.
-    for later_segment in reversed(later):
-        remove_segment(later_segment)
-    truncate_segment(path, position)
-    return end
+    # The first segment is always kept, even if it becomes empty.
+    dropped_segments = [path for path in segments[1:] if _get_base_offset(path) >= offset]
+    last_kept_segment = segments[-1 - len(dropped_segments)]
+    kept_bytes, end_offset = _find_cut_point(last_kept_segment, offset)
+
+    # The newest segment is removed first, so that a crash in between leaves no gap in the log.
+    for path in reversed(dropped_segments):
+        remove_segment(path)
+    truncate_segment(last_kept_segment, kept_bytes)
+    return end_offset
+
+
+def _find_cut_point(segment: Path, offset: int) -> tuple[int, int]:
+    """Return the position and the offset that follow the segment's last batch that lies wholly below ``offset``."""
+    position = 0
+    end_offset = _get_base_offset(segment)
+    with BatchFile(segment, next_offset=end_offset) as file:
+        batches = (batch for _, batch in file)
+        # A batch that begins at ``offset`` is never read, because it may be invalid.
+        while end_offset < offset:
+            batch = next(batches, None)
+            if batch is None or batch.last_offset >= offset:
+                break
+            position = file.position
+            end_offset = batch.last_offset + 1
+    return position, end_offset
+
+
+def _get_base_offset(segment: Path) -> int:
+    base_offset = segment_base_offset(segment)
+    assert base_offset is not None, "log_segments returns only segments"
+    return base_offset
 
 
 class LogWriter:
-    """Appends to the log in a directory, which is made if it is missing. This is a context manager.
+    """A context manager that appends to the log in a directory, which it creates if necessary.
 
-    Opening recovers the last segment. ``recovery`` describes what was dropped, and is ``None`` for a new log. Raises
+    Opening recovers the last segment. ``recovery`` describes the dropped bytes, and is ``None`` for a new log. Raises
     ``LogError`` if the segment is damaged. Appended batches are durable after ``flush``.
     """
 
@@ -105,14 +128,20 @@ class LogWriter:
         self.segment_bytes = segment_bytes
         self.recovery: Recovery | None = None
         self.next_offset = start_offset
+
         segments = log_segments(folder)
-        path = folder / LEADER_EPOCHS_FILE
-        epochs = read_leader_epochs(path) if path.exists() else []
+        epochs_path = folder / LEADER_EPOCHS_FILE
+        epochs = read_leader_epochs(epochs_path) if epochs_path.exists() else []
         if segments:
-            self.recovery = recover_segment(segments[-1])
+            active_segment = segments[-1]
+            self.recovery = recover_segment(active_segment)
             self.next_offset = self.recovery.next_offset
+        else:
+            active_segment = folder / segment_name(start_offset)
+
+        # Recovery may have dropped all batches of the last epochs.
         self._epochs = [start for start in epochs if start.offset < self.next_offset]
-        self._file: BinaryIO = self._open(segments[-1] if segments else folder / segment_name(start_offset))
+        self._file = self._open(active_segment)
 
     def __enter__(self) -> Self:
         return self
@@ -121,7 +150,7 @@ class LogWriter:
         self.close()
 
     def _open(self, path: Path) -> BinaryIO:
-        file = open(path, "ab", opener=open_private)  # noqa: SIM115 - see close
+        file = open(path, "ab", opener=open_private)  # noqa: SIM115 - closed by close()
         sync_directory(self.folder)
         return file
 
@@ -130,14 +159,19 @@ class LogWriter:
 
         Raises ``BatchError`` for an invalid batch, and ``ValueError`` for an epoch below the last one.
         """
-        found = decode_batch(batch)
+        decoded = decode_batch(batch)
         if self._epochs and leader_epoch < self._epochs[-1].epoch:
             raise ValueError(f"epoch {leader_epoch}, but the log already has {self._epochs[-1].epoch}")
-        if self._file.tell() and self._file.tell() + found.size > self.segment_bytes:
+
+        # An empty segment accepts a batch of any size.
+        segment_size = self._file.tell()
+        if segment_size > 0 and segment_size + decoded.size > self.segment_bytes:
             self.roll()
+
         base_offset = self.next_offset
-        self._file.write(restamp(found.raw, base_offset, leader_epoch))
-        self.next_offset = base_offset + found.last_offset_delta + 1
+        self._file.write(restamp(decoded.raw, base_offset, leader_epoch))
+        self.next_offset = base_offset + decoded.last_offset_delta + 1
+
         if not self._epochs or leader_epoch > self._epochs[-1].epoch:
             self._epochs.append(EpochStart(leader_epoch, base_offset))
             write_leader_epochs(self.folder / LEADER_EPOCHS_FILE, self._epochs)
@@ -150,12 +184,12 @@ class LogWriter:
         self._file = self._open(self.folder / segment_name(self.next_offset))
 
     def flush(self) -> None:
-        """Make sure that everything is on the disk."""
+        """Flush all appended batches to disk."""
         self._file.flush()
         os.fsync(self._file.fileno())
 
     def truncate(self, offset: int) -> None:
-        """Drop the batches that hold ``offset`` or later ones, as a node does that is no longer the leader."""
+        """Drop the batches that contain ``offset`` or later offsets, as a node does after it has lost leadership."""
         self._file.close()
         self.next_offset = cut_log(self.folder, offset)
         self._epochs = [start for start in self._epochs if start.offset < self.next_offset]
@@ -163,6 +197,7 @@ class LogWriter:
         self._file = self._open(log_segments(self.folder)[-1])
 
     def close(self) -> None:
+        """Flush and close the active segment. Closing again has no effect."""
         if not self._file.closed:
             self.flush()
             self._file.close()

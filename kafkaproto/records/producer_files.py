@@ -16,28 +16,31 @@ from kafkaproto.protocol.prefixes import Prefixed, decode_versioned
 from kafkaproto.records.errors import LogError
 from kafkaproto.sets import SchemaSet
 
-PRODUCER_SNAPSHOT_SUFFIX, TRANSACTION_INDEX_SUFFIX = ".snapshot", ".txnindex"
+PRODUCER_SNAPSHOT_SUFFIX = ".snapshot"
+TRANSACTION_INDEX_SUFFIX = ".txnindex"
 
-_CRC_AT, _CRC_END = 2, 6
-"""The checksum of a snapshot follows its version, and covers the rest of the file."""
+# The checksum of a snapshot follows its int16 version, and covers the rest of the file.
+_CRC_AT = 2
+_CRC_END = 6
 
 _ABORTED_TRANSACTION_BYTES = 34
-"""A version and four int64."""
+"""The size of an entry in a transaction index: an int16 version and four int64 fields."""
 
 
 class ProducerState(NamedTuple):
-    """The producers in a snapshot. Kafka ignores the ``trailing`` bytes after them."""
+    """The producers in a snapshot, and the number of ``trailing`` bytes after them, which Kafka ignores."""
 
     producers: list[ProducerEntry]
     trailing: int
 
 
 def read_producer_snapshot(path: Path) -> ProducerState:
-    """Raises ``LogError`` if the file is damaged, and ``OSError``."""
+    """Read a producer snapshot. Raises ``LogError`` if the file is damaged, and ``OSError`` if it is unreadable."""
     data = path.read_bytes()
-    decoded = _decode(ProducerSnapshot, data, path, 0)
+    decoded = _decode(ProducerSnapshot, data, path, position=0)
     snapshot = decoded.message
     assert isinstance(snapshot, ProducerSnapshot)
+
     checksum = crc32c(memoryview(data)[_CRC_END:])
     if checksum != snapshot.crc:
         raise LogError(f"the checksum is {checksum}, the header says {snapshot.crc}", path, _CRC_AT)
@@ -45,7 +48,10 @@ def read_producer_snapshot(path: Path) -> ProducerState:
 
 
 def read_transaction_index(path: Path) -> Iterator[tuple[int, AbortedTxn]]:
-    """The version and content of each entry. Raises ``LogError`` at a damaged or truncated one, and ``OSError``."""
+    """Yield the version and the content of each entry in a transaction index.
+
+    Raises ``LogError`` at a damaged or truncated entry, and ``OSError`` if the file is unreadable.
+    """
     with path.open("rb") as file:
         for position in count(step=_ABORTED_TRANSACTION_BYTES):
             data = file.read(_ABORTED_TRANSACTION_BYTES)
@@ -54,18 +60,21 @@ def read_transaction_index(path: Path) -> Iterator[tuple[int, AbortedTxn]]:
             if len(data) < _ABORTED_TRANSACTION_BYTES:
                 reason = f"an entry of {_ABORTED_TRANSACTION_BYTES} bytes, but only {len(data)} are left"
                 raise LogError(reason, path, position)
+
             decoded = _decode(AbortedTxn, data, path, position)
             assert isinstance(decoded.message, AbortedTxn)
             yield decoded.version, decoded.message
 
 
 def compute_first_sequence(producer: ProducerEntry) -> int:
-    """The first sequence of the producer's last batch. After 2³¹-1, sequences start again at 0."""
+    """Return the first sequence number of the producer's last batch. Sequences wrap to 0 after 2³¹-1."""
     return (producer.last_sequence - producer.offset_delta) % 2**31
 
 
-def _decode(which: type[ProducerSnapshot | AbortedTxn], data: bytes, path: Path, position: int) -> Prefixed:
+def _decode(message_class: type[ProducerSnapshot | AbortedTxn], data: bytes, path: Path, position: int) -> Prefixed:
+    """Decode ``data``, which was read from ``path`` at ``position``, and report errors by their file position."""
     try:
-        return decode_versioned(SchemaSet.bundled(), which, data)
+        return decode_versioned(SchemaSet.bundled(), message_class, data)
     except DecodeError as error:
-        raise LogError(f"{error.path or which.NAME}: {error.reason}", path, position + error.offset) from None
+        field = error.path or message_class.NAME
+        raise LogError(f"{field}: {error.reason}", path, position + error.offset) from None

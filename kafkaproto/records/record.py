@@ -1,4 +1,4 @@
-"""One record of a batch."""
+"""The record and record header types."""
 
 from __future__ import annotations
 
@@ -7,17 +7,17 @@ from typing import NamedTuple
 
 
 class Header(NamedTuple):
-    """A header of a record; keys may repeat."""
+    """A record header. Several headers of one record may have the same key."""
 
     key: str
     value: bytes | None = None
 
 
 class Record:
-    """Key, value and headers, with the record's offset and its timestamp in ms since 1970. Both are absolute.
+    """A key, a value and headers, with an absolute offset and an absolute timestamp in ms since 1970.
 
-    This is a plain class with slots, since a batch has thousands of records. Records are equal if their fields are. The
-    attributes byte of a record is not kept: no release gives it a meaning, and Kafka writes it as 0 too.
+    This is a plain class with slots, because a batch has thousands of records. Records are equal if their fields are
+    equal. The attributes byte of a record is not kept: no release gives it a meaning, and Kafka also writes it as 0.
     """
 
     __slots__ = ("headers", "key", "offset", "timestamp", "value")
@@ -37,18 +37,24 @@ class Record:
         offset: int = 0,
         timestamp: int = -1,
     ) -> None:
-        self.offset, self.timestamp, self.key, self.value, self.headers = offset, timestamp, key, value, headers
+        self.offset = offset
+        self.timestamp = timestamp
+        self.key = key
+        self.value = value
+        self.headers = headers
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Record):
             return NotImplemented
-        mine = (self.offset, self.timestamp, self.key, self.value, tuple(self.headers))
-        return mine == (other.offset, other.timestamp, other.key, other.value, tuple(other.headers))
+        fields = (self.offset, self.timestamp, self.key, self.value, tuple(self.headers))
+        other_fields = (other.offset, other.timestamp, other.key, other.value, tuple(other.headers))
+        return fields == other_fields
 
+    # Records are mutable, so they must not be hashable.
     __hash__ = None  # type: ignore[assignment]
 
     def __repr__(self) -> str:
-        shown = [f"offset={self.offset}", f"timestamp={self.timestamp}", f"key={self.key!r}", f"value={self.value!r}"]
+        fields = [f"offset={self.offset}", f"timestamp={self.timestamp}", f"key={self.key!r}", f"value={self.value!r}"]
         if self.headers:
-            shown.append(f"headers={list(self.headers)!r}")
-        return f"Record({', '.join(shown)})"
+            fields.append(f"headers={list(self.headers)!r}")
+        return f"Record({', '.join(fields)})"

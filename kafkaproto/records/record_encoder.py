@@ -1,4 +1,7 @@
-"""Write the records of a batch to bytes, as fast as Python allows."""
+"""Encodes the records of a batch in pure Python, optimized for speed.
+
+``encode_records`` inlines its table lookups, because a function call per field would dominate its run time.
+"""
 
 from __future__ import annotations
 
@@ -9,65 +12,96 @@ from kafkaproto.layout.text import write_text
 from kafkaproto.layout.varints import write_varint
 from kafkaproto.records.record import Header, Record
 
-_NULL, _NO_HEADERS = b"\x01", b"\x00"
+_NULL_LENGTH = b"\x01"
+"""The varint -1."""
+_NO_HEADERS = b"\x00"
+_NO_ATTRIBUTES = b"\x00"
+
+_VARINT_TABLE_SIZE = 8192
+_VARINT_TABLE: list[bytes] = []
+"""The varints of 0 to 8191, which take at most two bytes. The table is filled when the first batch is encoded."""
 
 
-def _varint(number: int) -> bytes:
-    return write_varint(number << 1 if number >= 0 else (-number << 1) - 1)
-
-
-_KNOWN = 8192
-_VARINTS: list[bytes] = []
-"""The varints of 0 to 8191, which take two bytes at most. The list is filled when the first batch is written."""
+def _encode_varint(number: int) -> bytes:
+    """Encode a signed number as a zigzag varint, in which the lowest bit is the sign."""
+    if number >= 0:
+        return write_varint(number << 1)
+    return write_varint((-number << 1) - 1)
 
 
 def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: int) -> bytes:
-    """The records alone, as they follow the header of a batch. Raises the errors of ``encode_batch``."""
-    if not _VARINTS:
-        _VARINTS.extend(_varint(number) for number in range(_KNOWN))
-    known = _VARINTS
+    """Encode records as they follow the header of a batch. Raises ``EncodeError`` unless their offsets ascend."""
+    if not _VARINT_TABLE:
+        _VARINT_TABLE.extend(_encode_varint(number) for number in range(_VARINT_TABLE_SIZE))
+
     parts: list[bytes] = []
+    # Local names are faster than attribute and global lookups.
     extend = parts.extend
-    previous = -1
-    # The bytes before the offset, and those of the lengths, are made again only when one of these changes.
-    last_elapsed = last_key = last_value = last_width = -2
-    head = key_length = value_length = b""
+    table = _VARINT_TABLE
+    table_size = _VARINT_TABLE_SIZE
+
+    previous_offset_delta = -1
+    # The prefix and the two lengths are encoded again only when one of these four inputs changes. No size is ever -2,
+    # so the first record always encodes them.
+    cached_time_delta = cached_key_size = cached_value_size = cached_extra_size = -2
+    prefix = key_length = value_length = b""
+
     for record in records:
-        key = record.key
-        value = record.value
-        delta = record.offset - base_offset
-        elapsed = record.timestamp - base_timestamp
-        if delta <= previous:
+        offset_delta = record.offset - base_offset
+        time_delta = record.timestamp - base_timestamp
+        if offset_delta <= previous_offset_delta:
             raise EncodeError("offsets must ascend from the base offset", f"records[{record.offset}].offset")
-        previous = delta
+        previous_offset_delta = offset_delta
+
+        key = record.key
         if key is None:
             key = b""
             key_size = -1
         else:
             key_size = len(key)
+
+        value = record.value
         if value is None:
             value = b""
             value_size = -1
         else:
             value_size = len(value)
-        offset = known[delta] if delta < _KNOWN else _varint(delta)
-        headers = _headers(record.headers) if record.headers else _NO_HEADERS
-        width = len(offset) + len(headers)
-        if width != last_width or value_size != last_value or key_size != last_key or elapsed != last_elapsed:
-            last_elapsed, last_key, last_value, last_width = elapsed, key_size, value_size, width
-            time = known[elapsed] if 0 <= elapsed < _KNOWN else _varint(elapsed)
-            key_length = known[key_size] if 0 <= key_size < _KNOWN else _varint(key_size)
-            value_length = known[value_size] if 0 <= value_size < _KNOWN else _varint(value_size)
-            size = 1 + len(time) + width + len(key_length) + len(key) + len(value_length) + len(value)
-            head = (known[size] if size < _KNOWN else _varint(size)) + b"\0" + time
-        extend((head, offset, key_length, key, value_length, value, headers))
+
+        offset = table[offset_delta] if offset_delta < table_size else _encode_varint(offset_delta)
+        headers = _encode_headers(record.headers) if record.headers else _NO_HEADERS
+        extra_size = len(offset) + len(headers)
+
+        if (
+            extra_size != cached_extra_size
+            or value_size != cached_value_size
+            or key_size != cached_key_size
+            or time_delta != cached_time_delta
+        ):
+            cached_extra_size = extra_size
+            cached_value_size = value_size
+            cached_key_size = key_size
+            cached_time_delta = time_delta
+
+            timestamp = table[time_delta] if 0 <= time_delta < table_size else _encode_varint(time_delta)
+            key_length = table[key_size] if 0 <= key_size < table_size else _encode_varint(key_size)
+            value_length = table[value_size] if 0 <= value_size < table_size else _encode_varint(value_size)
+
+            # The 1 is the attributes byte.
+            size = 1 + len(timestamp) + len(key_length) + len(key) + len(value_length) + len(value) + extra_size
+            record_length = table[size] if size < table_size else _encode_varint(size)
+            prefix = record_length + _NO_ATTRIBUTES + timestamp
+
+        extend((prefix, offset, key_length, key, value_length, value, headers))
     return b"".join(parts)
 
 
-def _headers(headers: Sequence[Header]) -> bytes:
-    parts = [_varint(len(headers))]
+def _encode_headers(headers: Sequence[Header]) -> bytes:
+    parts = [_encode_varint(len(headers))]
     for key, value in headers:
-        text = write_text(key)
-        parts += (_varint(len(text)), text)
-        parts += (_NULL,) if value is None else (_varint(len(value)), value)
+        encoded_key = write_text(key)
+        parts += (_encode_varint(len(encoded_key)), encoded_key)
+        if value is None:
+            parts.append(_NULL_LENGTH)
+        else:
+            parts += (_encode_varint(len(value)), value)
     return b"".join(parts)

@@ -1,8 +1,8 @@
-"""Read many records of the same shape at once.
+"""Decodes a run of records that have the same layout in bulk.
 
-Records have the same shape if their fields lie at the same places: all lengths are equal, and the deltas of offset and
-timestamp take equally many bytes. To find out how many of the records that follow have the shape, their bytes are
-compared in columns. Every n-th byte is one slice, so that each check is one call for a whole run.
+Records have the same layout if their fields are at the same positions: all lengths are equal, and the offset and
+timestamp deltas are equally wide. A run can then be viewed as a table with one record per row. A column, which is the
+same byte of every record, is one extended slice, so that each check takes one call for the whole run.
 """
 
 from __future__ import annotations
@@ -12,84 +12,118 @@ from struct import Struct
 
 from kafkaproto.records.record import Record
 
-_FIRST_CHUNK, _GROWTH = 16, 4
-_CONTINUES = bytes(byte >> 7 for byte in range(256))
-"""For ``translate``: 1 for a byte of a varint that is followed by others, 0 for the last one."""
+# A run is examined in growing chunks, so that little work is wasted if it ends early.
+_FIRST_CHUNK_SIZE = 16
+_CHUNK_GROWTH = 4
 
-_DELTAS = 8192
-_SMALL = bytes(2 * delta for delta in range(64))
-_LOW = bytes(2 * delta & 127 | 128 for delta in range(_DELTAS))
-_HIGH = bytes(2 * delta >> 7 for delta in range(_DELTAS))
-"""The bytes of offset deltas, by delta. Below 64 it is one byte, and from there on the two bytes of a varint."""
+_CONTINUATION_BITS = bytes(byte >> 7 for byte in range(256))
+"""A table for ``bytes.translate`` that maps the last byte of a varint to 0, and every other byte to 1."""
+
+# The bytes of zigzag varints, indexed by their value. Values below 64 take one byte, and values below 8192 take two.
+_ONE_BYTE_LIMIT = 64
+_TWO_BYTE_LIMIT = 8192
+_ONLY_BYTES = bytes(2 * value for value in range(_ONE_BYTE_LIMIT))
+_FIRST_BYTES = bytes(((2 * value) & 0x7F) | 0x80 for value in range(_TWO_BYTE_LIMIT))
+_SECOND_BYTES = bytes((2 * value) >> 7 for value in range(_TWO_BYTE_LIMIT))
+
+_MAX_DELTA_WIDTH = 2
+"""The width in bytes of the widest delta that can vary within a run."""
 
 
 @lru_cache(maxsize=256)
-def _fields(before: int, key: int, between: int, value: int) -> Struct:
-    return Struct(f"{before}x{key}s{between}x{value}sx")
+def _compile_layout(bytes_before_key: int, key_size: int, bytes_before_value: int, value_size: int) -> Struct:
+    """Return a struct that unpacks the key and the value of a record, and skips all its other bytes."""
+    return Struct(f"{bytes_before_key}x{key_size}s{bytes_before_value}x{value_size}sx")
 
 
-def _varint_end(data: bytes, pos: int) -> int:
-    while data[pos] > 127:
+def _skip_varint(data: bytes, pos: int) -> int:
+    while data[pos] > 0x7F:
         pos += 1
     return pos + 1
 
 
-def _number(varint: bytes) -> int:
-    value = sum((byte & 127) << (7 * index) for index, byte in enumerate(varint))
-    return value >> 1 ^ -(value & 1)
+def _decode_varint(varint: bytes) -> int:
+    zigzag = sum((byte & 0x7F) << (7 * index) for index, byte in enumerate(varint))
+    return (zigzag >> 1) ^ -(zigzag & 1)
 
 
 def read_run(data: bytes, start: int, end: int, most: int, model: Record) -> list[Record]:
-    """At most ``most`` records that follow ``model`` and have its shape.
+    """Decode the records that follow ``model`` for as long as they have its layout and consecutive offsets.
 
-    The bytes of ``model`` are those from ``start`` to ``end``. The run also ends where offsets are not consecutive.
+    ``model`` is the record that was decoded from ``data[start:end]``. At most ``most`` records are returned.
     """
-    size = end - start
-    at_time = _varint_end(data, start) + 1
-    at_offset = _varint_end(data, at_time)
-    at_key = _varint_end(data, at_offset)
-    key = _varint_end(data, at_key)
-    key_size, value_size = len(model.key or b""), len(model.value or b"")
-    value = _varint_end(data, key + key_size)
-    # Records with headers, or with an offset delta of more than two bytes, are rare. ``read_records`` reads them
-    # itself.
-    if at_key - at_offset > 2 or value + value_size + 1 != end:
+    # Locate the fields of the model.
+    record_size = end - start
+    attributes_at = _skip_varint(data, start)
+    timestamp_at = attributes_at + 1
+    offset_at = _skip_varint(data, timestamp_at)
+    key_length_at = _skip_varint(data, offset_at)
+    key_at = _skip_varint(data, key_length_at)
+    key_size = len(model.key or b"")
+    value_length_at = key_at + key_size
+    value_at = _skip_varint(data, value_length_at)
+    value_size = len(model.value or b"")
+    header_count_at = value_at + value_size
+
+    # Records with headers or a wide offset delta are rare, so they are left to ``read_records``.
+    offset_width = key_length_at - offset_at
+    has_headers = header_count_at + 1 != end
+    if has_headers or offset_width > _MAX_DELTA_WIDTH:
         return []
-    unpack = _fields(key - start, key_size, value - key - key_size, value_size).iter_unpack
-    fixed = [*range(start, at_time - 1), *range(at_key, key), *range(key + key_size, value), end - 1]
-    delta = _number(data[at_offset:at_key])
-    epoch = model.timestamp - _number(data[at_time:at_offset])
+
+    layout = _compile_layout(key_at - start, key_size, value_at - value_length_at, value_size)
+    # The three lengths and the header count must be identical in every record of the run.
+    constant_positions = [
+        *range(start, attributes_at),
+        *range(key_length_at, key_at),
+        *range(value_length_at, value_at),
+        header_count_at,
+    ]
+    model_offset_delta = _decode_varint(data[offset_at:key_length_at])
+    model_timestamp_bytes = data[timestamp_at:offset_at]
+    base_timestamp = model.timestamp - _decode_varint(model_timestamp_bytes)
 
     run: list[Record] = []
+    # Local names are faster than attribute and global lookups.
     append = run.append
-    new = object.__new__
+    allocate = object.__new__
     record_class = Record
     timestamp = model.timestamp
     offset = model.offset
-    chunk = _FIRST_CHUNK
-    while most > 0:
-        chunk = min(chunk, most)
-        done = len(run)
-        pos = end + done * size
-        length = _matching(data, fixed, start, pos, size, chunk)
-        length = _consecutive(data, pos + at_offset - start, size, length, delta + done + 1, at_key - at_offset)
-        length, times = _times(data, pos + at_time - start, size, length, data[at_time:at_offset])
-        for key_bytes, value_bytes in unpack(data[pos : pos + length * size]):
+
+    remaining = most
+    chunk_size = _FIRST_CHUNK_SIZE
+    while remaining > 0:
+        chunk_size = min(chunk_size, remaining)
+        first_index = len(run)
+        chunk_at = end + first_index * record_size
+        shift = chunk_at - start  # from a field of the model to the same field of the chunk's first record
+
+        # Each check shortens the chunk to the records that pass it.
+        count = _count_same_layout(data, constant_positions, start, chunk_at, record_size, chunk_size)
+        first_delta = model_offset_delta + first_index + 1
+        count = _count_consecutive_offsets(data, offset_at + shift, record_size, count, first_delta, offset_width)
+        count, time_deltas = _read_time_deltas(data, timestamp_at + shift, record_size, count, model_timestamp_bytes)
+
+        for key, value in layout.iter_unpack(data[chunk_at : chunk_at + count * record_size]):
             offset += 1
-            record = new(record_class)
+            record = allocate(record_class)  # This skips __init__, which is faster.
             record.offset = offset
             record.timestamp = timestamp
-            record.key = key_bytes
-            record.value = value_bytes
+            record.key = key
+            record.value = value
             record.headers = ()
             append(record)
-        if times:
-            for record, time in zip(run[done:], times, strict=True):
-                record.timestamp = epoch + time
-        if length < chunk:
+        if time_deltas:
+            for record, time_delta in zip(run[first_index:], time_deltas, strict=True):
+                record.timestamp = base_timestamp + time_delta
+
+        if count < chunk_size:
             break
-        most -= length
-        chunk *= _GROWTH
+        remaining -= count
+        chunk_size *= _CHUNK_GROWTH
+
+    # The struct unpacks a null key or value as empty bytes.
     if model.key is None:
         for record in run:
             record.key = None
@@ -99,56 +133,71 @@ def read_run(data: bytes, start: int, end: int, most: int, model: Record) -> lis
     return run
 
 
-def _matching(data: bytes, fixed: list[int], start: int, pos: int, size: int, length: int) -> int:
-    """How many of the ``length`` records from ``pos`` on have the model's bytes at the places in ``fixed``."""
-    for place in fixed:
-        column = data[pos + place - start : pos + length * size : size]
-        byte = data[place : place + 1]
-        if column.count(byte) != length:
-            length -= len(column.lstrip(byte))
-    return length
+def _count_same_layout(
+    data: bytes, constant_positions: list[int], model_at: int, chunk_at: int, record_size: int, count: int
+) -> int:
+    """Return how many of ``count`` records in a row have the same bytes as the model at its constant positions."""
+    for position in constant_positions:
+        column = data[chunk_at + position - model_at : chunk_at + count * record_size : record_size]
+        expected_byte = data[position : position + 1]
+        if column.count(expected_byte) != count:
+            # Drop the records from the first mismatch on.
+            count -= len(column.lstrip(expected_byte))
+    return count
 
 
-def _consecutive(data: bytes, pos: int, size: int, length: int, delta: int, width: int) -> int:
-    """How many of the offset deltas are consecutive, beginning with ``delta``."""
-    end = pos + length * size
-    if width == 1:
-        length = _common(data[pos:end:size][:length], _SMALL[delta : delta + length])
-    else:
-        length = _common(data[pos:end:size][:length], _LOW[delta : delta + length])
-        length = _common(data[pos + 1 : end + 1 : size][:length], _HIGH[delta : delta + length])
-    return length
+def _count_consecutive_offsets(
+    data: bytes, delta_at: int, record_size: int, count: int, first_delta: int, width: int
+) -> int:
+    """Return how many of ``count`` records in a row have offset deltas that count up from ``first_delta``.
 
-
-def _common(found: bytes, wanted: bytes) -> int:
-    """How many bytes are the same in both, from the beginning on."""
-    if found == wanted:
-        return len(found)
-    for index, (actual, other) in enumerate(zip(found, wanted, strict=False)):
-        if actual != other:
-            return index
-    return min(len(found), len(wanted))
-
-
-def _times(data: bytes, pos: int, size: int, length: int, model: bytes) -> tuple[int, list[int]]:
-    """How many timestamp deltas take as many bytes as the model's, and the deltas themselves.
-
-    There are no deltas if all are equal to the model's.
+    The first delta is at ``delta_at``, and each delta must be ``width`` bytes wide.
     """
-    width = len(model)
-    columns = [data[pos + place : pos + length * size : size][:length] for place in range(width)]
-    if all(column.count(byte) == length for column, byte in zip(columns, model, strict=True)):
-        return length, []
-    if width > 2:
-        return 0, []
-    for place, column in enumerate(columns):
-        last = place == width - 1
-        continues = column.translate(_CONTINUES)
-        length = min(length, len(continues) - len(continues.lstrip(b"\0" if last else b"\1")))
-    low = columns[0][:length]
+    end = delta_at + count * record_size
+    first_column = data[delta_at:end:record_size][:count]
     if width == 1:
-        return length, [byte >> 1 ^ -(byte & 1) for byte in low]
-    # Zigzag: the lowest bit is the sign.
-    return length, [
-        (byte & 127 | high << 7) >> 1 ^ -(byte & 1) for byte, high in zip(low, columns[1][:length], strict=True)
-    ]
+        return _count_common_prefix(first_column, _ONLY_BYTES[first_delta : first_delta + count])
+
+    count = _count_common_prefix(first_column, _FIRST_BYTES[first_delta : first_delta + count])
+    second_column = data[delta_at + 1 : end + 1 : record_size][:count]
+    return _count_common_prefix(second_column, _SECOND_BYTES[first_delta : first_delta + count])
+
+
+def _count_common_prefix(actual: bytes, expected: bytes) -> int:
+    """Return the length of the common prefix of two byte strings."""
+    if actual == expected:
+        return len(actual)
+    for index, (actual_byte, expected_byte) in enumerate(zip(actual, expected, strict=False)):
+        if actual_byte != expected_byte:
+            return index
+    return min(len(actual), len(expected))
+
+
+def _read_time_deltas(
+    data: bytes, delta_at: int, record_size: int, count: int, model_bytes: bytes
+) -> tuple[int, list[int]]:
+    """Return how many of ``count`` records in a row have a timestamp delta as wide as the model's, and those deltas.
+
+    The first delta is at ``delta_at``. The list is empty if every delta equals the model's.
+    """
+    width = len(model_bytes)
+    end = delta_at + count * record_size
+    columns = [data[delta_at + index : end : record_size][:count] for index in range(width)]
+    if all(column.count(byte) == count for column, byte in zip(columns, model_bytes, strict=True)):
+        return count, []
+    if width > _MAX_DELTA_WIDTH:
+        return 0, []
+
+    # A delta has the model's width if exactly its last byte lacks the continuation bit.
+    for index, column in enumerate(columns):
+        expected_bit = b"\0" if index == width - 1 else b"\1"
+        bits = column.translate(_CONTINUATION_BITS)
+        matching_count = len(bits) - len(bits.lstrip(expected_bit))
+        count = min(count, matching_count)
+
+    # In zigzag encoding, the lowest bit is the sign.
+    low_bytes = columns[0][:count]
+    if width == 1:
+        return count, [(low >> 1) ^ -(low & 1) for low in low_bytes]
+    byte_pairs = zip(low_bytes, columns[1][:count], strict=True)
+    return count, [(((low & 0x7F) | (high << 7)) >> 1) ^ -(low & 1) for low, high in byte_pairs]

@@ -1,10 +1,10 @@
-"""Log segments: files of batches, named by their first offset.
+"""Reads and recovers log segments, which are files of batches that are named after their base offset.
 
 Only one batch is in memory at a time. A crash may truncate the last write, and that tail should be dropped. An invalid
 batch anywhere else is corruption, and the batches after it still have value. ``BatchFile.broken_end`` distinguishes the
 two; Kafka's recovery drops everything after the first invalid batch.
 
-Offset and time indexes are not written here, since Kafka makes them again if they are missing.
+Offset and time indexes are not written here, because Kafka rebuilds them if they are missing.
 """
 
 from __future__ import annotations
@@ -16,41 +16,43 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO, Self
 
-from kafkaproto.records.batch import HEADER, LENGTH_END, MAGIC, RecordBatch, batch_size, decode_batch
+from kafkaproto.records.batch import HEADER, LENGTH_AT, LENGTH_END, MAGIC, RecordBatch, batch_size, decode_batch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT
 from kafkaproto.records.errors import BatchCutShortError, BatchError, LogError
 from kafkaproto.records.files import open_private, sync_directory
 
 PAGE = 4096
-"""A system writes this many bytes to the disk as one: all of them or none."""
+"""The number of bytes that the operating system writes to disk as a unit: all of them or none."""
 
-SEGMENT_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX = ".log", ".index", ".timeindex"
-_NAME = re.compile(r"([0-9]{20})\.log")
+SEGMENT_SUFFIX = ".log"
+INDEX_SUFFIX = ".index"
+TIME_INDEX_SUFFIX = ".timeindex"
+_SEGMENT_NAME = re.compile(r"([0-9]{20})\.log")
 
-_START = re.compile(rb"\0(?=.{15}%c.{4}\0)" % MAGIC, re.DOTALL)
-"""How each batch begins. No offset and no attributes are so large that their first byte isn't 0."""
+_BATCH_START = re.compile(rb"\0(?=.{15}%c.{4}\0)" % MAGIC, re.DOTALL)
+"""Matches where a batch may begin: the magic is in place, and the base offset and attributes begin with a zero byte."""
 
-_CHUNK = 1024 * 1024
-_MOST_IN_VAIN = 16
-"""The search for a valid batch may read at most this many times the bytes that it searches."""
+_SEARCH_CHUNK_BYTES = 1024 * 1024
+_SEARCH_COST_FACTOR = 16
+"""The search for a valid batch may spend this many bytes on validating candidates for each byte that it searches."""
 
 
 def segment_name(base_offset: int) -> str:
-    """``00000000000000000042.log``"""
+    """Return the file name of the segment with this base offset, such as ``00000000000000000042.log``."""
     return f"{base_offset:020d}{SEGMENT_SUFFIX}"
 
 
 def segment_base_offset(path: Path) -> int | None:
-    """The base offset in a segment's name; ``None`` for any other name."""
-    match = _NAME.fullmatch(path.name)
+    """Return the base offset in a segment's file name, or ``None`` if the name is not that of a segment."""
+    match = _SEGMENT_NAME.fullmatch(path.name)
     return int(match[1]) if match else None
 
 
 @dataclass(frozen=True, slots=True)
 class Recovery:
-    """What is left of a segment.
+    """The result of recovering a segment: how many bytes are valid, and how many are dropped after them.
 
-    ``next_offset`` follows the last valid batch. ``reason`` explains the dropped bytes, and is empty without any.
+    ``next_offset`` follows the last valid batch. ``reason`` explains why bytes are dropped, and is empty if none are.
     """
 
     path: Path
@@ -69,12 +71,12 @@ class Recovery:
 
 
 class BatchFile:
-    """Reads the batches of a file one after the other. This is a context manager.
+    """A context manager that reads the batches of a file in order.
 
     * ``position`` is where the next batch begins.
     * ``path`` names the file in errors.
-    * ``next_offset`` is the lowest offset that the next batch may have. Without it, offsets are not checked.
-    * ``gapless`` makes a higher offset than ``next_offset`` an error too.
+    * ``next_offset`` is the lowest offset that the next batch may have. If it is ``None``, offsets are not checked.
+    * ``gapless`` also rejects a batch that begins above ``next_offset``.
     * ``legacy`` also accepts message formats 0 and 1, which no metadata log has.
     """
 
@@ -89,12 +91,17 @@ class BatchFile:
         gapless: bool = False,
         legacy: bool = False,
     ) -> None:
-        self._file = Path(file).open("rb") if isinstance(file, Path | str) else file  # noqa: SIM115 - see close
-        self.path = Path(str(getattr(self._file, "name", "data")))
+        if isinstance(file, Path | str):
+            file = Path(file).open("rb")  # noqa: SIM115 - closed by close()
+        self._file = file
+        self.path = Path(str(getattr(file, "name", "data")))
         self.position = position
-        self.size = self._file.seek(0, os.SEEK_END)
+        self.size = file.seek(0, os.SEEK_END)
         self.next_offset = next_offset
-        self._verify, self._limit, self._gapless, self._legacy = verify, limit, gapless, legacy
+        self._verify = verify
+        self._limit = limit
+        self._gapless = gapless
+        self._legacy = legacy
 
     def __enter__(self) -> Self:
         return self
@@ -106,99 +113,125 @@ class BatchFile:
         self._file.close()
 
     def read(self) -> RecordBatch | None:
-        """The next batch, or ``None`` after the last one. The batch's own ``position`` is 0.
+        """Read the next batch, or return ``None`` at the end of the file. The batch's own ``position`` is 0.
 
-        Raises ``BatchError`` or one of its kinds, with offsets in the file. The file's ``position`` is then still that
-        of the broken batch.
+        Raises ``BatchError`` or a subclass, with offsets relative to the file. The file's ``position`` then remains at
+        the invalid batch.
         """
-        left = self.size - self.position
-        if left <= 0:
+        remaining = self.size - self.position
+        if remaining <= 0:
             return None
+
         self._file.seek(self.position)
-        start = self._file.read(HEADER.size)
-        size = batch_size(start, self.position, legacy=self._legacy)
-        # Checked before the batch is read, since a broken length may be any number.
-        if size > left:
-            reason = f"a batch of {size} bytes, but only {left} are left"
-            raise BatchCutShortError(reason, ("length", self.position + 8))
-        data = start + self._file.read(max(0, size - len(start)))
+        header = self._file.read(HEADER.size)
+        size = batch_size(header, self.position, legacy=self._legacy)
+        # The size is checked before the batch is read, because a corrupt length may be arbitrarily large.
+        if size > remaining:
+            reason = f"a batch of {size} bytes, but only {remaining} are left"
+            raise BatchCutShortError(reason, ("length", self.position + LENGTH_AT))
+
+        # A legacy message may be shorter than the header that has already been read.
+        data = header + self._file.read(max(0, size - len(header)))
         try:
             batch = decode_batch(data, verify=self._verify, limit=self._limit, legacy=self._legacy)
         except BatchError as error:
             raise type(error)(error.reason, (error.path, self.position + error.offset)) from None
+
         if self.next_offset is not None:
-            if batch.base_offset < self.next_offset or (self._gapless and batch.base_offset != self.next_offset):
-                wanted = self.next_offset if self._gapless else f"{self.next_offset} or more"
-                raise BatchError(f"offset {batch.base_offset}, where {wanted} belongs", ("baseOffset", self.position))
+            is_too_low = batch.base_offset < self.next_offset
+            leaves_gap = batch.base_offset > self.next_offset
+            if is_too_low or (leaves_gap and self._gapless):
+                expected = self.next_offset if self._gapless else f"{self.next_offset} or more"
+                raise BatchError(f"offset {batch.base_offset}, where {expected} belongs", ("baseOffset", self.position))
             self.next_offset = batch.last_offset + 1
         self.position += size
         return batch
 
     def broken_end(self, reason: str) -> Recovery:
-        """The file without its next batch, which is broken, and without all that follows.
+        """Return the recovery that drops the invalid batch at the current position and everything after it.
 
-        Raises ``LogError`` if the file is damaged. A crash loses the end of a file, or pages of it, which then are
-        zeros. Valid batches may follow such pages, since one write holds many batches. If valid batches follow anything
-        else, no crash was the cause.
+        Raises ``LogError`` if a crash cannot explain the damage. A crash loses the end of a file, or some of its pages,
+        which then read as zeros. Valid batches may follow such pages, because one write holds many batches. If valid
+        batches follow any other damage, the file is corrupt.
         """
-        valid = self._next_valid()
-        if valid is not None and not self._page_lost(valid):
-            raise LogError(f"{reason}, and from byte {valid} on there are valid batches", self.path, self.position)
-        return Recovery(self.path, self.position, self.size - self.position, self.next_offset or 0, reason)
+        valid_at = self._find_next_valid_batch()
+        if valid_at is not None and not self._has_lost_page(end=valid_at):
+            raise LogError(f"{reason}, and from byte {valid_at} on there are valid batches", self.path, self.position)
+        return Recovery(
+            self.path,
+            valid_bytes=self.position,
+            dropped_bytes=self.size - self.position,
+            next_offset=self.next_offset or 0,
+            reason=reason,
+        )
 
-    def _next_valid(self) -> int | None:
-        """Where the next valid batch begins.
+    def _find_next_valid_batch(self) -> int | None:
+        """Return the position of the first valid batch at or after the current position, if there is one.
 
-        It is searched for, since the invalid batch's length may be corrupt too.
+        The file is searched, because the length of the invalid batch may be corrupt too. If only its offset is
+        incorrect, the search finds that batch itself.
 
-        If only the offset of the invalid batch is incorrect, it is that batch itself.
-
-        To keep the time linear, the bytes read for false candidates are limited. Beyond the limit, anything that looks
-        like a batch counts as valid.
+        To keep the time linear, the bytes read for false candidates are limited. Beyond the limit, the next candidate
+        counts as valid.
         """
         if self._legacy:
-            # The search below recognizes only format 2, so try the broken message's own length first.
-            following = self.position + LENGTH_END + int.from_bytes(self._bytes(self.position + 8, 4))
-            if self._is_valid(following):
-                return following
-        in_vain = 0
-        for start in range(self.position, self.size, _CHUNK):
-            data = self._bytes(start, _CHUNK + HEADER.size)
-            for found in () if _is_zeros(data) else _START.finditer(data):
-                size = _plausible_size(data[found.start() : found.start() + HEADER.size])
-                position = start + found.start()
-                if size and position + size <= self.size:
-                    in_vain += size + PAGE
-                    if in_vain > _MOST_IN_VAIN * (self.size - self.position + PAGE) or self._is_valid(position):
-                        return position
+            # The search below recognizes only format 2, so try the invalid message's own length first.
+            length = int.from_bytes(self._read_at(self.position + LENGTH_AT, size=LENGTH_END - LENGTH_AT))
+            next_position = self.position + LENGTH_END + length
+            if self._is_valid_batch(next_position):
+                return next_position
+
+        budget = _SEARCH_COST_FACTOR * (self.size - self.position + PAGE)
+        for position, size in self._iter_candidates():
+            budget -= size + PAGE
+            if budget < 0 or self._is_valid_batch(position):
+                return position
         return None
 
-    def _is_valid(self, position: int) -> bool:
+    def _iter_candidates(self) -> Iterator[tuple[int, int]]:
+        """Yield the position and size of each plausible batch from the current position on."""
+        for chunk_at in range(self.position, self.size, _SEARCH_CHUNK_BYTES):
+            # Chunks overlap, so that a header on their boundary is not missed.
+            chunk = self._read_at(chunk_at, _SEARCH_CHUNK_BYTES + HEADER.size)
+            if _is_zeros(chunk):
+                continue
+            for match in _BATCH_START.finditer(chunk):
+                header = chunk[match.start() : match.start() + HEADER.size]
+                size = _parse_plausible_size(header)
+                position = chunk_at + match.start()
+                if size is not None and position + size <= self.size:
+                    yield position, size
+
+    def _is_valid_batch(self, position: int) -> bool:
         try:
             return BatchFile(self._file, position=position, legacy=self._legacy).read() is not None
         except BatchError:
             return False
 
-    def _page_lost(self, end: int) -> bool:
-        """Whether a page before ``end`` has only zeros.
+    def _has_lost_page(self, end: int) -> bool:
+        """Return whether a page between the current position and ``end`` contains only zeros.
 
-        Of the first page, only the part from the broken batch on counts.
+        Of the first page, only the part from the current position on is considered.
         """
-        size = PAGE - self.position % PAGE
-        # If only a few bytes of the first page are left, they may be zeros because a batch begins with such.
-        begins = (self.next_offset or 0).to_bytes(8, "big") + b"\1"
-        if any(begins[:size]) and _is_zeros(self._bytes(self.position, size)):
+        first_page_bytes = PAGE - self.position % PAGE
+        # An intact batch begins with its int64 base offset, whose leading bytes are zeros. Zeros in the first page are
+        # evidence only if they reach a non-zero byte of that offset, or extend beyond the offset.
+        expected_start = (self.next_offset or 0).to_bytes(8, "big") + b"\1"
+        expects_non_zero = any(expected_start[:first_page_bytes])
+        if expects_non_zero and _is_zeros(self._read_at(self.position, first_page_bytes)):
             return True
-        return any(_is_zeros(self._bytes(page, PAGE)) for page in range(self.position + size, end, PAGE))
 
-    def _bytes(self, position: int, size: int) -> bytes:
+        page_positions = range(self.position + first_page_bytes, end, PAGE)
+        return any(_is_zeros(self._read_at(position, PAGE)) for position in page_positions)
+
+    def _read_at(self, position: int, size: int) -> bytes:
         self._file.seek(position)
         return self._file.read(size)
 
     def __iter__(self) -> Iterator[tuple[int, RecordBatch]]:
-        """Each batch, with the position where it begins.
+        """Yield the file position and the batch for each remaining batch.
 
-        Raises ``LogError`` for a broken batch, even if it is only cut short at the end.
+        Raises ``LogError`` for an invalid batch, even if it is only truncated at the end of the file.
         """
         while True:
             position = self.position
@@ -215,17 +248,23 @@ def _is_zeros(data: bytes) -> bool:
     return data.count(0) == len(data)
 
 
-def _plausible_size(header: bytes) -> int:
-    """The size of the batch that has this header, or 0 if its numbers don't fit together as those of a batch do."""
+def _parse_plausible_size(header: bytes) -> int | None:
+    """Return the size of the batch with this header, or ``None`` if the header is incomplete or inconsistent."""
     if len(header) < HEADER.size:
-        return 0
+        return None
     _, length, *_, last_offset_delta, _, _, producer_id, producer_epoch, _, count = HEADER.unpack(header)
-    fits = 0 < count <= last_offset_delta + 1 and (producer_id < 0) == (producer_epoch < 0)
-    return LENGTH_END + int(length) if fits and length > HEADER.size - LENGTH_END else 0
+    size = LENGTH_END + int(length)
+
+    has_records = size > HEADER.size and count > 0
+    has_enough_offsets = count <= last_offset_delta + 1
+    has_consistent_producer = (producer_id < 0) == (producer_epoch < 0)
+    if has_records and has_enough_offsets and has_consistent_producer:
+        return size
+    return None
 
 
 def recover_segment(path: Path, *, truncate: bool = True, legacy: bool = False) -> Recovery:
-    """Find the end of the valid part of a segment, and cut the file there if a crash left more.
+    """Find the end of the valid part of a segment and, if ``truncate`` is true, drop the crash damage after it.
 
     A batch is valid if it is complete, its checksum matches, and its offsets fit the segment. Raises ``LogError`` for a
     corrupt file, which stays unchanged, and ``ValueError`` for an invalid segment name.
@@ -233,32 +272,34 @@ def recover_segment(path: Path, *, truncate: bool = True, legacy: bool = False) 
     base_offset = segment_base_offset(path)
     if base_offset is None:
         raise ValueError(f"{path}: not the name of a log segment")
+
     with BatchFile(path, next_offset=base_offset, legacy=legacy) as file:
         try:
             while file.read() is not None:
                 pass
         except BatchError as error:
-            found = file.broken_end(str(error))
+            recovery = file.broken_end(str(error))
         else:
-            found = Recovery(path, file.position, 0, file.next_offset or 0)
-    if found.dropped_bytes and truncate:
-        truncate_segment(path, found.valid_bytes)
-    return found
+            recovery = Recovery(path, valid_bytes=file.position, dropped_bytes=0, next_offset=file.next_offset or 0)
+
+    if recovery.dropped_bytes and truncate:
+        truncate_segment(path, recovery.valid_bytes)
+    return recovery
 
 
 def truncate_segment(path: Path, size: int) -> None:
-    """Cut a segment, on the disk too. Its indexes are removed, so that none points beyond its end."""
+    """Durably truncate a segment to ``size`` bytes. Its indexes are removed, so that none points beyond its end."""
     _remove_indexes(path)
-    handle = open_private(path, os.O_WRONLY)
+    descriptor = open_private(path, os.O_WRONLY)
     try:
-        os.ftruncate(handle, size)
-        os.fsync(handle)
+        os.ftruncate(descriptor, size)
+        os.fsync(descriptor)
     finally:
-        os.close(handle)
+        os.close(descriptor)
 
 
 def remove_segment(path: Path) -> None:
-    """Remove a segment, on the disk too, and its indexes."""
+    """Durably remove a segment and its indexes."""
     _remove_indexes(path)
     path.unlink()
     sync_directory(path.parent)

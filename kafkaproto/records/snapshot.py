@@ -1,4 +1,6 @@
-"""Snapshots: the log's state up to an offset, as a file of batches between a header and a footer (KIP-630).
+"""Reads and writes snapshots, which hold the state of a log up to an offset (KIP-630).
+
+A snapshot is a file of batches between a header record and a footer record. It is written and read like this::
 
     with SnapshotWriter(directory, end_offset=1234, epoch=7, timestamp=now_ms) as snapshot:
         for message, version in state:
@@ -32,15 +34,17 @@ from kafkaproto.sets import SchemaSet
 
 SNAPSHOT_SUFFIX = ".checkpoint"
 BOOTSTRAP_SNAPSHOT = "bootstrap.checkpoint"
-"""The file that ``kafka-storage format`` of 4.0 to 4.2 writes, at the root of the directory."""
+"""The file that ``kafka-storage format`` writes at the root of a log directory in releases 4.0 to 4.2."""
 
-_NAME = re.compile(r"([0-9]{20})-([0-9]{10})\.checkpoint")
-BATCH_BYTES, BATCH_RECORDS = 1024 * 1024, 10_000
-"""A batch of a snapshot ends when it has this many bytes or records. Those of real controllers have up to 8 MiB."""
+_SNAPSHOT_NAME = re.compile(r"([0-9]{20})-([0-9]{10})\.checkpoint")
+
+# A batch is written once it has this many bytes or records. The batches of real controllers have up to 8 MiB.
+BATCH_BYTES = 1024 * 1024
+BATCH_RECORDS = 10_000
 
 
 class SnapshotId(NamedTuple):
-    """The offset after the last record that a snapshot contains, and the epoch of that record."""
+    """Identifies a snapshot by the offset after its last record and by the epoch of that record."""
 
     end_offset: int
     epoch: int
@@ -51,22 +55,25 @@ class SnapshotId(NamedTuple):
 
 
 def snapshot_id(path: Path) -> SnapshotId | None:
-    """The id in a snapshot's name; ``None`` for any other name."""
-    match = _NAME.fullmatch(path.name)
-    return SnapshotId(int(match[1]), int(match[2])) if match else None
+    """Parse the id from a snapshot's file name, or return ``None`` if the name is not that of a snapshot."""
+    match = _SNAPSHOT_NAME.fullmatch(path.name)
+    if match is None:
+        return None
+    end_offset, epoch = match.groups()
+    return SnapshotId(int(end_offset), int(epoch))
 
 
 def snapshots(folder: Path) -> list[Path]:
-    """The finished snapshots in a directory, the newest last."""
+    """Return the paths of the complete snapshots in a directory, oldest first."""
     return sorted(path for path in folder.iterdir() if snapshot_id(path))
 
 
 class SnapshotWriter:
-    """Writes a snapshot. This is a context manager, which leaves the finished file, or nothing after an error.
+    """A context manager that writes a snapshot. It leaves a complete file, or no file after an error.
 
     A dynamic quorum has ``kraft_version`` and ``voters``, which are written after the header. All records get
-    ``timestamp``, in ms. ``last_contained_timestamp`` is that of the last record of the log, and the same as
-    ``timestamp`` unless it is given.
+    ``timestamp``, in ms. ``last_contained_timestamp`` is the timestamp of the last log record that the snapshot
+    covers, and defaults to ``timestamp``.
     """
 
     def __init__(
@@ -83,68 +90,83 @@ class SnapshotWriter:
     ) -> None:
         self.id = SnapshotId(end_offset, epoch)
         self.path = folder / self.id.file_name
-        self._whole_file = open_atomically(self.path)
+        self._atomic_file = open_atomically(self.path)
         self._codec = codec or SchemaSet.bundled()
         self._timestamp = timestamp
-        contained = timestamp if last_contained_timestamp is None else last_contained_timestamp
-        header = SnapshotHeaderRecord(last_contained_log_timestamp=contained)
-        self._head: list[Message] = [header, *filter(None, (kraft_version, voters))]
-        self._values: list[bytes] = []
-        self._bytes = 0
-        self._offset = 0
+
+        if last_contained_timestamp is None:
+            last_contained_timestamp = timestamp
+        header = SnapshotHeaderRecord(last_contained_log_timestamp=last_contained_timestamp)
+        self._leading_messages: list[Message] = [header]
+        if kraft_version is not None:
+            self._leading_messages.append(kraft_version)
+        if voters is not None:
+            self._leading_messages.append(voters)
+
+        self._pending_values: list[bytes] = []
+        self._pending_bytes = 0
+        self._next_offset = 0
         self._file: BinaryIO | None = None
 
     def __enter__(self) -> Self:
-        self._file = self._whole_file.__enter__()
-        self._write_control(self._head)
+        self._file = self._atomic_file.__enter__()
+        self._write_control(self._leading_messages)
         return self
 
     def append(self, message: Message, version: int) -> None:
         """Add a metadata record. Raises the errors of ``encode``."""
         value = encode_metadata_record(self._codec, message, version)
-        self._values.append(value)
-        self._bytes += len(value)
-        if self._bytes >= BATCH_BYTES or len(self._values) >= BATCH_RECORDS:
-            self._end_batch()
+        self._pending_values.append(value)
+        self._pending_bytes += len(value)
+        if self._pending_bytes >= BATCH_BYTES or len(self._pending_values) >= BATCH_RECORDS:
+            self._flush_batch()
 
     def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+        self, exc_type: type[BaseException] | None, exc: BaseException | None, traceback: TracebackType | None
     ) -> None:
         try:
-            if kind is None:
-                self._end_batch()
+            if exc_type is None:
+                self._flush_batch()
                 self._write_control([SnapshotFooterRecord()])
-        except BaseException as fault:
-            self._whole_file.__exit__(type(fault), fault, fault.__traceback__)
+        except BaseException as write_error:
+            # Passing the error on makes open_atomically discard the incomplete file.
+            self._atomic_file.__exit__(type(write_error), write_error, write_error.__traceback__)
             raise
-        self._whole_file.__exit__(kind, error, trace)
+        self._atomic_file.__exit__(exc_type, exc, traceback)
 
-    def _end_batch(self) -> None:
-        if self._values:
-            records = [
-                Record(value, offset=offset, timestamp=self._timestamp)
-                for offset, value in enumerate(self._values, self._offset)
-            ]
-            self._write(encode_batch(records, leader_epoch=self.id.epoch), len(records))
-            self._values, self._bytes = [], 0
+    def _flush_batch(self) -> None:
+        """Write the pending records as one batch."""
+        if not self._pending_values:
+            return
+        records = [
+            Record(value, offset=offset, timestamp=self._timestamp)
+            for offset, value in enumerate(self._pending_values, start=self._next_offset)
+        ]
+        self._write(encode_batch(records, leader_epoch=self.id.epoch), len(records))
+        self._pending_values = []
+        self._pending_bytes = 0
 
     def _write_control(self, messages: Sequence[Message]) -> None:
         batch = control_batch(
-            messages, base_offset=self._offset, leader_epoch=self.id.epoch, timestamp=self._timestamp, codec=self._codec
+            messages,
+            base_offset=self._next_offset,
+            leader_epoch=self.id.epoch,
+            timestamp=self._timestamp,
+            codec=self._codec,
         )
         self._write(batch, len(messages))
 
-    def _write(self, batch: bytes, count: int) -> None:
+    def _write(self, batch: bytes, record_count: int) -> None:
         assert self._file is not None
         self._file.write(batch)
-        self._offset += count
+        self._next_offset += record_count
 
 
 class SnapshotReader:
-    """Reads a snapshot. Iterating gives its entries, including those of control records. This is a context manager.
+    """A context manager that iterates over the entries of a snapshot, including its control records.
 
-    An incomplete snapshot is useless, so ``LogError`` is raised for an invalid batch, offsets that don't count up from
-    0, a missing header or footer, and anything after the footer.
+    An incomplete snapshot is useless, so ``LogError`` is raised for an invalid batch, offsets that do not count up from
+    0, a missing header or footer, and any batch after the footer.
     """
 
     def __init__(self, path: Path, *, codec: SchemaSet | None = None, limit: int = DECOMPRESSED_LIMIT) -> None:
@@ -160,24 +182,30 @@ class SnapshotReader:
         self._file.close()
 
     def __iter__(self) -> Iterator[Entry]:
-        offset = 0
-        finished = False
+        next_offset = 0
+        has_footer = False
         for position, batch in self._file:
-            if finished:
+            if has_footer:
                 raise LogError("a batch after the footer", self.path, position)
-            if batch.base_offset != offset:
-                raise LogError(f"offset {batch.base_offset}, where {offset} belongs", self.path, position)
+            if batch.base_offset != next_offset:
+                raise LogError(f"offset {batch.base_offset}, where {next_offset} belongs", self.path, position)
+
             try:
                 for entry in read_entries(batch, self._codec):
-                    if entry.offset != offset:
-                        raise LogError(f"offset {entry.offset}, where {offset} belongs", self.path, position)
-                    if (offset == 0) != (entry.control is ControlRecordType.SNAPSHOT_HEADER):
-                        where = "at the start" if offset == 0 else "and only there"
-                        raise LogError(f"a snapshot has its header {where}", self.path, position)
-                    finished = entry.control is ControlRecordType.SNAPSHOT_FOOTER
-                    offset += 1
+                    if entry.offset != next_offset:
+                        raise LogError(f"offset {entry.offset}, where {next_offset} belongs", self.path, position)
+
+                    is_header = entry.control is ControlRecordType.SNAPSHOT_HEADER
+                    if next_offset == 0 and not is_header:
+                        raise LogError("a snapshot has its header at the start", self.path, position)
+                    if next_offset > 0 and is_header:
+                        raise LogError("a snapshot has its header at the start, and only there", self.path, position)
+
+                    has_footer = entry.control is ControlRecordType.SNAPSHOT_FOOTER
+                    next_offset += 1
                     yield entry
             except BatchError as error:
                 raise LogError(str(error), self.path, position) from error
-        if not finished:
+
+        if not has_footer:
             raise LogError("the snapshot ends without its footer", self.path, self._file.position)

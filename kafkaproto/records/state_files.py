@@ -1,6 +1,8 @@
-"""The small files beside a log, in Kafka's form. Errors name file and line. Files are written atomically.
+"""Reads and writes the small state files that accompany a log, in Kafka's formats.
 
-| file | where | what |
+Errors name the file and the line. Files are written atomically.
+
+| file | location | content |
 | --- | --- | --- |
 | ``meta.properties`` | root of a log directory | ids of cluster, node and directory |
 | ``quorum-state`` | partition | leader, epoch and vote: JSON, data version 0 (static quorum) or 1 (dynamic, KIP-853) |
@@ -33,10 +35,11 @@ LEADER_EPOCHS_FILE = "leader-epoch-checkpoint"
 
 _DATA_VERSION = "data_version"
 _EPOCH_LINE = re.compile(r"(-?[0-9]{1,10}) (-?[0-9]{1,19})")
+_INT32_MAX = 2**31 - 1
 
 
-def _lines(path: Path) -> list[str]:
-    """The lines of a file. Raises ``OSError`` if it can't be read, and ``FileError`` if it isn't UTF-8."""
+def _read_lines(path: Path) -> list[str]:
+    """Read the lines of a file. Raises ``OSError`` if it is unreadable, and ``FileError`` if it is not UTF-8."""
     try:
         return read_text_file(path).splitlines()
     except TextFileError as error:
@@ -56,38 +59,49 @@ class MetaProperties:
 
 
 def read_meta_properties(path: Path) -> MetaProperties:
-    """Raises ``OSError``, or ``FileError`` for a missing or invalid key, and for any version but 1."""
+    """Read ``meta.properties``.
+
+    Raises ``OSError`` if the file is unreadable, and ``FileError`` for a missing or invalid key, or a version other
+    than 1.
+    """
     try:
         text = read_text_file(path, "ISO-8859-1")
-        found = {entry.key: (entry.value, entry.line) for entry in properties.entries(text)}
+        entries = {entry.key: entry for entry in properties.entries(text)}
     except TextFileError as error:
         raise FileError(str(error), path) from None
     except properties.EscapeError as error:
         raise FileError(str(error), path, error.line) from None
 
-    def value(key: str) -> tuple[str, int]:
-        if key not in found:
+    def require(key: str) -> tuple[str, int]:
+        """Return the value of a key and its line number."""
+        if key not in entries:
             raise FileError(f"{key} is missing", path)
-        return found[key]
+        return entries[key].value, entries[key].line
 
-    version, at = value("version")
+    version, line = require("version")
     if version != "1":
-        raise FileError(f"version {version}, not 1", path, at)
-    node_id, at = value("node.id")
-    if not re.fullmatch(r"[0-9]{1,10}", node_id) or int(node_id) >= 2**31:
-        raise FileError(f"node.id is {node_id!r}, no number from 0 on", path, at)
+        raise FileError(f"version {version}, not 1", path, line)
+
+    node_id, line = require("node.id")
+    if not re.fullmatch(r"[0-9]{1,10}", node_id) or int(node_id) > _INT32_MAX:
+        raise FileError(f"node.id is {node_id!r}, expected a non-negative 32-bit integer", path, line)
+
     directory_id = None
-    if "directory.id" in found:
-        text, at = found["directory.id"]
-        directory_id = _uuid(text, "directory.id", path, at)
-    cluster_id, at = value("cluster.id")
+    if "directory.id" in entries:
+        directory_id_text, line = require("directory.id")
+        directory_id = _parse_uuid(directory_id_text, "directory.id", path, line)
+
+    cluster_id, line = require("cluster.id")
     if not cluster_id.isprintable():
-        raise FileError(f"cluster.id is {cluster_id!r}, no text that names a cluster", path, at)
+        raise FileError(f"cluster.id is {cluster_id!r}, expected printable text", path, line)
     return MetaProperties(cluster_id, int(node_id), directory_id)
 
 
 def write_meta_properties(path: Path, properties: MetaProperties) -> None:
-    """Write the keys in Kafka's order. There is no comment with the time, so that equal content is equal bytes."""
+    """Write ``meta.properties``, with the keys in Kafka's order.
+
+    The usual timestamp comment is omitted, so that equal properties produce equal files.
+    """
     import javaproperties
 
     pairs = [("node.id", str(properties.node_id))]
@@ -99,87 +113,105 @@ def write_meta_properties(path: Path, properties: MetaProperties) -> None:
 
 
 def read_quorum_state(path: Path) -> tuple[QuorumStateData, int]:
-    """The state and its data version. Raises ``OSError``, or ``FileError`` for invalid content."""
+    """Read ``quorum-state``, and return the state and its data version.
+
+    Raises ``OSError`` if the file is unreadable, and ``FileError`` for invalid content.
+    """
     from kafkaproto.sets import SchemaSet
 
     try:
-        value = json.loads("\n".join(_lines(path)))
+        document = json.loads("\n".join(_read_lines(path)))
     except json.JSONDecodeError as error:
         raise FileError(f"invalid JSON: {error.msg} at column {error.colno}", path, error.lineno) from None
     except (RecursionError, ValueError):
         raise FileError("invalid JSON: nested too deep, or a number of thousands of digits", path) from None
-    version = value.pop(_DATA_VERSION, None) if isinstance(value, dict) else None
+
+    version = None
+    if isinstance(document, dict):
+        version = document.pop(_DATA_VERSION, None)
+    # isinstance() would also accept a bool.
     if type(version) is not int or version not in QuorumStateData.schema().valid_versions:
-        raise FileError(f"{_DATA_VERSION} is {version!r}, not 0 or 1", path, 1)
+        raise FileError(f"{_DATA_VERSION} is {version!r}, not 0 or 1", path, line=1)
+
     try:
-        return SchemaSet.bundled().from_json(QuorumStateData, version, value), version
+        state = SchemaSet.bundled().from_json(QuorumStateData, version, document)
     except KafkaProtoError as error:
-        raise FileError(str(error), path, 1) from None
+        raise FileError(str(error), path, line=1) from None
+    return state, version
 
 
 def write_quorum_state(path: Path, state: QuorumStateData, version: int) -> None:
-    """Write the state at data version 0 or 1.
+    """Write ``quorum-state`` at data version 0 or 1.
 
     Raises ``EncodeError`` and ``UnsupportedVersionError`` as ``to_json`` does.
     """
     from kafkaproto.sets import SchemaSet
 
-    value = {**SchemaSet.bundled().to_json(state, version), _DATA_VERSION: version}
-    write_atomically(path, json.dumps(value, separators=(",", ":")).encode())
+    document = {**SchemaSet.bundled().to_json(state, version), _DATA_VERSION: version}
+    write_atomically(path, json.dumps(document, separators=(",", ":")).encode())
 
 
 def read_partition_metadata(path: Path) -> uuid.UUID:
-    """The topic's id. Raises ``OSError`` or ``FileError``."""
-    lines = _lines(path)
+    """Read ``partition.metadata`` and return the topic id. Raises ``OSError`` or ``FileError``."""
+    lines = _read_lines(path)
     if not lines or lines[0] != "version: 0":
-        raise FileError("expected 'version: 0'", path, 1)
+        raise FileError("expected 'version: 0'", path, line=1)
     if len(lines) != 2 or not lines[1].startswith("topic_id: "):
-        raise FileError("expected 'topic_id: ID' as the last line", path, 2)
-    return _uuid(lines[1].removeprefix("topic_id: "), "topic_id", path, 2)
+        raise FileError("expected 'topic_id: ID' as the last line", path, line=2)
+    return _parse_uuid(lines[1].removeprefix("topic_id: "), "topic_id", path, line=2)
 
 
 def write_partition_metadata(path: Path, topic_id: uuid.UUID) -> None:
+    """Write ``partition.metadata`` for a partition of the given topic."""
     write_atomically(path, f"version: 0\ntopic_id: {uuid_to_text(topic_id)}".encode())
 
 
 class EpochStart(NamedTuple):
-    """An epoch of leaders and the offset of its first record."""
+    """A leader epoch and the offset of its first record."""
 
     epoch: int
     offset: int
 
 
 def read_leader_epochs(path: Path) -> list[EpochStart]:
-    """Raises ``OSError``, or ``FileError`` for invalid content.
+    """Read ``leader-epoch-checkpoint``: a version line, a count line, and one line per epoch.
 
-    That is so for any version but 0, for a count that isn't the number of lines, for a broken line, and for epochs or
-    offsets that do not ascend.
+    Raises ``OSError`` if the file is unreadable. Raises ``FileError`` for a version other than 0, a count that differs
+    from the number of entries, an invalid entry, and epochs or offsets that do not ascend.
     """
-    lines = _lines(path)
+    lines = _read_lines(path)
     if not lines or lines[0] != "0":
-        raise FileError("expected version 0", path, 1)
+        raise FileError("expected version 0", path, line=1)
     entries = lines[2:]
     if len(lines) < 2 or lines[1] != str(len(entries)):
-        raise FileError(f"expected the number of entries, {len(entries)}", path, 2)
-    found: list[EpochStart] = []
-    for number, line in enumerate(entries, 3):
-        match = _EPOCH_LINE.fullmatch(line)
+        raise FileError(f"expected the number of entries, {len(entries)}", path, line=2)
+
+    starts: list[EpochStart] = []
+    for line_number, entry in enumerate(entries, start=3):
+        match = _EPOCH_LINE.fullmatch(entry)
         if match is None:
-            raise FileError("an epoch, a space and an offset belong here", path, number)
-        start = EpochStart(int(match[1]), int(match[2]))
-        if found and not (found[-1].epoch < start.epoch and found[-1].offset <= start.offset):
-            raise FileError(f"epoch {start.epoch} from offset {start.offset} on does not ascend", path, number)
-        found.append(start)
-    return found
+            raise FileError("expected an epoch, a space and an offset", path, line_number)
+        start = EpochStart(epoch=int(match[1]), offset=int(match[2]))
+        if starts and not _can_follow(starts[-1], start):
+            raise FileError(f"epoch {start.epoch} from offset {start.offset} on does not ascend", path, line_number)
+        starts.append(start)
+    return starts
+
+
+def _can_follow(earlier: EpochStart, later: EpochStart) -> bool:
+    # The offsets are equal if the earlier epoch has no records.
+    return earlier.epoch < later.epoch and earlier.offset <= later.offset
 
 
 def write_leader_epochs(path: Path, starts: Iterable[EpochStart]) -> None:
+    """Write ``leader-epoch-checkpoint`` at version 0."""
     lines = [f"{start.epoch} {start.offset}\n" for start in starts]
-    write_atomically(path, f"0\n{len(lines)}\n{''.join(lines)}".encode())
+    header = f"0\n{len(lines)}\n"
+    write_atomically(path, (header + "".join(lines)).encode())
 
 
-def _uuid(text: str, what: str, path: Path, line: int) -> uuid.UUID:
+def _parse_uuid(text: str, key: str, path: Path, line: int) -> uuid.UUID:
     try:
         return uuid_from_text(text)
     except ValueError as error:
-        raise FileError(f"{what}: {error}", path, line) from None
+        raise FileError(f"{key}: {error}", path, line) from None

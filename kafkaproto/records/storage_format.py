@@ -1,8 +1,8 @@
 """Writes a node's initial log directories.
 
 A controller's bootstrap records have two layouts. Kafka 4.4 puts them into the snapshot at offset 0. An older
-controller starts on that, but never appends them to its log, so separate brokers wait forever for a metadata.version.
-Every release, 4.4 included, reads ``bootstrap.checkpoint``.
+controller starts with such a snapshot but never appends its records to the log, so separate brokers wait forever for a
+metadata.version. The older layout is ``bootstrap.checkpoint``, which every release reads, including 4.4.
 
 A directory counts as formatted once it has ``meta.properties``, so write that file last.
 """
@@ -27,7 +27,7 @@ KRAFT_VERSIONS = (0, 1)
 
 
 def first_voter(voter_id: int, directory_id: uuid.UUID, listener: str, host: str, port: int) -> Voter:
-    """The entry of a VotersRecord for a controller with one endpoint."""
+    """Build the ``VotersRecord`` entry for an initial controller with one endpoint."""
     lowest, highest = KRAFT_VERSIONS
     return Voter(
         voter_id=voter_id,
@@ -46,23 +46,30 @@ def write_first_snapshot(
     voters: Sequence[Voter] = (),
     records: Sequence[Message] = (),
 ) -> Path:
-    """Write the snapshot at offset 0, with the levels, further ``records``, and a dynamic quorum's version and voters.
+    """Write the bootstrap snapshot at offset 0 into the log directory ``folder``, and return its path.
 
-    ``timestamp`` is in ms. Raises ``OSError``.
+    The snapshot contains the feature ``levels`` followed by ``records``. For a dynamic quorum, it also contains
+    ``kraft_version`` and ``voters``. ``timestamp`` is in ms. Raises ``OSError``.
     """
-    partition = folder / METADATA_PARTITION
-    make_directory(partition)
-    writer = SnapshotWriter(
-        partition,
+    partition_directory = folder / METADATA_PARTITION
+    make_directory(partition_directory)
+
+    kraft_version_record = None
+    if kraft_version:
+        kraft_version_record = KRaftVersionRecord(kraft_version=kraft_version)
+    voters_record = None
+    if voters:
+        voters_record = VotersRecord(voters=sorted(voters, key=lambda voter: voter.voter_id))
+
+    with SnapshotWriter(
+        partition_directory,
         end_offset=0,
         epoch=0,
         timestamp=timestamp,
-        kraft_version=KRaftVersionRecord(kraft_version=kraft_version) if kraft_version else None,
-        voters=VotersRecord(voters=sorted(voters, key=lambda voter: voter.voter_id)) if voters else None,
-    )
-    with writer:
-        for record in (*feature_level_records(levels), *records):
-            writer.append(record, 0)
+        kraft_version=kraft_version_record,
+        voters=voters_record,
+    ) as writer:
+        _append_bootstrap_records(writer, levels, records)
     return writer.path
 
 
@@ -75,16 +82,26 @@ def write_bootstrap_checkpoint(
     voters: Sequence[Voter] = (),
     records: Sequence[Message] = (),
 ) -> Path:
-    """Like `write_first_snapshot`, in the older layout: only initial voters go into the snapshot at offset 0."""
+    """Write ``bootstrap.checkpoint`` into the log directory ``folder``, and return its path.
+
+    The arguments are those of `write_first_snapshot`. In this older layout, the snapshot at offset 0 holds only the
+    initial voters and their kraft.version, and is omitted if there are no voters.
+    """
     make_directory(folder)
     if voters:
-        write_first_snapshot(folder, {}, timestamp=timestamp, kraft_version=kraft_version, voters=voters)
+        write_first_snapshot(folder, levels={}, timestamp=timestamp, kraft_version=kraft_version, voters=voters)
+
+    # The file has the format of a snapshot, so it is written as one and then renamed.
     with SnapshotWriter(folder, end_offset=0, epoch=0, timestamp=timestamp) as writer:
-        for record in (*feature_level_records(levels), *records):
-            writer.append(record, 0)
+        _append_bootstrap_records(writer, levels, records)
     path = writer.path.replace(folder / BOOTSTRAP_SNAPSHOT)
     sync_directory(folder)
     return path
+
+
+def _append_bootstrap_records(writer: SnapshotWriter, levels: Mapping[str, int], records: Sequence[Message]) -> None:
+    for record in (*feature_level_records(levels), *records):
+        writer.append(record, version=0)
 
 
 def format_directory(folder: Path, properties: MetaProperties) -> None:

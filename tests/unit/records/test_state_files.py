@@ -92,7 +92,7 @@ def test_leader_epochs(tmp_path: Path) -> None:
         (read_meta_properties, b"version=1\nnode.id=\\\n x\n", 2, "node.id is 'x'"),
         (read_meta_properties, b"version=1\nnode.id=1\ndirectory.id=short\n", 3, "directory.id: 'short'"),
         (read_meta_properties, b"version=1\nnode.id=\\u12\n", 2, "four hexadecimal digits"),
-        (read_meta_properties, b"version=1\nnode.id=1\ncluster.id=\\uD800\n", 3, "no text that names a cluster"),
+        (read_meta_properties, b"version=1\nnode.id=1\ncluster.id=\\uD800\n", 3, "expected printable text"),
         (read_quorum_state, b"", 1, "invalid JSON"),
         (read_quorum_state, b'{"leaderId": ' + b"9" * 5000 + b"}", None, "a number of thousands of digits"),
         (read_quorum_state, b'{"leaderId": 1,\n "leaderEpoch": }', 2, "invalid JSON"),
