@@ -1,4 +1,4 @@
-"""The feature levels that a new cluster begins with."""
+"""The feature levels with which a new cluster is bootstrapped."""
 
 from __future__ import annotations
 
@@ -11,23 +11,26 @@ from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, Releas
 def bootstrap_feature_levels(
     facts: ReleaseFacts, metadata_version: int, chosen: Mapping[str, int] | None = None
 ) -> dict[str, int]:
-    """The levels with which a log begins that is formatted at this metadata.version. The others follow it by name.
+    """Return the initial feature levels of a metadata log that is formatted at the given metadata.version.
 
-    ``chosen`` has levels to use instead of the defaults. kraft.version is left out, since it is in control records.
-    Features at level 0 are left out too, because that is the same as not finalized.
+    metadata.version comes first, and the other features follow in order of name. ``chosen`` overrides the default
+    levels. kraft.version is omitted, because control records store it. Features at level 0 are also omitted, because
+    that level is equivalent to not being finalized.
     """
+    overrides = chosen or {}
     levels = {METADATA_VERSION: metadata_version}
     for name, feature in sorted(facts.features.items()):
-        level = max(
-            (level.level for level in feature.levels if level.bootstrap_metadata_version <= metadata_version), default=0
-        )
-        level = (chosen or {}).get(name, level)
+        eligible_levels = [
+            candidate.level for candidate in feature.levels if candidate.bootstrap_metadata_version <= metadata_version
+        ]
+        default_level = max(eligible_levels, default=0)
+        level = overrides.get(name, default_level)
         if level > 0 and name != KRAFT_VERSION:
             levels[name] = level
     return levels
 
 
 def feature_level_records(levels: Mapping[str, int]) -> Iterator[FeatureLevelRecord]:
-    """The records of these levels, in the same order."""
+    """Yield a ``FeatureLevelRecord`` for each feature level, in the order of the mapping."""
     for name, level in levels.items():
         yield FeatureLevelRecord(name=name, feature_level=level)

@@ -1,7 +1,7 @@
 """The frames of requests and responses on a socket, and the versions of their headers.
 
-A frame has its length as an int32, then the header, then the body. Unless the definition declares ``headerVersions``,
-the header version follows from the body's:
+A frame consists of an int32 length, a header and a body. Unless the definition declares ``headerVersions``, the header
+version follows from the version of the body:
 
 * A request has header version 2 if its version is flexible, and 1 otherwise.
 * ControlledShutdown version 0, which Kafka 4.0 removed, has header version 0, without a client id.
@@ -26,7 +26,7 @@ from kafkaproto.schema.model import MessageKind, MessageSchema
 if TYPE_CHECKING:
     import typing_extensions
 
-    # With the default, a plain `Response` has any message as its body. Python has such defaults only from 3.13 on.
+    # The default lets a plain `Response` have any message as its body. typing.TypeVar has defaults only from 3.13 on.
     Body_co = typing_extensions.TypeVar("Body_co", bound=Message, covariant=True, default=Message)
 else:
     Body_co = TypeVar("Body_co", bound=Message, covariant=True)
@@ -34,12 +34,13 @@ else:
 LENGTH_BYTES = 4
 """The size of a frame's length field, which is not included in that length."""
 
-_HEAD = struct.Struct(">ihh")
-_RESPONSE_AT = 8
-"""Where the body of a response with header version 0 begins."""
+_REQUEST_START = struct.Struct(">ihh")
+"""The first fields of a request frame: length, API key and API version."""
+_RESPONSE_V0_BODY_AT = 8
+"""The position of the body in a response frame with header version 0."""
 
 
-# This isn't frozen, since that would take half a microsecond more for each object, as long as reading a whole request.
+# The class is not frozen, because that would add half a microsecond per object, as much as decoding a whole request.
 @dataclass(slots=True)
 class Request:
     """A request with its header. ``trailing`` is the number of bytes after the body, which Kafka ignores."""
@@ -81,20 +82,22 @@ class Response(Generic[Body_co]):
 
 
 def request_header_version(request: MessageSchema, version: int) -> int:
-    """The version of the request's header, also for versions that the request doesn't have."""
+    """Return the header version for a version of a request, even for a version that the request does not support."""
     if request.api_key == ApiKey.CONTROLLED_SHUTDOWN and version == 0:
         return 0
-    return _header_version(request, version, 2 if version in request.flexible_versions else 1)
+    default = 2 if version in request.flexible_versions else 1
+    return _find_declared_header_version(request, version, default)
 
 
 def response_header_version(response: MessageSchema, version: int) -> int:
-    """The version of the response's header, also for versions that the response doesn't have."""
+    """Return the header version for a version of a response, even for a version that the response does not support."""
     if response.api_key == ApiKey.API_VERSIONS:
         return 0
-    return _header_version(response, version, 1 if version in response.flexible_versions else 0)
+    default = 1 if version in response.flexible_versions else 0
+    return _find_declared_header_version(response, version, default)
 
 
-def _header_version(schema: MessageSchema, version: int, default: int) -> int:
+def _find_declared_header_version(schema: MessageSchema, version: int, default: int) -> int:
     for versions, header_version in schema.header_versions.items():
         if version in versions:
             return header_version
@@ -102,34 +105,45 @@ def _header_version(schema: MessageSchema, version: int, default: int) -> int:
 
 
 def header_schema(definitions: Mapping[str, MessageSchema], header: type[Message], version: int) -> MessageSchema:
-    """A set's own definition of a header if it replaces or extends the bundled one, whose class callers expect."""
+    """Return the definition to use for a version of a header.
+
+    The bundled definition is preferred, because callers expect its class. The definition in ``definitions`` is used
+    only if it replaces the bundled one, or if the bundled one lacks the version.
+    """
     bundled = header.schema()
-    own = definitions.get(header.NAME, bundled)
-    return own if own.replaces or version not in bundled.valid_versions else bundled
+    custom = definitions.get(header.NAME, bundled)
+    if custom.replaces or version not in bundled.valid_versions:
+        return custom
+    return bundled
 
 
 def header_of(definitions: Mapping[str, MessageSchema], body: MessageSchema, version: int) -> tuple[MessageSchema, int]:
-    """The definition and version of the header that precedes this version of a request or response."""
-    is_request = body.kind is MessageKind.REQUEST
-    header_version = (request_header_version if is_request else response_header_version)(body, version)
-    return header_schema(definitions, RequestHeader if is_request else ResponseHeader, header_version), header_version
+    """Return the definition and the version of the header that precedes a version of a request or response."""
+    if body.kind is MessageKind.REQUEST:
+        header_version = request_header_version(body, version)
+        return header_schema(definitions, RequestHeader, header_version), header_version
+
+    header_version = response_header_version(body, version)
+    return header_schema(definitions, ResponseHeader, header_version), header_version
 
 
 def detect_response_version(frame: bytes, api_key: int, version: int) -> int:
-    """The version of a response, given its frame and the request's API key and version.
+    """Return the version of a response, given its frame and the API key and version of the request.
 
-    It is the request's, except that a server rejects an unsupported ApiVersions version in version 0 (KIP-511).
+    A response has the version of its request, except that a server rejects an unsupported version of ApiVersions with a
+    version 0 response (KIP-511).
     """
     if api_key != ApiKey.API_VERSIONS:
         return version
     from kafkaproto.protocol.error_codes import ErrorCode
 
-    error = int.from_bytes(frame[_RESPONSE_AT : _RESPONSE_AT + 2], "big")
-    return 0 if error == ErrorCode.UNSUPPORTED_VERSION else version
+    # In every version, the body begins with an int16 error code.
+    error_code = int.from_bytes(frame[_RESPONSE_V0_BODY_AT : _RESPONSE_V0_BODY_AT + 2], "big")
+    return 0 if error_code == ErrorCode.UNSUPPORTED_VERSION else version
 
 
 def request_header_values(request: MessageSchema, version: int) -> Mapping[str, str]:
-    """The Python expression for each field of a request's header, from which a writer is compiled."""
+    """Map each field of a request header to the Python expression that a compiled encoder writes for it."""
     return {
         "request_api_key": str(request.api_key),
         "request_api_version": str(version),
@@ -139,27 +153,28 @@ def request_header_values(request: MessageSchema, version: int) -> Mapping[str, 
 
 
 def response_header_values() -> Mapping[str, str]:
-    """The Python expression for each field of a response's header, from which a writer is compiled."""
+    """Map each field of a response header to the Python expression that a compiled encoder writes for it."""
     return {"correlation_id": "correlation_id"}
 
 
 def with_length(payload: bytes) -> bytes:
-    """The frame with this header and body."""
+    """Build a frame by prefixing an encoded header and body with their length."""
     return len(payload).to_bytes(LENGTH_BYTES, "big") + payload
 
 
 def check_length(frame: bytes) -> None:
-    """Raise ``DecodeError`` unless the frame has exactly the length that it states."""
+    """Raise ``DecodeError`` unless the frame is exactly as long as its length field states."""
     if len(frame) < LENGTH_BYTES:
         raise DecodeError(f"{len(frame)} bytes, less than a frame's length", ("length", 0))
-    stated = int.from_bytes(frame[:LENGTH_BYTES], "big", signed=True)
-    if stated != len(frame) - LENGTH_BYTES:
-        raise DecodeError(f"the length says {stated} bytes, {len(frame) - LENGTH_BYTES} follow", ("length", 0))
+    stated_length = int.from_bytes(frame[:LENGTH_BYTES], "big", signed=True)
+    actual_length = len(frame) - LENGTH_BYTES
+    if stated_length != actual_length:
+        raise DecodeError(f"the length says {stated_length} bytes, {actual_length} follow", ("length", 0))
 
 
 def peek(frame: bytes) -> tuple[int, int]:
-    """The API key and version of a request frame. Raises ``DecodeError`` if the frame is too short to have them."""
-    if len(frame) < _HEAD.size:
+    """Return the API key and version of a request frame. Raises ``DecodeError`` if the frame is too short."""
+    if len(frame) < _REQUEST_START.size:
         raise DecodeError("too short for an API key and a version", ("header.request_api_key", LENGTH_BYTES))
-    _, key, version = _HEAD.unpack_from(frame)
-    return key, version
+    _, api_key, version = _REQUEST_START.unpack_from(frame)
+    return api_key, version

@@ -1,6 +1,6 @@
 """What each Kafka release supports: APIs and their versions, metadata versions, features, and error codes.
 
-These facts are in ``schemas/releases``. They were measured on the code of the releases.
+The facts are stored in ``schemas/releases``. They were measured by running the code of each release.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ METADATA_VERSION = "metadata.version"
 """The feature whose levels are the metadata versions."""
 
 KRAFT_VERSION = "kraft.version"
-"""The feature that says where the voters are named: in the configuration (0), or in the log (1, KIP-853)."""
+"""The feature that determines where the voters are stored: in the configuration (0), or in the log (1, KIP-853)."""
 
 ELIGIBLE_LEADER_REPLICAS_VERSION = "eligible.leader.replicas.version"
 
@@ -29,7 +29,10 @@ DECOMMISSION_MARKER = "__decommissioned_controller"
 
 
 class ApiFacts(NamedTuple):
-    """An API of a release. ``max`` is -1 if the API was removed. ``max_unstable`` includes unreleased versions."""
+    """The versions and properties of one API in a release.
+
+    ``max`` is -1 if the API was removed. ``max_unstable`` includes unreleased versions.
+    """
 
     key: int
     name: str
@@ -52,10 +55,10 @@ class MetadataVersionFacts(NamedTuple):
 
 
 class FeatureLevelFacts(NamedTuple):
-    """A level of a feature.
+    """One level of a feature.
 
-    From ``bootstrap_metadata_version`` on, it is the default of a new cluster. ``depends`` has the levels of other
-    features that it needs.
+    The level is the default of a new cluster from ``bootstrap_metadata_version`` on. ``depends`` maps other features
+    to the levels that this level requires.
     """
 
     level: int
@@ -81,7 +84,7 @@ class ErrorFacts(NamedTuple):
 
 
 class ReleaseFacts(NamedTuple):
-    """One release. ``release`` is written as ``4.4``, and ``full`` as ``4.4.0``."""
+    """The capabilities of one Kafka release. ``release`` is written as ``4.4``, and ``full`` as ``4.4.0``."""
 
     release: str
     full: str
@@ -98,45 +101,47 @@ class ReleaseFacts(NamedTuple):
     def metadata_version(self, text: str) -> MetadataVersionFacts:
         """Find a metadata.version by its level (``15``), its name (``3.7-IV0``) or a release (``3.7``).
 
-        For a release, it is the latest one for production. Raises ``ValueError`` if this release doesn't know it.
+        A release selects its latest production level. Raises ``ValueError`` if this release has no such version.
         """
-        wanted = str(text).strip()
-        found = [version for version in self.metadata_versions if wanted in (str(version.level), version.version)]
-        if not found:
-            found = [version for version in self.metadata_versions if version.release == wanted and version.production][
-                -1:
-            ]
-        if not found:
-            low, high = self.metadata_versions[0], self.metadata_versions[-1]
-            raise ValueError(
-                f"Kafka {self.release} knows no metadata.version {wanted!r}; it knows {low.level} ({low.version}) "
-                f"to {high.level} ({high.version}), by level, name ({high.version}) or release ({high.release})"
-            )
-        return found[0]
+        query = str(text).strip()
+        for version in self.metadata_versions:
+            if query in (str(version.level), version.version):
+                return version
+        for version in reversed(self.metadata_versions):
+            if version.release == query and version.production:
+                return version
+
+        oldest = self.metadata_versions[0]
+        newest = self.metadata_versions[-1]
+        raise ValueError(
+            f"Kafka {self.release} knows no metadata.version {query!r}; it knows {oldest.level} ({oldest.version}) "
+            f"to {newest.level} ({newest.version}), by level, name ({newest.version}) or release ({newest.release})"
+        )
 
     def feature_ranges(self) -> dict[str, tuple[int, int]]:
-        """The lowest and highest level of each feature, as a node registers and advertises them.
+        """Return the lowest and highest level of each feature, as a node registers and advertises them.
 
-        metadata.version comes first. As on real nodes, a feature is left out if the release only has its level 0
+        metadata.version comes first. As on real nodes, a feature is omitted if the release supports only its level 0
         (streams.version in 4.1).
         """
         lowest = self.metadata_versions[0].level
         ranges = {METADATA_VERSION: (lowest, self.latest_production_metadata_version.level)}
-        ranges.update(
-            (feature.name, (feature.min, feature.max)) for feature in self.features.values() if feature.max > 0
-        )
+        for feature in self.features.values():
+            if feature.max > 0:
+                ranges[feature.name] = (feature.min, feature.max)
         return ranges
 
 
 def load_facts(path: Path) -> ReleaseFacts:
     """Read the facts of one release. Raises ``SchemaError`` if the file is invalid."""
     try:
-        raw: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
-        facts = _facts(raw)
+        document = json.loads(path.read_text(encoding="utf-8"))
+        facts = _parse_release(document)
     except (OSError, ValueError) as error:
         raise SchemaError(f"can't be read: {error}", file=path.name) from None
     except (AttributeError, KeyError, TypeError) as error:
         raise SchemaError(f"not in the form of release facts: {error!r}", file=path.name) from None
+
     if DECOMMISSION_MARKER in facts.features:
         raise SchemaError(
             f"{DECOMMISSION_MARKER} marks retired controllers and can't be a feature", file=path.name, field="features"
@@ -144,51 +149,78 @@ def load_facts(path: Path) -> ReleaseFacts:
     return facts
 
 
-def _facts(raw: Mapping[str, Any]) -> ReleaseFacts:
-    apis = {
-        api["key"]: ApiFacts(
-            api["key"], api["name"], api["min"], api["max"], api["max_unstable"], tuple(api["listeners"]),
-            api["forwardable"], api["cluster_action"],
-        )
-        for api in raw["apis"]
-    }  # fmt: skip
-    features = {
-        feature["name"]: FeatureFacts(
-            feature["name"], feature["min"], feature["max"],
-            tuple(
-                FeatureLevelFacts(at["level"], at["bootstrap_metadata_version"], MappingProxyType(dict(at["depends"])))
-                for at in feature["levels"]
-            ),
-        )
-        for feature in raw["features"]
-    }  # fmt: skip
+def _parse_release(document: Mapping[str, Any]) -> ReleaseFacts:
+    apis = {entry["key"]: _parse_api(entry) for entry in document["apis"]}
+    features = {entry["name"]: _parse_feature(entry) for entry in document["features"]}
     return ReleaseFacts(
-        release=".".join(raw["release"].split(".")[:2]),
-        full=raw["release"],
+        release=_drop_patch_number(document["release"]),
+        full=document["release"],
         apis=MappingProxyType(apis),
-        metadata_versions=tuple(
-            MetadataVersionFacts(
-                level["level"], level["version"], level["release"], level["production"], level["metadata_changed"]
-            )
-            for level in raw["metadata_versions"]
-        ),
+        metadata_versions=tuple(_parse_metadata_version(entry) for entry in document["metadata_versions"]),
         features=MappingProxyType(features),
-        errors=MappingProxyType(
-            {error["code"]: ErrorFacts(error["code"], error["name"], error["retriable"]) for error in raw["errors"]}
-        ),
+        errors=MappingProxyType({entry["code"]: _parse_error(entry) for entry in document["errors"]}),
     )
 
 
+def _parse_api(entry: Mapping[str, Any]) -> ApiFacts:
+    return ApiFacts(
+        key=entry["key"],
+        name=entry["name"],
+        min=entry["min"],
+        max=entry["max"],
+        max_unstable=entry["max_unstable"],
+        listeners=tuple(entry["listeners"]),
+        forwardable=entry["forwardable"],
+        cluster_action=entry["cluster_action"],
+    )
+
+
+def _parse_feature(entry: Mapping[str, Any]) -> FeatureFacts:
+    return FeatureFacts(
+        name=entry["name"],
+        min=entry["min"],
+        max=entry["max"],
+        levels=tuple(_parse_feature_level(level) for level in entry["levels"]),
+    )
+
+
+def _parse_feature_level(entry: Mapping[str, Any]) -> FeatureLevelFacts:
+    return FeatureLevelFacts(
+        level=entry["level"],
+        bootstrap_metadata_version=entry["bootstrap_metadata_version"],
+        depends=MappingProxyType(dict(entry["depends"])),
+    )
+
+
+def _parse_metadata_version(entry: Mapping[str, Any]) -> MetadataVersionFacts:
+    return MetadataVersionFacts(
+        level=entry["level"],
+        version=entry["version"],
+        release=entry["release"],
+        production=entry["production"],
+        metadata_changed=entry["metadata_changed"],
+    )
+
+
+def _parse_error(entry: Mapping[str, Any]) -> ErrorFacts:
+    return ErrorFacts(code=entry["code"], name=entry["name"], retriable=entry["retriable"])
+
+
+def _drop_patch_number(version: str) -> str:
+    return ".".join(version.split(".")[:2])
+
+
 @cache
-def _files() -> Mapping[str, Path]:
+def _find_fact_files() -> Mapping[str, Path]:
+    """Map each release, such as ``4.4``, to the file with its facts."""
     files = {}
     for path in sorted((data_directory() / "releases").glob("kafka-*.json")):
-        full = path.stem.removeprefix("kafka-")
-        files[".".join(full.split(".")[:2])] = path
+        full_version = path.stem.removeprefix("kafka-")
+        files[_drop_patch_number(full_version)] = path
     return MappingProxyType(files)
 
 
-RELEASES: tuple[str, ...] = tuple(_files())
+RELEASES: tuple[str, ...] = tuple(_find_fact_files())
 """The releases that have facts, from the oldest to the newest, written as ``4.0``."""
 
 
@@ -196,21 +228,22 @@ _OLDER_REGISTRATIONS: Mapping[str, Mapping[str, tuple[int, int]]] = {
     "3.7": {METADATA_VERSION: (1, 19)},
     "3.8": {METADATA_VERSION: (1, 20)},
 }
-"""The feature ranges that controllers of older releases register. Only their configs are known besides."""
+"""The feature ranges that controllers of older releases register. Their configs are the only other known facts."""
 
 _OLDER_VERSIONS = {"3.7": "3.7.2", "3.8": "3.8.1"}
+"""The patch versions on which the older releases were measured."""
 
 REGISTERING_RELEASES = (*_OLDER_REGISTRATIONS, *RELEASES)
 """The releases whose controllers register (KIP-919), from the oldest to the newest."""
 
 
 def is_since(release: str, first: str) -> bool:
-    """Whether a release is ``first`` or a later one."""
+    """Return whether ``release`` is ``first`` or a later release."""
     return release_number(release) >= release_number(first)
 
 
 def release_number(release: str) -> tuple[int, ...]:
-    """``4.2`` as a sort key."""
+    """Convert a release such as ``4.2`` to a tuple of numbers that sorts chronologically."""
     return tuple(map(int, release.split(".")))
 
 
@@ -221,37 +254,43 @@ def release_of(version: str) -> str:
 
 @cache
 def release_facts(release: str) -> ReleaseFacts:
-    """The facts of a release, such as ``4.4`` or ``4.4.0``. Raises ``ValueError`` if there are none."""
-    path = _files().get(release_of(release))
+    """Return the facts of a release, such as ``4.4`` or ``4.4.0``. Raises ``ValueError`` if there are none."""
+    path = _find_fact_files().get(release_of(release))
+    # A full version must be exactly the patch version that was measured.
     if path is None or release not in (release_of(release), path.stem.removeprefix("kafka-")):
         raise ValueError(f"no facts of Kafka {release!r}; there are {', '.join(RELEASES)}")
     return load_facts(path)
 
 
 def get_measured_version(release: str) -> str:
-    """The patch release on which one of ``REGISTERING_RELEASES`` was measured, such as ``4.2.1``."""
+    """Return the patch version, such as ``4.2.1``, on which a release in ``REGISTERING_RELEASES`` was measured."""
     return _OLDER_VERSIONS.get(release) or release_facts(release).full
 
 
 def registered_features(release: str) -> Mapping[str, tuple[int, int]]:
-    """The feature ranges that a controller of one of ``REGISTERING_RELEASES`` registers."""
+    """Return the feature ranges that a controller registers, for a release in ``REGISTERING_RELEASES``."""
     return _OLDER_REGISTRATIONS.get(release) or release_facts(release).feature_ranges()
 
 
 @cache
 def known_metadata_versions() -> Mapping[int, MetadataVersionFacts]:
-    """Every level of metadata.version, including those that the newest release has dropped."""
-    oldest, newest = release_facts(RELEASES[0]), release_facts(RELEASES[-1])
+    """Return every metadata.version by level, including those that the newest release has dropped."""
+    oldest = release_facts(RELEASES[0])
+    newest = release_facts(RELEASES[-1])
     return {version.level: version for version in (*oldest.metadata_versions, *newest.metadata_versions)}
 
 
 def infer_release(ranges: Mapping[str, tuple[int, int]]) -> str | None:
-    """The release of a node that supports these feature ranges. ``None`` if they match no known release."""
-    version = known_metadata_versions().get(ranges.get(METADATA_VERSION, (0, 0))[1])
+    """Infer a node's release from the highest metadata.version in its feature ranges. Return ``None`` if unknown."""
+    _, highest_level = ranges.get(METADATA_VERSION, (0, 0))
+    version = known_metadata_versions().get(highest_level)
     return None if version is None else version.release
 
 
 def format_level(feature: str, level: int) -> str:
-    """A level with its name, such as ``21 (3.9-IV0)``. Only those of metadata.version have names."""
-    version = known_metadata_versions().get(level) if feature == METADATA_VERSION else None
-    return str(level) if version is None else f"{level} ({version.version})"
+    """Format a feature level, with its name if it is a known metadata.version, as in ``21 (3.9-IV0)``."""
+    if feature == METADATA_VERSION:
+        version = known_metadata_versions().get(level)
+        if version is not None:
+            return f"{level} ({version.version})"
+    return str(level)

@@ -1,4 +1,4 @@
-"""Reads and checks Kafka's message definitions, which are JSON with comments.
+"""Reads and validates Kafka's message definitions, which are JSON with comments.
 
-They come with this package, or from a directory or a Kafka jar.
+The definitions are bundled with this package, or are loaded from a directory or a Kafka jar.
 """

@@ -14,7 +14,7 @@ from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.schema.directories import data_directory
 
 RELEASE = "4.4.0"
-"""The release whose configs these are."""
+"""The Kafka release that the facts describe."""
 
 FILE = f"releases/configs-{RELEASE}.json"
 
@@ -24,18 +24,18 @@ PARTS: Mapping[int, str] = {
     ConfigResourceType.CLIENT_METRICS: "client_metrics",
     ConfigResourceType.GROUP: "group",
 }
-"""The name of the facts' part for each type of resource."""
+"""The section of the file that describes the configs of each resource type."""
 
 
 @cache
-def _facts() -> Any:
+def _load_document() -> Any:
     return json.loads(data_directory().joinpath(FILE).read_text("utf-8"))
 
 
 @cache
 def config_facts(part: str) -> Mapping[str, Mapping[str, Any]]:
-    """The facts of each config of ``broker``, ``topic``, ``group`` or ``client_metrics``, by name."""
-    return {config["name"]: config for config in _facts()[part]}
+    """Return the facts of each config by name, for the part ``broker``, ``topic``, ``group`` or ``client_metrics``."""
+    return {config["name"]: config for config in _load_document()[part]}
 
 
 _MECHANISM_CONFIGS = (
@@ -49,11 +49,14 @@ _MECHANISM_CONFIGS = (
 
 
 def listener_suffix(name: str) -> str:
-    """The config that is set for a single listener by this name. Empty if the name isn't of that kind.
+    """Return the config that a listener override sets, or an empty string if ``name`` is not a listener override.
 
-    Such names begin with ``listener.name.<listener>.`` or ``listener.name.<listener>.<mechanism>.``.
+    An override begins with ``listener.name.<listener>.`` or ``listener.name.<listener>.<mechanism>.``.
     """
     if not name.startswith(LISTENER_PREFIX):
         return ""
-    rest = name.removeprefix(LISTENER_PREFIX).partition(".")[2]
-    return next((suffix for suffix in _MECHANISM_CONFIGS if rest.endswith("." + suffix)), rest)
+    _, _, after_listener = name.removeprefix(LISTENER_PREFIX).partition(".")
+    for config in _MECHANISM_CONFIGS:
+        if after_listener.endswith(f".{config}"):
+            return config
+    return after_listener

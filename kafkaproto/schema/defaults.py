@@ -19,46 +19,58 @@ INT_BOUNDS: dict[Primitive, tuple[int, int]] = {
 
 
 def parse_default(field_type: FieldType, raw: object) -> Default:
-    """The value of the default. Raises ``ValueError`` if ``raw`` doesn't fit the type.
+    """Convert the ``default`` of a field definition to a value. Raises ``ValueError`` if it does not fit the type.
 
-    Only the string ``null`` means null; JSON's null means no default. Then numbers are zero, and strings, bytes and
-    arrays are empty, even if nullable. Structs are new ones, and records are null.
+    Only the string ``null`` means null; JSON's null means that no default is given. Without a default, numbers are
+    zero, and strings, bytes and arrays are empty, even if they are nullable. A struct is then a new instance, and
+    records are null.
     """
-    text = None if raw is None else str(raw).lower() if isinstance(raw, bool) else str(raw)
+    text = _convert_to_text(raw)
     if isinstance(field_type, ArrayType):
-        return _null_or(text, DefaultForm.EMPTY_ARRAY, "an array starts empty or null")
+        return _parse_null_only(text, implicit_default=DefaultForm.EMPTY_ARRAY, rule="an array starts empty or null")
     if isinstance(field_type, StructType):
-        return _null_or(text, DefaultForm.NEW_STRUCT, "a struct starts new or null")
+        return _parse_null_only(text, implicit_default=DefaultForm.NEW_STRUCT, rule="a struct starts new or null")
     if field_type in INT_BOUNDS:
-        return _integer(field_type, text)
+        return _parse_integer(field_type, text)
+
     match field_type:
         case Primitive.BOOL:
-            return _boolean(text)
+            return _parse_boolean(text)
         case Primitive.FLOAT64:
-            return _float(text)
+            return _parse_float(text)
         case Primitive.UUID:
-            return _uuid(text)
+            return _parse_uuid(text)
         case Primitive.STRING:
-            return None if text == "null" else text or ""
+            return None if text == "null" else text
         case Primitive.BYTES:
-            return _null_or(text, b"", "bytes start empty or null")
+            return _parse_null_only(text, implicit_default=b"", rule="bytes start empty or null")
         case _:
-            return _null_or(text, None, "records start null")
+            return _parse_null_only(text, implicit_default=None, rule="records start null")
 
 
-def _null_or(text: str | None, otherwise: Default, rule: str) -> Default:
+def _convert_to_text(raw: object) -> str:
+    """Return a JSON default as text, because definitions may write it with or without quotes. No default is ``""``."""
+    if raw is None:
+        return ""
+    if isinstance(raw, bool):
+        return str(raw).lower()
+    return str(raw)
+
+
+def _parse_null_only(text: str, *, implicit_default: Default, rule: str) -> Default:
+    """Parse the default of a type whose only explicit default is ``null``. Any other text raises with ``rule``."""
     if text == "null":
         return None
     if text:
         raise ValueError(f"default {text!r}: {rule}")
-    return otherwise
+    return implicit_default
 
 
-def _integer(primitive: Primitive, text: str | None) -> int:
+def _parse_integer(primitive: Primitive, text: str) -> int:
     if not text:
         return 0
     try:
-        value = int(text, 0)
+        value = int(text, base=0)  # Base 0 also accepts a prefix, as in 0x7fffffff.
     except ValueError:
         raise ValueError(f"default {text!r} is not a valid {primitive.value}") from None
     low, high = INT_BOUNDS[primitive]
@@ -67,13 +79,13 @@ def _integer(primitive: Primitive, text: str | None) -> int:
     return value
 
 
-def _boolean(text: str | None) -> bool:
-    if text not in (None, "", "true", "false"):
+def _parse_boolean(text: str) -> bool:
+    if text not in ("", "true", "false"):
         raise ValueError(f"default {text!r} is neither true nor false")
     return text == "true"
 
 
-def _float(text: str | None) -> float:
+def _parse_float(text: str) -> float:
     if not text:
         return 0.0
     try:
@@ -82,7 +94,7 @@ def _float(text: str | None) -> float:
         raise ValueError(f"default {text!r} is not a valid float64") from None
 
 
-def _uuid(text: str | None) -> uuid.UUID:
+def _parse_uuid(text: str) -> uuid.UUID:
     if not text:
         return uuid.UUID(int=0)
     try:

@@ -1,13 +1,13 @@
-"""Sets of definitions, in which a message is found by its name or API key.
+"""Sets of message definitions, in which a message is looked up by its name or its API key.
 
-Names are unique in a set, and an API key has one request, one response and one metadata record; otherwise a
-``SchemaError`` names both files. An overlay adds definitions, or substitutes those named in ``replaces``.
+Names are unique in a set, and each API key has at most one request, one response and one metadata record. A conflict
+raises a ``SchemaError`` that names both files. An overlay adds definitions, or substitutes those named in ``replaces``.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from threading import RLock
 from types import MappingProxyType
@@ -23,15 +23,15 @@ _KEYED_KINDS = (MessageKind.REQUEST, MessageKind.RESPONSE, MessageKind.METADATA)
 
 
 def is_remote_log_record(kind: MessageKind, name: str) -> bool:
-    """Whether a message is a record of the remote log metadata topic (KIP-405). Only its name shows that."""
+    """Return whether a message is a record of the remote log metadata topic (KIP-405). Only its name reveals this."""
     return kind is MessageKind.METADATA and name.startswith("Remote")
 
 
-def _key(entry: Entry) -> tuple[MessageKind, int] | None:
-    """The kind and API key, which must be unique in a set. ``None`` if they needn't be.
+def _get_unique_key(entry: Entry) -> tuple[MessageKind, int] | None:
+    """Return the kind and API key that must be unique in a set, or ``None`` if the entry has no such key.
 
-    Each coordinator numbers its own keys. The records of the remote log metadata topic have other numbers than those
-    of the cluster's metadata.
+    Each coordinator numbers its own keys, and the records of the remote log metadata topic are numbered independently
+    of the cluster's metadata records.
     """
     if entry.api_key is None or entry.kind not in _KEYED_KINDS:
         return None
@@ -41,11 +41,14 @@ def _key(entry: Entry) -> tuple[MessageKind, int] | None:
 
 
 class Definitions(Mapping[str, MessageSchema]):
-    """Message schemas by name. Each is parsed when it is first looked up."""
+    """A mapping of message names to schemas, each of which is parsed when it is first looked up.
+
+    ``entries`` are applied as an overlay on top of ``below``.
+    """
 
     def __init__(self, entries: Iterable[Entry], below: Mapping[str, Entry] = MappingProxyType({})) -> None:
-        self._entries = _without_conflicts(entries, below)
-        self._by_key = {key: entry.name for entry in self._entries.values() if (key := _key(entry)) is not None}
+        self._entries = _merge_entries(below, entries)
+        self._entries_by_key = _index_by_key(self._entries.values())
 
     def __getitem__(self, name: str) -> MessageSchema:
         return self._entries[name].load()
@@ -57,94 +60,107 @@ class Definitions(Mapping[str, MessageSchema]):
         return len(self._entries)
 
     def by_key(self, kind: MessageKind, api_key: int) -> MessageSchema:
-        """The message of this kind with this API key. Raises ``UnknownMessageError`` if there is none."""
-        name = self._by_key.get((kind, api_key))
-        if name is None:
+        """Return the message of this kind with this API key. Raises ``UnknownMessageError`` if there is none."""
+        entry = self._entries_by_key.get((kind, api_key))
+        if entry is None:
             raise UnknownMessageError(f"{kind.value} with API key {api_key}")
-        return self[name]
+        return self[entry.name]
 
     def overlaid(self, entries: Iterable[Entry]) -> Definitions:
-        """A new set that also has these definitions, which may replace some of this set."""
-        return Definitions(entries, self._entries)
+        """Return a new set with additional definitions, which may replace definitions of this set."""
+        return Definitions(entries, below=self._entries)
 
 
-def _without_conflicts(entries: Iterable[Entry], below: Mapping[str, Entry]) -> dict[str, Entry]:
-    kept = dict(below)
-    for entry in entries:
+def _merge_entries(base: Mapping[str, Entry], overlay: Iterable[Entry]) -> dict[str, Entry]:
+    """Apply an overlay to entries by name. Raises ``SchemaError`` for a duplicate name or an invalid ``replaces``."""
+    merged = dict(base)
+    for entry in overlay:
         if entry.replaces:
-            if entry.replaces not in kept:
+            if entry.replaces not in merged:
                 raise SchemaError(f"replaces {entry.replaces}, which is not in the set", file=entry.file)
-            del kept[entry.replaces]
-        if entry.name in kept:
-            other = kept[entry.name].file
+            del merged[entry.replaces]
+        if entry.name in merged:
+            existing_file = merged[entry.name].file
             raise SchemaError(
-                f"{entry.name} is defined in {other} already, and this one does not replace it", file=entry.file
+                f"{entry.name} is defined in {existing_file} already, and this one does not replace it", file=entry.file
             )
-        kept[entry.name] = entry
-    keys: dict[tuple[MessageKind, int], Entry] = {}
-    for entry in kept.values():
-        key = _key(entry)
-        other_entry = entry if key is None else keys.setdefault(key, entry)
-        if other_entry is not entry:
+        merged[entry.name] = entry
+    return merged
+
+
+def _index_by_key(entries: Iterable[Entry]) -> dict[tuple[MessageKind, int], Entry]:
+    """Index entries by kind and API key. Raises ``SchemaError`` if two entries have the same key."""
+    entries_by_key: dict[tuple[MessageKind, int], Entry] = {}
+    for entry in entries:
+        key = _get_unique_key(entry)
+        if key is None:
+            continue
+        if key in entries_by_key:
+            existing = entries_by_key[key]
             raise SchemaError(
-                f"{entry.name} has API key {entry.api_key}, and so has {other_entry.name} in {other_entry.file}; "
-                f'one must declare that it replaces the other ("replaces": "{other_entry.name}")',
+                f"{entry.name} has API key {entry.api_key}, and so has {existing.name} in {existing.file}; "
+                f'one must declare that it replaces the other ("replaces": "{existing.name}")',
                 file=entry.file,
             )
-    return kept
+        entries_by_key[key] = entry
+    return entries_by_key
 
 
-_parsing = RLock()
+_parse_lock = RLock()
 
 
 def bundled_definition(name: str, overlay: str = "") -> MessageSchema:
-    """One bundled definition, or one of a bundled overlay. All callers get the same object, in every thread.
+    """Return a bundled definition, optionally from a bundled overlay. Every caller and thread gets the same object.
 
-    Schemas are compared by identity, so a second object would be another message, with another class.
+    Schemas are compared by identity, so a second object would count as a different message with a different class. The
+    lock is needed because ``functools.cache`` may call its function once per thread.
     """
-    with _parsing:
+    with _parse_lock:
         return _bundled_definition(name, overlay)
 
 
 @cache
 def _bundled_definition(name: str, overlay: str) -> MessageSchema:
-    file = bundled_index.OVERLAYS[overlay][name].file if overlay else bundled_index.MESSAGES[name].file
-    folder = bundled_directory(overlay)
-    text = (folder / file).read_text(encoding="utf-8")
-    return parse_message(text, f"{folder.name}/{file}")
+    index = bundled_index.OVERLAYS[overlay] if overlay else bundled_index.MESSAGES
+    file_name = index[name].file
+    directory = bundled_directory(overlay)
+    text = (directory / file_name).read_text(encoding="utf-8")
+    return parse_message(text, f"{directory.name}/{file_name}")
 
 
 @cache
 def bundled_definitions(*overlays: str) -> Definitions:
-    """The bundled set with these overlays, which are applied in this order. The same overlays give the same object."""
+    """Return the bundled set with these overlays applied in order. The same overlays yield the same object."""
     if not overlays:
-        return Definitions(_index_entries(bundled_index.MESSAGES, ""))
-    return bundled_definitions(*overlays[:-1]).overlaid(_bundled_overlay(overlays[-1]))
+        return Definitions(_iter_index_entries(bundled_index.MESSAGES, overlay=""))
+    base = bundled_definitions(*overlays[:-1])
+    return base.overlaid(_list_bundled_overlay(overlays[-1]))
 
 
-def _bundled_overlay(overlay: str) -> Iterator[Entry]:
-    """The definitions of a bundled overlay. Raises ``SchemaError`` if there is no overlay with this name."""
+def _list_bundled_overlay(overlay: str) -> Iterator[Entry]:
+    """Return the entries of a bundled overlay. Raises ``SchemaError`` if no overlay has this name."""
     if overlay not in bundled_index.OVERLAYS:
         raise SchemaError(f"no overlay {overlay!r}; there are {', '.join(bundled_index.OVERLAYS)}")
-    return _index_entries(bundled_index.OVERLAYS[overlay], overlay)
+    return _iter_index_entries(bundled_index.OVERLAYS[overlay], overlay)
 
 
 def overlay_entries(overlay: str | Path) -> Iterator[Entry]:
-    """The definitions of a bundled overlay, a directory or a jar. Raises ``SchemaError``."""
+    """Return the entries of a bundled overlay, a directory or a jar. Raises ``SchemaError``."""
     # A bundled overlay takes precedence over a directory that happens to have its name.
     if isinstance(overlay, str) and (overlay in bundled_index.OVERLAYS or not Path(overlay).exists()):
-        return _bundled_overlay(overlay)
+        return _list_bundled_overlay(overlay)
     return path_entries(Path(overlay))
 
 
-def _index_entries(index: Mapping[str, bundled_index.Row], overlay: str) -> Iterator[Entry]:
-    label = bundled_directory(overlay).name
+def _iter_index_entries(index: Mapping[str, bundled_index.Row], overlay: str) -> Iterator[Entry]:
+    """Yield an entry for each row of a generated index, without parsing any definition."""
+    directory_name = bundled_directory(overlay).name
     for name, row in index.items():
         yield Entry(
-            name,
-            MessageKind(row.kind),
-            row.api_key,
-            row.replaces,
-            f"{label}/{row.file}",
-            lambda name=name: bundled_definition(name, overlay),  # type: ignore[misc]
+            name=name,
+            kind=MessageKind(row.kind),
+            api_key=row.api_key,
+            replaces=row.replaces,
+            file=f"{directory_name}/{row.file}",
+            load=partial(bundled_definition, name, overlay),
         )

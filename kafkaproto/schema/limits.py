@@ -1,25 +1,31 @@
-"""Limits for message definitions.
+"""Size limits for message definitions.
 
-Definitions may come from anywhere. With these limits, reading them takes time and memory in proportion to their size.
-Each limit is many times what the definitions of Kafka 4.0 to 4.4 need.
+Definitions may come from untrusted sources. These limits keep the time and memory needed to read them proportional to
+their size. Each limit is many times larger than the definitions of Kafka 4.0 to 4.4 need.
 """
 
 from __future__ import annotations
 
 MAX_CHARACTERS = 1024 * 1024
-"""Characters of one definition, which is in memory as a whole. Kafka's longest has 13,220."""
+"""The maximum length of one definition, which is held in memory whole. Kafka's longest has 13,220 characters."""
 
 MAX_NAME = 255
-"""Characters of a name or string default: Java's limit for class names. Kafka's longest has 45."""
+"""The maximum length of a name or string default, which is Java's limit for class names. Kafka's longest has 45."""
 
 MAX_DEPTH = 32
-"""How deep structs may be within structs. Each level takes a nested call, which Python limits. Kafka has 6."""
+"""The maximum nesting depth of structs. Each level takes a nested call, which Python limits. Kafka's deepest is 6."""
 
 MAX_FIELDS = 5_000
-"""Fields of a message, counting a struct at each use as the compiled code does. Kafka's largest has 100."""
+"""The maximum number of fields in a message.
+
+A struct is counted at each use, as in the compiled code. Kafka's largest message has 100 fields.
+"""
 
 MAX_SOURCE_CHARACTERS = 16 * 1024 * 1024
-"""Characters of all definitions from one source. A jar of 1 MB can unpack to 1 GB. Kafka has 0.7 million."""
+"""The maximum total length of the definitions from one source.
+
+A jar of 1 MB can unpack to 1 GB. Kafka's definitions have 0.7 million characters.
+"""
 
 MAX_SOURCE_FIELDS = 200_000
-"""Fields of all definitions from one source, counted per version. A Kafka release has 7,362."""
+"""The maximum total number of fields from one source, counted once per version. A Kafka release has 7,362."""

@@ -1,6 +1,6 @@
-"""A message definition as immutable objects.
+"""Immutable objects that represent a parsed message definition.
 
-They describe all versions of a message at once. ``kafkaproto.layout`` describes a single version.
+These objects describe all versions of a message at once, whereas ``kafkaproto.layout`` describes a single version.
 """
 
 from __future__ import annotations
@@ -48,18 +48,18 @@ FieldType = Primitive | StructType | ArrayType
 
 
 class DefaultForm(Enum):
-    """Mutable defaults, created for each message."""
+    """Placeholders for mutable defaults, which must be created separately for each message."""
 
     EMPTY_ARRAY = "[]"
     NEW_STRUCT = "{}"
 
 
 Default = bool | int | float | str | bytes | uuid.UUID | None | DefaultForm
-"""The value of a field that isn't set. ``None`` is null."""
+"""The value of a field that is not set. ``None`` means null."""
 
 
 class MessageKind(Enum):
-    """What a message is for. The values are those of ``type`` in the definitions."""
+    """The purpose of a message. The values are those of ``type`` in the definitions."""
 
     REQUEST = "request"
     RESPONSE = "response"
@@ -71,14 +71,15 @@ class MessageKind(Enum):
 
 
 class FieldSpec(NamedTuple):
-    """One field, as it is in all versions.
+    """The definition of one field across all versions of its message.
 
     * ``versions`` are the versions that have the field.
-    * ``nullable`` are the versions where it may be null.
-    * ``tagged`` are the versions where it is in the tag section, with the number ``tag``.
-    * ``ignorable`` fields are dropped if they are set and the version lacks them. All others are rejected then.
+    * ``nullable`` are the versions in which it may be null.
+    * ``tagged`` are the versions in which it is a tagged field, with the number ``tag``.
+    * ``ignorable`` decides what happens if the field is set but the encoded version lacks it: an ignorable field is
+      dropped, and any other field is rejected.
     * ``flexible`` replaces the message's flexible versions for this field. Only RequestHeader.ClientId has it.
-    * ``map_key`` and ``entity_type`` make no difference to the bytes.
+    * ``map_key`` and ``entity_type`` do not affect the encoding.
     """
 
     name: str
@@ -106,7 +107,7 @@ class FieldSpec(NamedTuple):
 
 
 class StructSpec(NamedTuple):
-    """A named list of fields. ``versions`` are the message's versions that may have it."""
+    """A named list of fields. ``versions`` are the versions of the message in which the struct may occur."""
 
     name: str
     versions: Versions
@@ -116,13 +117,12 @@ class StructSpec(NamedTuple):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class MessageSchema:
-    """One message definition. Two of them are equal only if they are the same object.
+    """The definition of one message. Instances compare by identity.
 
-    * ``valid_versions`` is empty for requests of removed APIs, which can't be read or written.
-    * ``root`` has the fields of the message itself. ``structs`` has all other structs, in the order of their
-      declaration.
-    * ``field_count`` is the number of fields in all versions together. Those of a struct count wherever it is used.
-    * ``replaces`` is the name of the message that this one replaces, if it is that of an overlay.
+    * ``valid_versions`` is empty for requests of removed APIs, which cannot be encoded or decoded.
+    * ``root`` has the fields of the message itself. ``structs`` has all other structs, in declaration order.
+    * ``field_count`` is the number of fields across all versions. The fields of a struct count once for each use.
+    * ``replaces`` is the name of the message that this definition replaces, if it belongs to an overlay.
     """
 
     name: str
@@ -144,10 +144,14 @@ class MessageSchema:
     """The header version for each range of message versions, if the definition declares them (KIP-1313)."""
 
     def struct(self, name: str) -> StructSpec:
-        """The struct with this name, which may be the root."""
-        return self.root if name == self.root.name and name not in self.structs else self.structs[name]
+        """Return the struct with this name, which may be the root."""
+        if name == self.root.name and name not in self.structs:
+            return self.root
+        return self.structs[name]
 
     def struct_of(self, spec: FieldSpec) -> StructSpec | None:
-        """The struct that a field has, alone or in an array. ``None`` if it has none."""
-        inner = spec.type.element if isinstance(spec.type, ArrayType) else spec.type
-        return self.struct(inner.name) if isinstance(inner, StructType) else None
+        """Return the struct that a field holds, directly or as array elements, or ``None`` if it holds no struct."""
+        element_type = spec.type.element if isinstance(spec.type, ArrayType) else spec.type
+        if isinstance(element_type, StructType):
+            return self.struct(element_type.name)
+        return None

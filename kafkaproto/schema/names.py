@@ -1,4 +1,4 @@
-"""Turns the names in definitions into those of Python attributes and modules, and into the keys of Kafka's JSON."""
+"""Converts the names in message definitions to Python attribute and module names, and to Kafka's JSON keys."""
 
 from __future__ import annotations
 
@@ -15,16 +15,18 @@ def snake_case(name: str) -> str:
     return _WORD_START.sub("_", name.replace("KRaft", "Kraft")).lower()
 
 
-_TAKEN = {"self", "schema", "bind", "unknown_tagged_fields"}
-"""Names that the message classes use themselves."""
+_RESERVED_NAMES = {"self", "schema", "bind", "unknown_tagged_fields"}
+"""The names that the message classes use themselves."""
 
 
 def attribute_name(name: str) -> str:
-    """The Python attribute of a field. It ends in an underscore if the name is taken already, as in ``from_``."""
+    """Return the Python attribute name of a field. A keyword or reserved name gets an underscore, as in ``from_``."""
     attribute = snake_case(name)
-    return f"{attribute}_" if keyword.iskeyword(attribute) or attribute in _TAKEN else attribute
+    if keyword.iskeyword(attribute) or attribute in _RESERVED_NAMES:
+        return f"{attribute}_"
+    return attribute
 
 
 def json_name(name: str) -> str:
-    """The key in Kafka's JSON form, which has the first letter in lower case."""
+    """Return the key of a field in Kafka's JSON form, which is its name with the first letter in lower case."""
     return name[:1].lower() + name[1:]

@@ -1,7 +1,7 @@
 """Parses the text of one definition into a ``MessageSchema``, and checks every rule of the definition language.
 
 A ``SchemaError`` names the violated rule and its location. Unknown keys are allowed, since newer releases may add some.
-A key that looks like a misspelt known one is rejected, because ignoring it could change the encoding.
+A key that looks like a misspelling of a known key is rejected, because ignoring it could change the encoding.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from kafkaproto.schema.defaults import parse_default
 from kafkaproto.schema.limits import MAX_CHARACTERS, MAX_DEPTH, MAX_FIELDS, MAX_NAME
 from kafkaproto.schema.model import (
     ArrayType,
+    Default,
     FieldSpec,
     FieldType,
     MessageKind,
@@ -29,21 +30,49 @@ from kafkaproto.schema.text import line_of, load_object
 from kafkaproto.schema.versions import NO_VERSIONS, OPEN_END, Versions
 
 _MESSAGE_KEYS = {
-    "type", "name", "apiKey", "validVersions", "flexibleVersions", "fields", "listeners", "commonStructs",
-    "latestVersionUnstable", "replaces", "about", "headerVersions", "deprecatedVersions",
-}  # fmt: skip
+    "type",
+    "name",
+    "apiKey",
+    "validVersions",
+    "flexibleVersions",
+    "fields",
+    "listeners",
+    "commonStructs",
+    "latestVersionUnstable",
+    "replaces",
+    "about",
+    "headerVersions",
+    "deprecatedVersions",
+}
 _MESSAGE_FACTS = ("headerVersions", "deprecatedVersions")
+"""The keys whose raw values are kept in ``MessageSchema.facts``."""
 _STRUCT_KEYS = {"name", "versions", "fields", "about", "deprecatedVersions"}
 _FIELD_KEYS = {
-    "name", "type", "versions", "nullableVersions", "taggedVersions", "tag", "default", "ignorable", "mapKey",
-    "entityType", "zeroCopy", "flexibleVersions", "fields", "about", "deprecatedVersions",
-}  # fmt: skip
+    "name",
+    "type",
+    "versions",
+    "nullableVersions",
+    "taggedVersions",
+    "tag",
+    "default",
+    "ignorable",
+    "mapKey",
+    "entityType",
+    "zeroCopy",
+    "flexibleVersions",
+    "fields",
+    "about",
+    "deprecatedVersions",
+}
 _NAME = re.compile(r"[A-Za-z][A-Za-z0-9]*")
 _KINDS = {kind.value: kind for kind in MessageKind}
 _PRIMITIVES = {primitive.value: primitive for primitive in Primitive}
 _NULLABLE_SCALARS = (Primitive.STRING, Primitive.BYTES, Primitive.RECORDS)
-_MAX_RULE = 300
+_MAX_API_KEY = 32767
+_MAX_ERROR_LENGTH = 300
 """The maximum length of an error message, which may quote long strings from the definition."""
+
+_JsonObject = Mapping[str, object]
 
 
 def parse_message(text: str, file: str) -> MessageSchema:
@@ -51,191 +80,229 @@ def parse_message(text: str, file: str) -> MessageSchema:
     if len(text) > MAX_CHARACTERS:
         raise SchemaError(f"longer than {MAX_CHARACTERS} characters", file=file)
     try:
-        return _Parser(text, file).message()
+        return _Parser(text, file).parse()
     except RecursionError:
-        # The depth of fields is limited. So this comes from a deeply nested value that an error message was to show.
+        # The depth of structs is limited, so the cause is a deeply nested value that an error message tried to quote.
         raise SchemaError("nested too deeply", file=file) from None
 
 
 class _Extent(NamedTuple):
-    """The size of a struct with all structs in it, each of which is counted wherever it is used."""
+    """The field count and nesting depth of a struct, in which each nested struct counts once for each use."""
 
-    fields: int
+    field_count: int
     depth: int
 
 
 @dataclass
 class _Parser:
+    """Parses one definition. Each ``raw`` argument is the JSON object of the message, a struct or a field."""
+
     text: str
     file: str
     path: list[str] = field(default_factory=list)
-    name: str = ""
+    """The names from the message down to the struct or field that is being parsed, which locate an error."""
+    message_name: str = ""
     structs: dict[str, StructSpec] = field(default_factory=dict)
-    flexible: Versions = NO_VERSIONS
+    """The structs that have been declared so far."""
+    flexible_versions: Versions = NO_VERSIONS
 
-    def fail(self, rule: str) -> NoReturn:
+    def fail(self, reason: str) -> NoReturn:
+        """Raise a ``SchemaError`` at the current path."""
         line = line_of(self.text, tuple(self.path))
-        shown = rule if len(rule) <= _MAX_RULE else f"{rule[:_MAX_RULE]}…"
-        raise SchemaError(shown, file=self.file, field=".".join(self.path), line=line)
+        if len(reason) > _MAX_ERROR_LENGTH:
+            reason = f"{reason[:_MAX_ERROR_LENGTH]}…"
+        raise SchemaError(reason, file=self.file, field=".".join(self.path), line=line)
 
-    # -- The message and its structs
-
-    def message(self) -> MessageSchema:
+    def parse(self) -> MessageSchema:
         raw = load_object(self.text, self.file)
-        self.name = name = self._name(raw)
-        self.path.append(name)
+        self.message_name = self._read_name(raw)
+        self.path.append(self.message_name)
         self._check_keys(raw, _MESSAGE_KEYS)
-        valid = self._versions(raw, "validVersions")
-        # All versions after a flexible one are flexible too, so the range must be open or empty.
-        self.flexible = self._versions(raw, "flexibleVersions", Versions(0, OPEN_END) if not valid else None)
-        if self.flexible and self.flexible.highest != OPEN_END:
-            self.fail(f"flexibleVersions {self.flexible} must be open at its end (N+) or none")
-        for common in self._objects(raw, "commonStructs"):
-            self._common_struct(common)
-        root = StructSpec(name, valid, self._fields(raw, valid), self._text(raw, "about"))
+
+        valid_versions = self._read_versions(raw, "validVersions")
+        self.flexible_versions = self._read_flexible_versions(raw, valid_versions)
+
+        for raw_struct in self._read_objects(raw, "commonStructs"):
+            self._parse_common_struct(raw_struct)
+        root = self._parse_struct(raw, self.message_name, valid_versions)
         field_count = self._check_references(root)
+
         return MessageSchema(
-            name=name,
-            kind=self._kind(raw),
-            api_key=self._api_key(raw),
-            valid_versions=valid,
-            flexible_versions=self.flexible,
+            name=self.message_name,
+            kind=self._read_kind(raw),
+            api_key=self._read_api_key(raw),
+            valid_versions=valid_versions,
+            flexible_versions=self.flexible_versions,
             root=root,
             structs=dict(self.structs),
             field_count=field_count,
-            listeners=self._listeners(raw),
-            latest_version_unstable=self._flag(raw, "latestVersionUnstable"),
-            replaces=self._text(raw, "replaces"),
+            listeners=self._read_listeners(raw),
+            latest_version_unstable=self._read_flag(raw, "latestVersionUnstable"),
+            replaces=self._read_string(raw, "replaces"),
             file=self.file,
             about=root.about,
             facts={key: raw[key] for key in _MESSAGE_FACTS if key in raw},
-            header_versions=self._header_versions(raw.get("headerVersions"), valid),
+            header_versions=self._read_header_versions(raw, valid_versions),
         )
 
-    def _header_versions(self, declared: object, valid: Versions) -> dict[Versions, int]:
+    def _read_flexible_versions(self, raw: _JsonObject, valid_versions: Versions) -> Versions:
+        # Only a removed API, which has no valid versions, may omit the key.
+        default = None if valid_versions else Versions(0, OPEN_END)
+        flexible = self._read_versions(raw, "flexibleVersions", default)
+        # All versions after a flexible one are flexible too, so the range must be open or empty.
+        if flexible and flexible.highest != OPEN_END:
+            self.fail(f"flexibleVersions {flexible} must be open at its end (N+) or none")
+        return flexible
+
+    def _read_header_versions(self, raw: _JsonObject, valid_versions: Versions) -> dict[Versions, int]:
+        declared = raw.get("headerVersions")
         if not isinstance(declared, dict):
             return {}
         try:
-            ranges = {Versions.parse(key): int(str(value)) for key, value in declared.items()}
+            header_versions = {Versions.parse(key): int(str(value)) for key, value in declared.items()}
         except ValueError:
             self.fail('invalid headerVersions: expected a map such as {"0-1": "1", "2+": "2"}')
-        used = sorted((both.lowest, both.highest + 1) for versions in ranges if (both := versions & valid))
-        if [valid.lowest, *(end for _, end in used)] != [*(start for start, _ in used), valid.highest + 1]:
-            self.fail(f"headerVersions must cover each of the versions {valid} exactly once")
-        return ranges
 
-    def _kind(self, raw: Mapping[str, object]) -> MessageKind:
+        if not _covers_exactly_once(header_versions, valid_versions):
+            self.fail(f"headerVersions must cover each of the versions {valid_versions} exactly once")
+        return header_versions
+
+    def _read_kind(self, raw: _JsonObject) -> MessageKind:
         kind = _KINDS.get(str(raw.get("type")))
         if kind is None:
             self.fail(f"type {raw.get('type')!r} is not one of {', '.join(_KINDS)}")
         return kind
 
-    def _api_key(self, raw: Mapping[str, object]) -> int | None:
-        key = raw.get("apiKey")
-        if key is not None and (not isinstance(key, int) or isinstance(key, bool) or not -1 <= key <= 32767):
-            self.fail(f"apiKey {key!r} is not a valid int16")
-        return key
+    def _read_api_key(self, raw: _JsonObject) -> int | None:
+        api_key = raw.get("apiKey")
+        if api_key is None:
+            return None
+        # isinstance() would also accept a bool.
+        if type(api_key) is not int or not -1 <= api_key <= _MAX_API_KEY:
+            self.fail(f"apiKey {api_key!r} is not a valid int16")
+        return api_key
 
-    def _listeners(self, raw: Mapping[str, object]) -> tuple[str, ...]:
+    def _read_listeners(self, raw: _JsonObject) -> tuple[str, ...]:
         listeners = raw.get("listeners", [])
         if not isinstance(listeners, list) or not all(isinstance(listener, str) for listener in listeners):
             self.fail("listeners must be a list of strings")
         return tuple(listeners)
 
-    def _common_struct(self, raw: Mapping[str, object]) -> None:
-        name = self._name(raw)
+    def _parse_common_struct(self, raw: _JsonObject) -> None:
+        name = self._read_name(raw)
         self.path.append(name)
         self._check_keys(raw, _STRUCT_KEYS)
-        versions = self._versions(raw, "versions")
-        self._declare(StructSpec(name, versions, self._fields(raw, versions), self._text(raw, "about")))
+        versions = self._read_versions(raw, "versions")
+        self._declare(self._parse_struct(raw, name, versions))
         self.path.pop()
+
+    def _parse_struct(self, raw: _JsonObject, name: str, versions: Versions) -> StructSpec:
+        fields = self._parse_fields(raw, versions)
+        return StructSpec(name, versions, fields, about=self._read_string(raw, "about"))
 
     def _declare(self, struct: StructSpec) -> None:
         if struct.name in self.structs:
             self.fail(f"struct {struct.name} is declared twice")
-        if struct.name == self.name:
+        if struct.name == self.message_name:
             self.fail(f"struct {struct.name} has the name of its message")
         self.structs[struct.name] = struct
 
     def _check_references(self, root: StructSpec) -> int:
-        """Check that every struct that is named exists, and that none contains itself.
+        """Check that every referenced struct exists, is within the size limits, and does not contain itself.
 
-        Returns how many fields the message has. Those of a struct are counted wherever it is used.
+        Returns the number of fields in the message, counting the fields of a struct once for each use.
         """
-        inside: list[str] = []
         extents: dict[str, _Extent] = {}
+        root_extent = self._measure(root, extents, enclosing=())
 
-        def visit(struct: StructSpec) -> _Extent:
-            inside.append(struct.name)
-            fields, depth = len(struct.fields), 1
-            for spec in struct.fields:
-                target = spec.type.element if isinstance(spec.type, ArrayType) else spec.type
-                if isinstance(target, StructType):
-                    self.path.append(spec.name)
-                    if target.name not in self.structs:
-                        self.fail(f"no struct {target.name} is declared")
-                    if target.name in inside:
-                        self.fail(f"struct {target.name} contains itself")
-                    known = extents.get(target.name)
-                    self._check_depth(len(inside) + (known.depth if known else 1))
-                    below = known or visit(self.structs[target.name])
-                    fields, depth = fields + below.fields, max(depth, below.depth + 1)
-                    self.path.pop()
-            if fields > MAX_FIELDS:
-                self.fail(f"{fields} fields, those of a struct counted wherever it is used; {MAX_FIELDS} are the most")
-            inside.pop()
-            extents[struct.name] = _Extent(fields, depth)
-            return extents[struct.name]
-
-        of_root = visit(root)
+        # Structs that the message never uses must be valid too.
         for struct in self.structs.values():
             if struct.name not in extents:
                 self.path.append(struct.name)
-                visit(struct)
+                self._measure(struct, extents, enclosing=())
                 self.path.pop()
-        return of_root.fields
+        return root_extent.field_count
+
+    def _measure(self, struct: StructSpec, extents: dict[str, _Extent], enclosing: tuple[str, ...]) -> _Extent:
+        """Check the references of a struct that is nested in the ``enclosing`` structs, and return its extent.
+
+        ``extents`` caches the results by struct name, so that each struct is visited only once.
+        """
+        nesting = (*enclosing, struct.name)
+        field_count = len(struct.fields)
+        depth = 1
+        for spec in struct.fields:
+            child = _get_element_type(spec.type)
+            if not isinstance(child, StructType):
+                continue
+
+            self.path.append(spec.name)
+            if child.name not in self.structs:
+                self.fail(f"no struct {child.name} is declared")
+            if child.name in nesting:
+                self.fail(f"struct {child.name} contains itself")
+
+            child_extent = extents.get(child.name)
+            if child_extent is None:
+                # The depth is checked first, so that it bounds the recursion.
+                self._check_depth(len(nesting) + 1)
+                child_extent = self._measure(self.structs[child.name], extents, nesting)
+            else:
+                self._check_depth(len(nesting) + child_extent.depth)
+            field_count += child_extent.field_count
+            depth = max(depth, child_extent.depth + 1)
+            self.path.pop()
+
+        if field_count > MAX_FIELDS:
+            self.fail(f"{field_count} fields, counting a struct once for each use; the maximum is {MAX_FIELDS}")
+        extents[struct.name] = _Extent(field_count, depth)
+        return extents[struct.name]
 
     def _check_depth(self, depth: int) -> None:
         if depth > MAX_DEPTH:
             self.fail(f"structs within structs, more than {MAX_DEPTH} deep")
 
-    # -- Fields
-
-    def _fields(self, raw: Mapping[str, object], parent: Versions) -> tuple[FieldSpec, ...]:
+    def _parse_fields(self, raw: _JsonObject, struct_versions: Versions) -> tuple[FieldSpec, ...]:
         fields: list[FieldSpec] = []
         attributes: set[str] = set()
-        for raw_field in self._objects(raw, "fields", required=bool(parent)):
-            self.path.append(self._name(raw_field))
-            fields.append(self._field(raw_field, parent))
-            if fields[-1].attribute in attributes:
+        # A struct without versions, such as the request of a removed API, may omit its fields.
+        for raw_field in self._read_objects(raw, "fields", required=bool(struct_versions)):
+            self.path.append(self._read_name(raw_field))
+            spec = self._parse_field(raw_field, struct_versions)
+            # Attribute names are compared, because different field names can map to the same attribute.
+            if spec.attribute in attributes:
                 self.fail("duplicate field name")
-            attributes.add(fields[-1].attribute)
+            attributes.add(spec.attribute)
+            fields.append(spec)
             self.path.pop()
+
         self._check_tags(fields)
         return tuple(fields)
 
-    def _field(self, raw: Mapping[str, object], parent: Versions) -> FieldSpec:
+    def _parse_field(self, raw: _JsonObject, struct_versions: Versions) -> FieldSpec:
         self._check_keys(raw, _FIELD_KEYS)
-        tagged = self._versions(raw, "taggedVersions", NO_VERSIONS)
-        versions = self._versions(raw, "versions", tagged or None)
-        nullable = self._versions(raw, "nullableVersions", NO_VERSIONS)
-        flexible = self._versions(raw, "flexibleVersions") if "flexibleVersions" in raw else None
-        field_type = self._type(raw)
-        tag = self._tag(raw, tagged, versions)
-        if nullable and not self._may_be_null(field_type):
+        tagged = self._read_versions(raw, "taggedVersions", default=NO_VERSIONS)
+        # Only a tagged field may omit its versions, which then are its tagged versions.
+        versions = self._read_versions(raw, "versions", default=tagged or None)
+        nullable = self._read_versions(raw, "nullableVersions", default=NO_VERSIONS)
+        flexible = None
+        if "flexibleVersions" in raw:
+            flexible = self._read_versions(raw, "flexibleVersions")
+
+        field_type = self._read_type(raw)
+        tag = self._read_tag(raw, tagged, versions)
+        if nullable and not _may_be_null(field_type):
             self.fail("nullableVersions on a type that can't be null")
         if "fields" in raw:
-            self._inline_struct(raw, field_type, versions)
-        try:
-            default = parse_default(field_type, raw.get("default"))
-        except ValueError as error:
-            self.fail(str(error))
-        if isinstance(default, str):
-            self._check_length("default", default)
+            self._parse_inline_struct(raw, field_type, versions)
+
+        default = self._read_default(raw, field_type)
+        # Records default to null whether or not they are nullable.
         if default is None and field_type is not Primitive.RECORDS:
-            everywhere = versions & parent
-            if everywhere and (everywhere & nullable) != everywhere:
+            present = versions & struct_versions
+            if present and (present & nullable) != present:
                 self.fail(f"default null, but nullableVersions {nullable} are not all of the versions {versions}")
+
         return FieldSpec(
             name=self.path[-1],
             type=field_type,
@@ -244,41 +311,57 @@ class _Parser:
             tagged=tagged,
             tag=tag,
             default=default,
-            ignorable=self._flag(raw, "ignorable"),
-            map_key=self._flag(raw, "mapKey"),
-            entity_type=self._text(raw, "entityType"),
+            ignorable=self._read_flag(raw, "ignorable"),
+            map_key=self._read_flag(raw, "mapKey"),
+            entity_type=self._read_string(raw, "entityType"),
             flexible=flexible,
-            about=self._text(raw, "about"),
+            about=self._read_string(raw, "about"),
         )
 
-    def _inline_struct(self, raw: Mapping[str, object], field_type: FieldType, versions: Versions) -> None:
-        target = field_type.element if isinstance(field_type, ArrayType) else field_type
-        if not isinstance(target, StructType):
+    def _parse_inline_struct(self, raw: _JsonObject, field_type: FieldType, versions: Versions) -> None:
+        element_type = _get_element_type(field_type)
+        if not isinstance(element_type, StructType):
             self.fail(f"fields under the type {raw['type']}, which is not a struct")
         self._check_depth(len(self.path))
-        self._declare(StructSpec(target.name, versions, self._fields(raw, versions), self._text(raw, "about")))
+        self._declare(self._parse_struct(raw, element_type.name, versions))
 
-    def _type(self, raw: Mapping[str, object]) -> FieldType:
-        spelling = raw.get("type")
-        if not isinstance(spelling, str):
+    def _read_default(self, raw: _JsonObject, field_type: FieldType) -> Default:
+        try:
+            default = parse_default(field_type, raw.get("default"))
+        except ValueError as error:
+            self.fail(str(error))
+        if isinstance(default, str):
+            self._check_length("default", default)
+        return default
+
+    def _read_type(self, raw: _JsonObject) -> FieldType:
+        type_name = raw.get("type")
+        if not isinstance(type_name, str):
             self.fail("type is missing")
-        if spelling.startswith("[]"):
-            element = self._scalar(spelling[2:])
-            if element is Primitive.RECORDS:
-                self.fail("an array of records has no form")
-            return ArrayType(element)
-        return self._scalar(spelling)
+        if not type_name.startswith("[]"):
+            return self._parse_element_type(type_name)
 
-    def _scalar(self, spelling: str) -> Primitive | StructType:
-        if spelling in _PRIMITIVES:
-            return _PRIMITIVES[spelling]
-        if not _NAME.fullmatch(spelling) or not spelling[0].isupper():
-            close = _close(spelling, _PRIMITIVES, 0.6)
-            self.fail(f"unknown type {spelling!r}" + (f", {close[0]} is meant?" if close else ""))
-        self._check_length("type", spelling)
-        return StructType(spelling)
+        element_type = self._parse_element_type(type_name.removeprefix("[]"))
+        if element_type is Primitive.RECORDS:
+            self.fail("an array of records is not supported")
+        return ArrayType(element_type)
 
-    def _tag(self, raw: Mapping[str, object], tagged: Versions, versions: Versions) -> int | None:
+    def _parse_element_type(self, type_name: str) -> Primitive | StructType:
+        """Parse the name of a primitive type or of a struct. Struct names begin with a capital letter."""
+        if type_name in _PRIMITIVES:
+            return _PRIMITIVES[type_name]
+
+        is_struct_name = _NAME.fullmatch(type_name) is not None and type_name[0].isupper()
+        if not is_struct_name:
+            reason = f"unknown type {type_name!r}"
+            suggestion = _find_similar(type_name, _PRIMITIVES, min_similarity=0.6)
+            if suggestion is not None:
+                reason += f", {suggestion} is meant?"
+            self.fail(reason)
+        self._check_length("type", type_name)
+        return StructType(type_name)
+
+    def _read_tag(self, raw: _JsonObject, tagged: Versions, versions: Versions) -> int | None:
         if "tag" not in raw:
             if tagged:
                 self.fail("taggedVersions without a tag")
@@ -287,14 +370,15 @@ class _Parser:
             tag = int(str(raw["tag"]))
         except ValueError:
             self.fail(f"tag {raw['tag']!r} is not a number")
+
         if not tagged:
             self.fail("a tag without taggedVersions")
         if tagged.highest != OPEN_END:
             self.fail(f"taggedVersions {tagged} must be open at its end (N+)")
         if (tagged & versions) != tagged:
             self.fail(f"taggedVersions {tagged} reach outside the versions {versions}")
-        if not self.flexible or tagged.lowest < self.flexible.lowest:
-            self.fail(f"taggedVersions {tagged} reach outside flexibleVersions {self.flexible}")
+        if not self.flexible_versions or tagged.lowest < self.flexible_versions.lowest:
+            self.fail(f"taggedVersions {tagged} reach outside flexibleVersions {self.flexible_versions}")
         return tag
 
     def _check_tags(self, fields: Iterable[FieldSpec]) -> None:
@@ -302,33 +386,30 @@ class _Parser:
         if tags != list(range(len(tags))):
             self.fail(f"tags must be 0, 1, 2 …, each once; they are {', '.join(map(str, tags))}")
 
-    @staticmethod
-    def _may_be_null(field_type: FieldType) -> bool:
-        return isinstance(field_type, StructType | ArrayType) or field_type in _NULLABLE_SCALARS
-
-    # -- Keys
-
-    def _name(self, raw: Mapping[str, object]) -> str:
+    def _read_name(self, raw: _JsonObject) -> str:
         name = raw.get("name")
         if not isinstance(name, str) or not _NAME.fullmatch(name):
             self.fail(f"name {name!r} is not made of letters and digits")
         self._check_length("name", name)
+        # The capitalized keywords, such as None, cannot be class names.
         if keyword.iskeyword(name) and name[0].isupper():
-            self.fail(f"name {name!r} can't be that of a class")
+            self.fail(f"name {name!r} is not a valid class name")
         return name
 
     def _check_length(self, key: str, text: str) -> None:
         if len(text) > MAX_NAME:
-            self.fail(f"{key} of {len(text)} characters; {MAX_NAME} are the most")
+            self.fail(f"{key} of {len(text)} characters; the maximum is {MAX_NAME}")
 
-    def _check_keys(self, raw: Mapping[str, object], known: set[str]) -> None:
+    def _check_keys(self, raw: _JsonObject, valid_keys: set[str]) -> None:
+        """Reject any key that looks like a misspelling of a valid key."""
         for key in raw:
-            if key not in known:
-                close = _close(key, known, 0.8)
-                if close:
-                    self.fail(f"unknown key {key!r}, {close[0]} is meant?")
+            if key not in valid_keys:
+                suggestion = _find_similar(key, valid_keys, min_similarity=0.8)
+                if suggestion is not None:
+                    self.fail(f"unknown key {key!r}, {suggestion} is meant?")
 
-    def _versions(self, raw: Mapping[str, object], key: str, default: Versions | None = None) -> Versions:
+    def _read_versions(self, raw: _JsonObject, key: str, default: Versions | None = None) -> Versions:
+        """Read a version range. Without a default, the key is required."""
         if key not in raw:
             if default is None:
                 self.fail(f"{key} is missing")
@@ -338,7 +419,8 @@ class _Parser:
         except ValueError as error:
             self.fail(f"{key}: {error}")
 
-    def _flag(self, raw: Mapping[str, object], key: str) -> bool:
+    def _read_flag(self, raw: _JsonObject, key: str) -> bool:
+        """Read an optional boolean, which a definition may also write as a string."""
         value = raw.get(key, False)
         if value in ("true", "false"):
             return value == "true"
@@ -346,22 +428,46 @@ class _Parser:
             self.fail(f"{key} {value!r} is neither true nor false")
         return value
 
-    def _text(self, raw: Mapping[str, object], key: str) -> str:
+    def _read_string(self, raw: _JsonObject, key: str) -> str:
         value = raw.get(key, "")
         if not isinstance(value, str):
             self.fail(f"{key} must be a string")
         return value
 
-    def _objects(
-        self, raw: Mapping[str, object], key: str, *, required: bool = False
-    ) -> Iterable[Mapping[str, object]]:
-        value = raw.get(key, None if required else [])
+    def _read_objects(self, raw: _JsonObject, key: str, *, required: bool = False) -> Iterable[_JsonObject]:
+        if key not in raw and not required:
+            return []
+        value = raw.get(key)
         if not isinstance(value, list) or not all(isinstance(element, dict) for element in value):
-            self.fail(f"{key} is a list of objects")
+            self.fail(f"{key} must be a list of objects")
         return value
 
 
-def _close(spelling: str, known: Iterable[str], likeness: float) -> list[str]:
-    import difflib  # imported late, since only misspelt definitions need it
+def _get_element_type(field_type: FieldType) -> Primitive | StructType:
+    """Return the element type of an array, and any other type unchanged."""
+    return field_type.element if isinstance(field_type, ArrayType) else field_type
 
-    return difflib.get_close_matches(spelling, list(known), 1, likeness)
+
+def _may_be_null(field_type: FieldType) -> bool:
+    return isinstance(field_type, StructType | ArrayType) or field_type in _NULLABLE_SCALARS
+
+
+def _covers_exactly_once(ranges: Iterable[Versions], target: Versions) -> bool:
+    """Return whether each version of ``target`` is in exactly one of the ranges."""
+    overlaps = [versions & target for versions in ranges]
+    next_version = target.lowest
+    for overlap in sorted(overlaps, key=lambda versions: versions.lowest):
+        if not overlap:
+            continue
+        if overlap.lowest != next_version:
+            return False
+        next_version = overlap.highest + 1
+    return next_version == target.highest + 1
+
+
+def _find_similar(text: str, candidates: Iterable[str], *, min_similarity: float) -> str | None:
+    """Return the candidate that is most similar to ``text``, or ``None`` if none is similar enough."""
+    import difflib  # Imported here because only definitions with unknown keys or types need it.
+
+    matches = difflib.get_close_matches(text, list(candidates), n=1, cutoff=min_similarity)
+    return matches[0] if matches else None

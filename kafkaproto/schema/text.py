@@ -1,4 +1,4 @@
-"""Parses the text of a definition, which is JSON with comments, and finds the lines for error messages."""
+"""Parses the text of a definition, which is JSON with comments, and finds line numbers for error messages."""
 
 from __future__ import annotations
 
@@ -10,16 +10,23 @@ from kafkaproto.errors import SchemaError
 _COMMENT_OR_STRING = re.compile(
     r"""(?P<comment>//[^\n]*+|/\*.*?\*/)|"[^"\\\n]*+(?:\\.[^"\\\n]*+)*+"?|/\*.*+""", re.DOTALL
 )
-"""An unterminated string or comment matches too, which keeps the search linear."""
+"""Matches comments, and also strings, so that comment markers inside a string are skipped.
+
+An unterminated string or comment matches too, which keeps the search linear.
+"""
 
 
 def without_comments(text: str) -> str:
     """Replace comments by spaces, so that every other character keeps its line and column."""
+    if "//" not in text and "/*" not in text:
+        return text
+    return _COMMENT_OR_STRING.sub(_blank_out_comment, text)
 
-    def blank(found: re.Match[str]) -> str:
-        return re.sub(r"[^\n]", " ", found[0]) if found["comment"] else found[0]
 
-    return _COMMENT_OR_STRING.sub(blank, text) if "//" in text or "/*" in text else text
+def _blank_out_comment(match: re.Match[str]) -> str:
+    if match["comment"]:
+        return re.sub(r"[^\n]", " ", match.group())
+    return match.group()
 
 
 def load_object(text: str, file: str) -> dict[str, object]:
@@ -27,31 +34,36 @@ def load_object(text: str, file: str) -> dict[str, object]:
     try:
         value: object = json.loads(without_comments(text))
     except json.JSONDecodeError as error:
-        rule = f"not JSON: {error.msg} (column {error.colno})"
-        before = without_comments(text)[: error.pos].rstrip()
-        if before.endswith(","):
-            rule = "not JSON: a comma with nothing after it"
-            raise SchemaError(rule, file=file, line=before.count("\n") + 1) from None
-        raise SchemaError(rule, file=file, line=error.lineno) from None
+        before_error = without_comments(text)[: error.pos].rstrip()
+        if before_error.endswith(","):
+            # The decoder may report the position of the next token, so the line of the comma is computed here.
+            comma_line = before_error.count("\n") + 1
+            raise SchemaError("not JSON: a comma with nothing after it", file=file, line=comma_line) from None
+        raise SchemaError(f"not JSON: {error.msg} (column {error.colno})", file=file, line=error.lineno) from None
     except RecursionError:
         raise SchemaError("nested too deeply", file=file) from None
     except ValueError as error:
         # Python rejects integers of thousands of digits.
         raise SchemaError(f"not JSON: {error}", file=file) from None
+
     if not isinstance(value, dict):
         raise SchemaError("a definition is a JSON object", file=file, line=1)
     return value
 
 
 def line_of(text: str, names: tuple[str, ...]) -> int | None:
-    """The line, counted from 1, of the field that the last of ``names`` is. The others are the structs around it.
+    """Return the 1-based line of a field, given the names on the path from the message to that field.
 
-    Parsed JSON has no positions, so this searches the source for each ``"name"`` value in turn.
+    Parsed JSON has no positions, so this searches the source for each ``"name"`` value in turn. If a name is missing,
+    the result is the line of the name before it, or ``None`` if the first name is missing.
     """
-    clean, position, line = without_comments(text), 0, None
+    source = without_comments(text)
+    position = 0
+    line = None
     for name in names:
-        found = re.compile(rf'"name"\s*:\s*"{re.escape(name)}"').search(clean, position)
-        if found is None:
+        match = re.compile(rf'"name"\s*:\s*"{re.escape(name)}"').search(source, position)
+        if match is None:
             break
-        position, line = found.end(), clean.count("\n", 0, found.start()) + 1
+        position = match.end()
+        line = source.count("\n", 0, match.start()) + 1
     return line

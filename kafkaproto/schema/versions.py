@@ -9,27 +9,33 @@ from dataclasses import dataclass
 OPEN_END = 32767
 """The last version of an open range, such as ``2+``. Versions are int16 on the wire."""
 
-_FORM = re.compile(r"(?P<low>\d+)(?:-(?P<high>\d+)|(?P<open>\+))?")
+_RANGE = re.compile(r"(?P<low>\d+)(?:-(?P<high>\d+)|(?P<open>\+))?")
 
 
 @dataclass(frozen=True, slots=True)
 class Versions:
-    """The versions from ``lowest`` to ``highest``, both included. Empty if ``highest`` is below ``lowest``."""
+    """An inclusive range of message versions. It is empty if ``highest`` is below ``lowest``."""
 
     lowest: int
     highest: int
 
     @classmethod
     def parse(cls, text: str) -> Versions:
-        """Read one of the four forms. Raises ``ValueError`` for anything else."""
+        """Parse ``N``, ``N-M``, ``N+`` or ``none``. Raises ``ValueError`` for any other text."""
         stripped = text.strip()
         if stripped == "none":
             return NO_VERSIONS
-        found = _FORM.fullmatch(stripped)
-        if found is None:
+        match = _RANGE.fullmatch(stripped)
+        if match is None:
             raise ValueError(f"{text!r} is not a version range; expected N, N-M, N+ or none")
-        low = int(found["low"])
-        high = OPEN_END if found["open"] else int(found["high"] or low)
+
+        low = int(match["low"])
+        if match["open"]:
+            high = OPEN_END
+        elif match["high"]:
+            high = int(match["high"])
+        else:
+            high = low
         if not low <= high <= OPEN_END:
             raise ValueError(f"{text!r} is not a version range: {low} to {high} is empty or beyond {OPEN_END}")
         return cls(low, high)
@@ -47,15 +53,18 @@ class Versions:
         return self.lowest <= self.highest
 
     def __and__(self, other: Versions) -> Versions:
-        both = Versions(max(self.lowest, other.lowest), min(self.highest, other.highest))
-        return both or NO_VERSIONS
+        """Return the intersection. An empty intersection is always ``NO_VERSIONS``, so that all compare equal."""
+        intersection = Versions(max(self.lowest, other.lowest), min(self.highest, other.highest))
+        return intersection or NO_VERSIONS
 
     def __str__(self) -> str:
         if not self:
             return "none"
         if self.highest == OPEN_END:
             return f"{self.lowest}+"
-        return str(self.lowest) if self.lowest == self.highest else f"{self.lowest}-{self.highest}"
+        if self.lowest == self.highest:
+            return str(self.lowest)
+        return f"{self.lowest}-{self.highest}"
 
 
 NO_VERSIONS = Versions(0, -1)

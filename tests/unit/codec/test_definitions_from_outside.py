@@ -127,8 +127,8 @@ TOO_MUCH = {
     "brackets": ('{"name": ' + "[" * 100_000, "", "nested too deeply"),
     "brackets in an error": ('{"name": ' + "[" * 900 + "]" * 900 + "}", "", ""),
     "fields": (plain(limits.MAX_FIELDS + 1), "Sample", "5001 fields"),
-    "fields by use": (text(levels(6, 4)), "Sample.First", "9556 fields, those of a struct counted wherever it is used"),
-    "fields by use in 3 KB": (text(levels(25, 9)), "Sample.First" + ".F0" * 20, "fields, those of a struct"),
+    "fields by use": (text(levels(6, 4)), "Sample.First", "9556 fields, counting a struct once for each use"),
+    "fields by use in 3 KB": (text(levels(25, 9)), "Sample.First" + ".F0" * 20, "fields, counting a struct"),
     "structs in structs": (text(inline(limits.MAX_DEPTH + 1)), "Sample.F32.F31.", "more than 32 deep"),
     "common structs in a row": (text(levels(2000, 1)), "Sample.First.F0.F0.", "more than 32 deep"),
     "a name": (text(definition(field("N" * 256))), "Sample", "name of 256 characters"),
@@ -200,7 +200,7 @@ def test_a_jar_is_not_unpacked_further_than_it_may(tmp_path: Path, compression: 
     jar = jar_of(tmp_path / "x.jar", {"Large": " " * 12_000_000}, compression)
 
     def refused() -> None:
-        with pytest.raises(SchemaError, match=r"x\.jar!common/message/Large\.json: (longer than|compressed as)"):
+        with pytest.raises(SchemaError, match=r"x\.jar!common/message/Large\.json: (longer than|compressed with)"):
             SchemaSet.from_path(jar)
 
     assert peak_of(refused) < 6 * limits.MAX_CHARACTERS

@@ -147,7 +147,7 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
     "a struct that can't be a class": (
         definition(commonStructs=[struct("None", field("A"))]),
         "Sample",
-        "can't be that of a class",
+        "is not a valid class name",
     ),
     "a field twice": (definition(field("A"), field("A", "string")), "Sample.A", "duplicate field name"),
     "a field twice but for case": (definition(field("AbC"), field("abC")), "Sample.abC", "duplicate field name"),
@@ -176,7 +176,7 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
     "fields missing": (
         {"type": "data", "name": "Sample", "validVersions": "0", "flexibleVersions": "none"},
         "Sample",
-        "fields is a list of objects",
+        "fields must be a list of objects",
     ),
     "a range that is none": (
         definition(field("A", versions="1..2")),
@@ -251,7 +251,7 @@ BROKEN: dict[str, tuple[Definition, str, str]] = {
     "default of bytes": (definition(field("A", "bytes", default="x")), "Sample.A", "bytes start empty or null"),
     "ignorable that is no bool": (definition(field("A", ignorable="maybe")), "Sample.A", "neither true nor false"),
     "about that is no text": (definition(field("A", about=1)), "Sample.A", "about must be a string"),
-    "fields that are no list": (definition(fields={}), "Sample", "fields is a list of objects"),
+    "fields that are no list": (definition(fields={}), "Sample", "fields must be a list of objects"),
     "api key beyond int16": (definition(apiKey=32768), "Sample", "apiKey 32768 is not a valid int16"),
     "api key that is not a number": (definition(apiKey="94"), "Sample", "apiKey '94' is not a valid int16"),
     "listeners that are no list": (definition(listeners="broker"), "Sample", "a list of strings"),
