@@ -194,6 +194,7 @@ NAMES = {
     "mockcontroller.decisions.configs.audit": {"change_of_level": "find_version_update"},
     "mockcontroller.decisions.configs.changes": {
         "outcome_of": "build_result",
+        "Refusal": "mockcontroller.exchange.api_error:Rejection",
         "cleared_elr": "build_clear_elr_records",
         "forbidden": "check_permission",
         "RefusedError": "mockcontroller.exchange.api_error:ApiError",

@@ -48,7 +48,7 @@ class _Inner(Promise[Reply]):
         self._outer = outer
         self.outer_of = outer_of
 
-    def keep(self, value: Reply) -> None:
+    def set_result(self, value: Reply) -> None:
         self._outer.set_result(self.outer_of(value))
 
 
