@@ -8,8 +8,8 @@ from __future__ import annotations
 import gzip
 import json
 import random
-import re
 import uuid
+from collections import Counter
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -22,6 +22,7 @@ import trio.testing
 import kafkaproto
 from kafkaproto.messages import NoOpRecord
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller.controller.controller import Controller
 from mockcontroller.listener.server import Server
@@ -122,9 +123,30 @@ def _ours(answer: Any) -> Any:
     return answer if answer == _CLOSED else _plain({**answer, "controllerId": 0})
 
 
+def _list_error_codes(value: Any) -> list[int]:
+    """Return the error codes at every depth of a response in JSON form."""
+    if isinstance(value, list):
+        return [code for item in value for code in _list_error_codes(item)]
+    if not isinstance(value, dict):
+        return []
+    own_codes = [value["errorCode"]] if "errorCode" in value else []
+    return own_codes + _list_error_codes(list(value.values()))
+
+
+def _find_reason_to_skip(row: dict[str, Any]) -> str | None:
+    """Return why the mock's response is not compared with the recorded one, or ``None`` if it is."""
+    if row["api"] in _DATA_PLANE:
+        return "data plane"
+    coordinator_errors = {ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR}
+    if row["api"] in _COORDINATOR_APIS and coordinator_errors.intersection(_list_error_codes(row["answer"])):
+        return "no coordinator yet"
+    return None
+
+
 async def test_answers(autojump_clock: trio.testing.MockClock) -> None:
     """One broker, alone; the same with a second one that dies and is unregistered; and users with credentials."""
     rows = _rows("broker-answers.jsonl.gz")
+    skip_reasons: Counter[str | None] = Counter()
     for part, others in {"1": (), "2": (2,), "3": ()}.items():
         async with _broker(*others) as broker:
             dead = False
@@ -135,11 +157,13 @@ async def test_answers(autojump_clock: trio.testing.MockClock) -> None:
                 found = await broker.answer(bytes.fromhex(row["request"]), row["api"], row["version"])
                 if row["api"] == _CREATE_TOPICS:
                     broker.learn(row["answer"], found)
-                loading = row["api"] in _COORDINATOR_APIS and re.search(r"'errorCode': 1[56]\b", str(row["answer"]))
-                if row["api"] not in _DATA_PLANE and not loading:
+                skip_reason = _find_reason_to_skip(row)
+                skip_reasons[skip_reason] += 1
+                if skip_reason is None:
                     assert _ours(found) == _ours(row["answer"]), row["case"]
                 # What a broker does beside its answer, such as to create a topic, is done before the next request.
                 await trio.testing.wait_all_tasks_blocked()
+    assert skip_reasons == {None: 192, "data plane": 15, "no coordinator yet": 24}
 
 
 _LATE = ("b44-confluent-kafka-2.16.2", 5)

@@ -1,44 +1,45 @@
-"""A producer and a consumer of confluent-kafka that stay open, as a program. Its argument is ``bootstrap.servers``.
+"""A program with a confluent-kafka producer and consumer that stay open. Its argument is ``bootstrap.servers``.
 
-The producer sends ``early``, and once the consumer has read that, ``late``. The program ends when both were read, and
-prints them.
+The producer sends ``early``, and once the consumer has read that, ``late``. The program prints both when they were
+read. It has no time limit, since only its caller knows when a real broker is ready.
 """
 
-from __future__ import annotations
-
 import sys
-import time
 
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient
 from confluent_kafka.cimpl import NewTopic
 
 TOPIC = "open"
-MOST_TIME_S = 120.0
+POLL_INTERVAL_S = 0.1
 
 
-def main(bootstrap: str) -> None:
-    """See above."""
-    known: dict[str, str | int | float | bool] = {"bootstrap.servers": bootstrap}
-    admin = AdminClient(known)
-    admin.create_topics([NewTopic(TOPIC, 2, 1)])[TOPIC].result()
-    producer = Producer(known)
-    consumer = Consumer({**known, "group.id": "open", "auto.offset.reset": "earliest"})
-    consumer.subscribe([TOPIC])
-    producer.produce(TOPIC, "early")
-    found: list[str] = []
-    ends = time.monotonic() + MOST_TIME_S
-    while len(found) < 2 and time.monotonic() < ends:
+def read_next_value(producer, consumer):
+    """Serve both clients until the consumer receives a record, and return its value."""
+    while True:
         producer.poll(0)
-        message = consumer.poll(0.1)
-        value = None if message is None or message.error() else message.value()
-        if value is not None:
-            found.append(value.decode())
-            if len(found) == 1:
-                producer.produce(TOPIC, "late")
+        record = consumer.poll(POLL_INTERVAL_S)
+        if record is not None and not record.error():
+            return record.value().decode()
+
+
+def main(bootstrap):
+    connection = {"bootstrap.servers": bootstrap}
+    admin = AdminClient(connection)
+    creations = admin.create_topics([NewTopic(TOPIC, num_partitions=2, replication_factor=1)])
+    creations[TOPIC].result()
+    producer = Producer(connection)
+    consumer = Consumer({**connection, "group.id": "open", "auto.offset.reset": "earliest"})
+    consumer.subscribe([TOPIC])
+
+    values = []
+    for value in ("early", "late"):
+        producer.produce(TOPIC, value)
+        values.append(read_next_value(producer, consumer))
+
     producer.flush()
     consumer.close()
-    print(*found)
+    print(*values)
 
 
 if __name__ == "__main__":

@@ -10,6 +10,16 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Literal, NamedTuple
 
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.messages import (
+    AlterPartitionReassignmentsRequest,
+    AlterPartitionReassignmentsResponse,
+    CreateTopicsRequest,
+    CreateTopicsResponse,
+)
+from kafkaproto.messages.alter_partition_reassignments_request import ReassignablePartition, ReassignableTopic
+from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.unit.docs.console import ROOT, Session
@@ -74,6 +84,28 @@ def write_orders(cluster: Cluster) -> None:
         assert done.returncode == 0, done.stderr
 
 
+def create_unsynced_partition(cluster: Cluster) -> None:
+    """Create ``unsynced-0``, whose replica on broker 1 is not in sync, so that only an unclean election can choose it.
+
+    Broker 2 leads it and serves no records, so the added replica never catches up.
+    """
+    partition = ReassignablePartition(partition_index=0, replicas=[2, 1])
+    reassignment = AlterPartitionReassignmentsRequest(
+        topics=[ReassignableTopic(name="unsynced", partitions=[partition])]
+    )
+    creation = CreatableTopic(
+        name="unsynced",
+        num_partitions=-1,
+        replication_factor=-1,
+        assignments=[CreatableReplicaAssignment(partition_index=0, broker_ids=[2])],
+    )
+    with AdminClient(bootstrap_controllers=cluster.controller.bootstrap) as admin:
+        created = admin.request(CreateTopicsRequest(topics=[creation]), CreateTopicsResponse)
+        assert created.topics[0].error_code == ErrorCode.NONE
+        reassigned = admin.request(reassignment, AlterPartitionReassignmentsResponse)
+        assert reassigned.responses[0].partitions[0].error_code == ErrorCode.NONE
+
+
 def registrations(cluster: Cluster) -> int:
     """How often the controller has taken a broker's registration."""
     return cluster.controller.log().count("RegisterBrokerRecord(")
@@ -86,6 +118,7 @@ def test_n4_it_is_as_the_page_says(any_release: str, kafka_tools: GetKafkaTools,
         for number in ("2", "3"):
             others.enter_context(started("-C", cluster.controller.bootstrap, "--id", number)).ready()
         write_orders(cluster)
+        create_unsynced_partition(cluster)
         before = registrations(cluster)
         assert before > 0
         page = PAGE.replace("/var/lib/kafka/data", str(cluster.broker.data_folder))
