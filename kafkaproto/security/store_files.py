@@ -330,8 +330,9 @@ def _load_pem_chain(source: Source, pem: str) -> Sequence[Certificate]:
 
     from kafkaproto.security.chains import build_chain
 
+    certificates = _read_pem_certificates(source, pem)
     try:
-        leaf, *issuers = map(x509.load_der_x509_certificate, _read_pem_certificates(source, pem))
+        leaf, *issuers = map(x509.load_der_x509_certificate, certificates)
     except (ValueError, x509.InvalidVersion):
         raise source.error("has a certificate that can't be read") from None
     return build_chain(leaf, issuers)

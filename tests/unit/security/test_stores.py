@@ -230,6 +230,10 @@ def test_errors_are_one_line_and_name_the_setting(certificates: Certificates, tm
         (own("both.pem", wrong), "both.pem has an encrypted private key, and ssl.key.password is wrong"),
         ({"ssl.keystore.key": key}, "ssl.keystore.certificate.chain: is missing, though ssl.keystore.key is set"),
         ({"ssl.keystore.key": wrong, "ssl.keystore.certificate.chain": chain}, "ssl.keystore.key: has no private key"),
+        (
+            {"ssl.keystore.key": key, "ssl.key.password": PASSWORD, "ssl.keystore.certificate.chain": "x"},
+            "chain: has no certificate in the form PEM",
+        ),
         ({"ssl.enabled.protocols": "TLSv1.1"}, "ssl.enabled.protocols: must have TLSv1.2 or TLSv1.3"),
         ({"ssl.enabled.protocols": "TLSv1.2,TLSv9"}, "ssl.enabled.protocols: must have TLSv1.2 or TLSv1.3"),
         ({"ssl.cipher.suites": "TLS_NONE"}, "ssl.cipher.suites: has a suite that OpenSSL doesn't have"),
