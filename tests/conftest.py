@@ -14,6 +14,8 @@ from tests.seeding import SEED
 settings.register_profile("untimed", deadline=None, derandomize="KAFKAPROTO_SEED" not in os.environ)
 settings.load_profile("untimed")
 
+# Helper modules assert too, and pytest explains a failed assertion only in modules that it rewrites.
+pytest.register_assert_rewrite("tests.differential", "tests.golden", "tests.interop", "tests.property", "tests.unit")
 
 browser = _browser.browser
 

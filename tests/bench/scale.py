@@ -21,7 +21,7 @@ from kafkaproto.protocol.error_fields import errors_of
 from tests.bench import programs
 from tests.bench.rows import Row
 from tests.large_cluster import build_registration, write_cluster
-from tests.unit.handlers.test_acls import FOR_ALL
+from tests.unit.handlers.acl_requests import FOR_ALL
 from tests.unit.storage.client import Client
 
 MOCK = [sys.executable, "-m", "mockcontroller"]

@@ -5,8 +5,8 @@ from types import ModuleType
 
 import pytest
 
-from tests.compatibility.test_surface import SURFACES
-from tests.unit.codec.test_imports import loaded_after
+from tests.compatibility.released_surfaces import SURFACES
+from tests.unit.codec.loaded_modules import loaded_after
 
 
 def import_star(module):

@@ -1,11 +1,9 @@
 """Programs written against a release keep working."""
 
-import json
 import subprocess
 import sys
 from importlib import import_module
 from operator import attrgetter
-from pathlib import Path
 
 import pytest
 
@@ -14,9 +12,8 @@ import mockcontroller
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.messages import ApiVersionsRequest
 from kafkaproto.tools.inspect import dump_log
+from tests.compatibility.released_surfaces import SURFACES
 from tests.compatibility.surface import ROOT, list_flags, list_http, list_parameters
-
-SURFACES = {path.stem: json.loads(path.read_text()) for path in Path(__file__).with_name("surfaces").iterdir()}
 
 
 def accepts_same_calls(released, current):

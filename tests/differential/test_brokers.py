@@ -11,15 +11,13 @@ import random
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from kafkaproto.messages import ApiVersionsRequest, DescribeQuorumRequest, MetadataRequest
-from kafkaproto.messages.base import Message
-from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
+from kafkaproto.messages import MetadataRequest
 from mockcontroller import running
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.differential.broker_side import BrokerSide
 from tests.interop.real_kafka import CLUSTER_ID, RealCombined, wait_until
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
@@ -29,7 +27,7 @@ from .broker_exceptions import AVOIDED
 from .broker_steps import READS, random_step
 from .config_steps import quiet_logger
 from .exceptions import Effect
-from .pair import ANSWER_TIMEOUT_S, NO_EPOCH, Pair, Scenario, Side, Tally
+from .pair import ANSWER_TIMEOUT_S, Pair, Scenario, Side, Tally
 from .steps import NODE_ID, Step
 
 pytestmark = pytest.mark.interop
@@ -37,35 +35,6 @@ pytestmark = pytest.mark.interop
 STEPS = 300
 METADATA_VERSIONS = "4.4", "4.0", "3.9"
 NO_ANSWER_S = 5.0
-METADATA = [TopicData(topic_name="__cluster_metadata", partitions=[PartitionData(partition_index=0)])]
-
-
-class BrokerSide(Side):
-    """One that is asked at its broker's listener."""
-
-    def learn(self, step: Step, answer: Answer) -> None:
-        super().learn(step, answer)
-        # At a broker it moves with each record, and a real controller writes some by itself.
-        self.features_epoch = NO_EPOCH
-
-    def committed(self) -> int:
-        """The offset up to which everything is committed."""
-        return int(self._tell(DescribeQuorumRequest(topics=METADATA), 2)["topics"][0]["partitions"][0]["highWatermark"])
-
-    def read(self) -> int:
-        """The offset of the last record that the broker's answers are based on."""
-        asked = ApiVersionsRequest(client_software_name="test", client_software_version="1")
-        return int(self._tell(asked, 4)["finalizedFeaturesEpoch"])
-
-    def topics(self) -> set[str]:
-        """The names of all topics."""
-        answer = self._tell(MetadataRequest(topics=None, allow_auto_topic_creation=False), 12)
-        return {one["name"] for one in answer["topics"]}
-
-    def _tell(self, message: Message, version: int) -> dict[str, Any]:
-        answer = self.ask(Step(version, lambda _view: message))
-        assert isinstance(answer, dict)
-        return answer
 
 
 class AtBrokers(Pair):

@@ -16,7 +16,7 @@ from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
 
 from . import data_plane_steps as steps
-from .test_brokers import BrokerSide
+from .broker_side import BrokerSide
 
 pytestmark = pytest.mark.interop
 

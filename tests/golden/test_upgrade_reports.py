@@ -8,7 +8,7 @@ import pytest
 
 from kafkaproto.tools.kafka import kafka_configs, kafka_features
 from mockcontroller import running
-from tests.unit.command.test_explain_upgrade import explain, report_of
+from tests.unit.command.explain_upgrade_runs import explain, report_of
 
 
 @pytest.fixture(scope="module")

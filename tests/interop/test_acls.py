@@ -15,12 +15,8 @@ from mockcontroller.security import Requester, StandardAuthorizer
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.interop.java_programs import run_java
 from tests.interop.real_kafka import RealController
+from tests.interop.standard_authorizer import STANDARD
 from tests.property.random_acls import random_acl, random_question
-
-STANDARD = {
-    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "super.users": "User:ANONYMOUS",
-}
 
 
 def _line(*words: str | int) -> str:

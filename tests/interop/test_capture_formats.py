@@ -9,8 +9,8 @@ from kafkaproto.captures.headers import PKTAP, RAW
 from tests.interop.tshark import Tshark
 from tests.unit.captures import builders
 from tests.unit.captures.builders import CLIENT, CLIENT_6, NODES, NODES_6, PROXY_HEADERS, SERVER, SERVER_6, TUNNELS
-from tests.unit.captures.test_capture import BUNDLED
-from tests.unit.captures.test_routes import FRAMES
+from tests.unit.captures.conversations import BUNDLED
+from tests.unit.captures.routes import FRAMES
 
 IP_NAMES = {NODES: "ip", NODES_6: "ipv6", CLIENT: "ip", CLIENT_6: "ipv6"}
 

@@ -14,7 +14,7 @@ from textwrap import dedent
 import pytest
 
 from tests.unit.docs.console import ROOT
-from tests.unit.testing.test_plugin import SYNC_TESTS, TRIO_TESTS
+from tests.unit.testing.sample_tests import SYNC_TESTS, TRIO_TESTS
 
 ((PYTEST, PLUGGY),) = re.findall(
     r"need pytest (\S+) and pluggy (\S+),", (ROOT / "docs/compatibility.md").read_text("utf-8")

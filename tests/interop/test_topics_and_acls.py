@@ -23,7 +23,7 @@ from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse
 from kafkaproto.uuids import uuid_to_text
 
 from .real_kafka import RealCombined
-from .test_acls import STANDARD
+from .standard_authorizer import STANDARD
 
 CHANGES = ("CreateTopics", "CreatePartitions", "DeleteTopics", "CreateAcls", "DeleteAcls")
 

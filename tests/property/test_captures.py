@@ -21,8 +21,8 @@ from kafkaproto.captures.tcp_reassembly import Piece
 from tests.seeding import SEED
 from tests.unit.captures import builders
 from tests.unit.captures.builders import CLIENT, NODES, NODES_6, PROXY_HEADERS, SERVER, TUNNELS, captured, connection
-from tests.unit.captures.test_capture import pairs, talk
-from tests.unit.captures.test_packet_counts import ORDINARY, SKIPPED
+from tests.unit.captures.conversations import pairs, talk
+from tests.unit.captures.skipped_packets import ORDINARY, SKIPPED
 
 from .random_messages import BUNDLED, ROUNDS, random_damage
 

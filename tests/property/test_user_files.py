@@ -28,8 +28,8 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from tests.seeding import SEED
 from tests.unit.storage.samples import cluster_directory
+from tests.unit.user_files.pastes import PASTES
 from tests.unit.user_files.samples import DATA, ENCODINGS, PROVIDERS, save
-from tests.unit.user_files.test_captures_and_pastes import PASTES
 
 from .random_messages import BUNDLED, ROUNDS, random_damage, random_message
 

@@ -12,13 +12,7 @@ import pytest
 
 from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, kill_group
 from tests.unit.docs.console import ROOT
-
-SOURCES = {
-    path.relative_to(ROOT).as_posix().removeprefix("server/"): path
-    for package in ("kafkaproto", "server/mockcontroller")
-    for path in (ROOT / package).rglob("*.py")
-    if path.parent != ROOT / "kafkaproto/messages"
-}
+from tests.unit.source_files import SOURCES
 
 POSIX_MODULES = {"curses", "fcntl", "grp", "posix", "pty", "pwd", "readline", "resource", "syslog", "termios", "tty"}
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.unit.docs.console import ROOT
-from tests.unit.test_platforms import SOURCES
+from tests.unit.source_files import SOURCES
 
 PYRIGHT = "pyright@1.1.414"
 SEARCH_PATH = [str(ROOT), str(ROOT / "server")]

@@ -14,7 +14,7 @@ from mockcontroller.real_kafka.process import wait_until
 from tests.differential.steps import View, registered, unfenced
 from tests.unit.broker_role.requests import create, send
 from tests.unit.controller import harness
-from tests.unit.embedded.test_broker_listeners import ANYWHERE, metadata, port_of
+from tests.unit.embedded.broker_metadata import ANYWHERE, metadata, port_of
 from tests.unit.storage.client import Client
 
 

@@ -3,19 +3,15 @@
 from __future__ import annotations
 
 import contextlib
-import io
 import random
 import struct
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 
 import pytest
 
-import kafkaproto
-from kafkaproto import Message, SchemaSet
-from kafkaproto.captures.capture import Capture, read_capture, read_input
+from kafkaproto.captures.capture import read_capture, read_input
 from kafkaproto.captures.headers import ETHERNET, IPV4, LINUX, LINUX_2, LOOP, NULL, RAW
 from kafkaproto.captures.pcap_reader import CaptureError, Packet, is_capture, read_packets
-from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,
@@ -24,58 +20,12 @@ from kafkaproto.messages import (
     ProduceRequest,
     SaslHandshakeRequest,
     SaslHandshakeResponse,
-    UnregisterControllerRequest,
-    UnregisterControllerResponse,
 )
-from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import with_length
 from tests.golden.captures import capture
 from tests.seeding import SEED
-from tests.unit.captures.test_dumps import ANSWER, REQUEST
-
-BUNDLED = SchemaSet.bundled()
-CLIENT, SERVER = Address("127.0.0.1", 40000), Address("127.0.0.1", 9093)
-
-
-def request(message: Message, version: int, correlation_id: int) -> bytes:
-    return kafkaproto.encode_request(message, version, correlation_id=correlation_id, client_id="me")
-
-
-def answer(message: Message, version: int, correlation_id: int) -> bytes:
-    return kafkaproto.encode_response(message, version, correlation_id=correlation_id)
-
-
-def written(frames: Iterable[bytes], most: int = 65_000) -> bytes:
-    """A capture in which client and server sent the frames in turn, ``most`` bytes in a packet."""
-    file = io.BytesIO()
-    connection = CaptureWriter(file).connection(CLIENT, SERVER, 0)
-    for number, frame in enumerate(frames):
-        for start in range(0, len(frame), most):
-            connection.add(frame[start : start + most], number / 10, by_client=number % 2 == 0)
-    connection.end(9, by_client=True)
-    return file.getvalue()
-
-
-def packets(frames: Iterable[bytes], *, most: int = 65_000) -> list[Packet]:
-    """The packets of such a capture."""
-    return list(read_packets(written(frames, most)))
-
-
-def talk(number: int) -> list[bytes]:
-    """So many requests and their answers."""
-    return [
-        frame
-        for id_ in range(number)
-        for frame in (
-            request(UnregisterControllerRequest(controller_id=id_), 0, id_),
-            answer(UnregisterControllerResponse(error_message="x" * id_), 0, id_),
-        )
-    ]
-
-
-def pairs(found: Capture) -> list[tuple[bytes | None, bytes | None]]:
-    return [(one.request and one.request.data, one.answer and one.answer.data) for _, one in found.exchanges]
-
+from tests.unit.captures.conversations import BUNDLED, CLIENT, SERVER, answer, block, packets, pairs, request, talk
+from tests.unit.captures.dump_samples import ANSWER, REQUEST
 
 # -- Files and links
 
@@ -118,11 +68,6 @@ def test_byte_orders_and_units_of_time(order: str, magic: int, unit: int) -> Non
     data += struct.pack(f"{order}IIII", 7, unit // 2, 3, 9) + b"abc"
     assert is_capture(data)
     assert list(read_packets(data)) == [Packet(1, 7.5, RAW, b"abc", 9)]
-
-
-def block(kind: int, body: bytes, order: str) -> bytes:
-    size = len(body) + 12
-    return struct.pack(f"{order}II", kind, size) + body + struct.pack(f"{order}I", size)
 
 
 @pytest.mark.parametrize("order", "<>")

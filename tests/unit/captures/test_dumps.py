@@ -6,14 +6,10 @@ from pathlib import Path
 
 import pytest
 
-import tests.golden
 from kafkaproto.captures.dumps import DumpError, read_dump
 from kafkaproto.captures.packets import payload_of
 from kafkaproto.layout.text import text_in
-
-DUMPS = Path(tests.golden.__file__).parent / "dumps"
-REQUEST = bytes.fromhex("00000012005e00000000000700026d65000000270600")
-ANSWER = bytes.fromhex("0000000d00000007000000000000880100")
+from tests.unit.captures.dump_samples import ANSWER, DUMPS, REQUEST
 
 
 @pytest.mark.parametrize("path", sorted(DUMPS.glob("*.txt")), ids=lambda path: path.stem)

@@ -36,8 +36,8 @@ from kafkaproto.messages.fetch_response import FetchableTopicResponse, Partition
 from kafkaproto.records import Record, encode_batch
 from kafkaproto.records.entries import metadata_batch
 from tests.golden.captures import capture
-from tests.unit.captures.test_capture import answer, packets, request
-from tests.unit.contents.test_contents import all_rows
+from tests.unit.captures.conversations import answer, packets, request
+from tests.unit.contents.rows import all_rows
 
 BUNDLED = SchemaSet.bundled()
 ORDERS = uuid.UUID(int=77)

@@ -8,8 +8,8 @@ from kafkaproto.captures.capture import read_input
 from kafkaproto.captures.packets import ACK, RST
 from kafkaproto.captures.pcap_writer import CaptureWriter
 from tests.unit.captures.builders import CLIENT, SERVER, connection, interleave, tcp
-from tests.unit.captures.test_capture import BUNDLED, pairs
-from tests.unit.captures.test_routes import FRAMES, MASQUERADED, PAIRS, read
+from tests.unit.captures.conversations import BUNDLED, pairs
+from tests.unit.captures.routes import FRAMES, MASQUERADED, PAIRS, read
 
 
 @pytest.mark.parametrize(

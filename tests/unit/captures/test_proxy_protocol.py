@@ -18,9 +18,9 @@ from tests.unit.captures.builders import (
     proxy_v2,
     proxy_v2_tcp,
 )
-from tests.unit.captures.test_capture import BUNDLED, pairs
-from tests.unit.captures.test_routes import FRAMES, PAIRS, read
-from tests.unit.tools.inspect.test_explain import run
+from tests.unit.captures.conversations import BUNDLED, pairs
+from tests.unit.captures.routes import FRAMES, PAIRS, read
+from tests.unit.tools.inspect.explain_runs import run
 
 HEADER = proxy_v1(REAL, SERVER)
 

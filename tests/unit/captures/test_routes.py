@@ -9,7 +9,6 @@ from kafkaproto.captures import capture as capture_module
 from kafkaproto.captures.capture import read_capture, read_input
 from kafkaproto.captures.headers import ETHERNET, PKTAP
 from kafkaproto.captures.packets import ACK, SYN
-from kafkaproto.protocol.addresses import Address
 from tests.golden.captures import capture
 from tests.unit.captures import builders
 from tests.unit.captures.builders import (
@@ -25,19 +24,13 @@ from tests.unit.captures.builders import (
     interleave,
     vxlan,
 )
-from tests.unit.captures.test_capture import BUNDLED, pairs, talk
-from tests.unit.tools.inspect.test_explain import run
+from tests.unit.captures.conversations import BUNDLED, pairs
+from tests.unit.captures.routes import FRAMES, MASQUERADED, PAIRS, SERVICE, read
+from tests.unit.tools.inspect.explain_runs import run
 
-FRAMES = talk(3)
-PAIRS = list(zip(FRAMES[::2], FRAMES[1::2], strict=True))
-SERVICE, MASQUERADED = Address("10.96.0.1", 9094), Address("192.0.2.1", 1025)
 VXLAN = "VXLAN 42 between 192.0.2.1 and 192.0.2.2"
 PAUSE = [builders.tcp(CLIENT_6, SERVER_6, 1, 0, SYN)] * 30
 """Other traffic, after which all earlier bytes were read if a window has 5,000 bytes."""
-
-
-def read(packets):
-    return read_capture(BUNDLED, captured(packets))
 
 
 @pytest.mark.parametrize("inner", [(CLIENT, SERVER), (CLIENT_6, SERVER_6)])

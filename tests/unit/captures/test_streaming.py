@@ -9,7 +9,7 @@ from kafkaproto.captures.capture import read_capture, stream_capture
 from kafkaproto.captures.pcap_reader import read_packets
 from tests.golden.captures import capture
 from tests.seeding import SEED
-from tests.unit.captures.test_capture import BUNDLED, packets, pairs, talk
+from tests.unit.captures.conversations import BUNDLED, packets, pairs, talk
 
 
 @pytest.mark.parametrize(("backlog", "skipped"), [(2**30, 0), (50_000, 0), (2**30, 999)])

@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-import gc
-import tracemalloc
-from collections.abc import Callable
-
 import pytest
 
 import kafkaproto
@@ -21,6 +17,7 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
 )
 from kafkaproto.messages.produce_request import PartitionProduceData, TopicProduceData
+from tests.unit.codec.memory import peak_of
 
 from .samples import decode_error, varint
 
@@ -29,18 +26,6 @@ FLAT = 64 * 1024
 
 PER_BYTE = 400
 """Bytes of objects for one of input at the worst: elements of two bytes, each an object with its fields."""
-
-
-def peak_of(call: Callable[[], object]) -> int:
-    """Bytes at most taken by the call. It is made once before, so that what is made once does not count."""
-    call()
-    gc.collect()
-    tracemalloc.start()
-    try:
-        call()
-        return tracemalloc.get_traced_memory()[1]
-    finally:
-        tracemalloc.stop()
 
 
 CLAIMS = {

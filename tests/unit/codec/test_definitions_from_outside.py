@@ -21,8 +21,8 @@ from kafkaproto.tools.inspect.schema_diff import compare
 from kafkaproto.tools.inspect.schema_text import definition_lines, layout_json
 from tests.growth import grows_in_proportion
 
+from .memory import peak_of
 from .samples import Definition, definition, field, text
-from .test_bounds import peak_of
 
 
 def plain(fields: int) -> str:

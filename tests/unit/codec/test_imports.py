@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import json
-import subprocess
-import sys
-
 import pytest
 
 from kafkaproto.schema.bundled_index import MESSAGES, OVERLAYS
+from tests.unit.codec.loaded_modules import loaded_after
 
 HEAVY = (
     "trio",
@@ -24,13 +21,6 @@ HEAVY = (
     "zipfile",
     "difflib",
 )
-
-
-def loaded_after(code: str) -> set[str]:
-    """The modules that a fresh interpreter has loaded after running `code`."""
-    script = f"{code}\nimport json, sys; print(json.dumps(sorted(sys.modules)))"
-    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
-    return set(json.loads(done.stdout.splitlines()[-1]))
 
 
 def test_importing_the_package_loads_nothing() -> None:

@@ -13,10 +13,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-PROGRAM = Path(sys.executable).with_name("mock-controller")
-EVERY_FAULT = (str(PROGRAM), "every-fault")
-TOOL = str(PROGRAM.with_name("kafka-cluster"))
-RETIRE = (TOOL, "unregister-controller", "--bootstrap-controller", "{bootstrap_controller}", "--id", "9990")
+from tests.unit.command.every_fault_runs import EVERY_FAULT, PROGRAM, RETIRE, TOOL, run
+
 ONCE = """
 import sys
 from kafkaproto.client import ClientConfig
@@ -31,10 +29,6 @@ def hasty(tmp_path: Path) -> tuple[str, ...]:
     """The command of a client that never tries again."""
     (tmp_path / "hasty.py").write_text(ONCE)
     return sys.executable, str(tmp_path / "hasty.py"), "{bootstrap_controller}"
-
-
-def run(*words: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([*EVERY_FAULT, *words], capture_output=True, text=True, timeout=300, check=False)
 
 
 def test_a_tool_that_does_right() -> None:

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from mockcontroller import running
-from tests.unit.command.test_explain_upgrade import Capture, explain
-from tests.unit.handlers.test_brokers import CLUSTER_ID
-from tests.unit.handlers.test_configs import BROKER, CANARY, SET
+from tests.unit.command.explain_upgrade_runs import Capture, explain
+from tests.unit.handlers.broker_requests import CLUSTER_ID
+from tests.unit.handlers.config_requests import BROKER, CANARY, SET
+from tests.unit.storage.config_logs import BAD, PASSWORD, PYTHON, alter, fill, upgrade
 from tests.unit.storage.samples import fingerprints
-from tests.unit.storage.test_configs_on_disk import BAD, PASSWORD, PYTHON, alter, fill, upgrade
 
 SECRET_RULE = 'CONSTRAINTS.append(Constraint("ssl.key.password", 31, at_least(8)))\n'
 NOT_TOLD = "broker 1 did not report the values of ssl.key.password, which are sensitive: they are not audited for level"

@@ -29,12 +29,10 @@ from kafkaproto.records.entries import control_batch, metadata_batch
 from kafkaproto.records.log import LogWriter
 from kafkaproto.tools.kafka import kafka_cluster, kafka_features, kafka_metadata_quorum
 from mockcontroller import running, running_cluster
-from mockcontroller.command.main import main
 from mockcontroller.metadata.quorum import Voter as RecordedVoter
-from tests.unit.decisions.features.test_validation import OF_4_0, OF_4_4, broker, controller
-from tests.unit.upgrade.test_blockers import config
-
-Capture = pytest.CaptureFixture[str]
+from tests.unit.command.explain_upgrade_runs import Capture, explain, report_of
+from tests.unit.decisions.features.contexts import OF_4_0, OF_4_4, broker, controller
+from tests.unit.upgrade.config_records import config
 
 
 def directory(root: Path, *records: Message, dynamic: bool = True, metadata_version: int = 21) -> Path:
@@ -50,22 +48,6 @@ def directory(root: Path, *records: Message, dynamic: bool = True, metadata_vers
         messages = [(one, 0) for one in (level, *own, *records)]
         log.append(metadata_batch(messages, base_offset=0, leader_epoch=1, timestamp=0), 1)
     return root
-
-
-def explain(root: Path | str, *arguments: str, version: str = "4.2") -> int:
-    """Of a directory, or of what controllers at an address say."""
-    source = "--from" if isinstance(root, Path) else "--bootstrap-controller"
-    try:
-        return main(["explain-upgrade", source, str(root), "--release-version", version, *arguments])
-    except SystemExit as end:
-        return int(str(end.code))
-
-
-def report_of(capsys, root, *arguments, version="4.2"):
-    code = explain(root, "--plan", "--format", "json", *arguments, version=version)
-    report = json.loads(capsys.readouterr().out)
-    assert code == report["blocked"]
-    return report
 
 
 def test_nothing_blocks(tmp_path: Path, capsys: Capture) -> None:

@@ -18,38 +18,15 @@ from typing import Any
 
 import pytest
 
-from kafkaproto import SchemaSet
 from kafkaproto.messages import (
     ApiVersionsRequest,
     DescribeClusterRequest,
     DescribeClusterResponse,
     UnregisterControllerRequest,
 )
-from kafkaproto.messages.base import Message
 from mockcontroller.command.main import build_parser
 from tests.unit.command.process import COMMAND, TIMEOUT_S, MockProcess, run
-
-SCHEMA_SET = SchemaSet.bundled()
-
-
-def ask(
-    port: int, request: Message, version: int, *, client_id: str | None = "test", host: str = "127.0.0.1"
-) -> Message:
-    """One request on a connection of its own."""
-    key = type(request).schema().api_key
-    assert key is not None
-    with socket.create_connection((host, port), timeout=TIMEOUT_S) as client:
-        client.sendall(SCHEMA_SET.encode_request(request, version, correlation_id=1, client_id=client_id))
-        with client.makefile("rb") as stream:
-            length = stream.read(4)
-            frame = length + stream.read(int.from_bytes(length, "big"))
-    return SCHEMA_SET.decode_response(frame, key, version).body
-
-
-def cluster(port: int) -> DescribeClusterResponse:
-    body = ask(port, DescribeClusterRequest(endpoint_type=2), 2)
-    assert isinstance(body, DescribeClusterResponse)
-    return body
+from tests.unit.command.socket_client import SCHEMA_SET, ask, cluster
 
 
 def test_the_ready_line_is_the_only_one_on_stdout() -> None:

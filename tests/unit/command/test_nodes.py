@@ -13,7 +13,7 @@ from kafkaproto.messages import (
     UnregisterControllerResponse,
 )
 from tests.unit.command.process import MockProcess, run
-from tests.unit.command.test_main import ask, cluster
+from tests.unit.command.socket_client import ask, cluster
 
 NODES = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4"
 

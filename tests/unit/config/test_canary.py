@@ -25,7 +25,7 @@ from kafkaproto.records import Record, encode_batch
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.tools.inspect import dump_log
 from kafkaproto.tools.inspect import kafkaproto_command as kafkaproto_tool
-from tests.unit.captures.test_capture import written
+from tests.unit.captures.conversations import written
 from tests.unit.config.canary import BROKER, CANARY, CODEC, MESSAGES, NAMES, data_of, leaks, version_of
 
 Capture = pytest.CaptureFixture[str]

@@ -38,9 +38,10 @@ from tests.unit.config.canary import (
     incremental_alter,
     leaks,
 )
-from tests.unit.tools.kafka import test_kafka_configs as scripted
+from tests.unit.tools.kafka import scripted_configs
+from tests.unit.tools.kafka.scripted_configs import Cluster, altered
 
-nodes = scripted.nodes
+nodes = scripted_configs.nodes
 """The fixture."""
 
 Capture = pytest.CaptureFixture[str]
@@ -269,11 +270,9 @@ def test_an_error_still_says_which_option(capsys: Capture) -> None:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_server_that_repeats_a_value_is_not_echoed(name: str, nodes: scripted.Cluster, capsys: Capture) -> None:
+def test_a_server_that_repeats_a_value_is_not_echoed(name: str, nodes: Cluster, capsys: Capture) -> None:
     """Not all servers are ours.  Values that may be shown stay, and so does what only looks like one."""
-    nodes.controller.handlers[44] = scripted.altered(
-        40, f"{name}={CANARY}, '{CANARY}' is no good; not {CANARY}s, nor 7 or 77"
-    )
+    nodes.controller.handlers[44] = altered(40, f"{name}={CANARY}, '{CANARY}' is no good; not {CANARY}s, nor 7 or 77")
     words = [*nodes.at_controller, "--broker-defaults", "--alter", "--add-config"]
     assert kafka_configs.main([*words, f"{name}={CANARY},num.io.threads=7"]) == 1
     out, err = capsys.readouterr()
@@ -283,9 +282,9 @@ def test_a_server_that_repeats_a_value_is_not_echoed(name: str, nodes: scripted.
     assert f"'{CANARY}' is no good" in capsys.readouterr().err
 
 
-def test_no_value_is_shown_that_begins_like_another(nodes: scripted.Cluster, capsys: Capture) -> None:
+def test_no_value_is_shown_that_begins_like_another(nodes: Cluster, capsys: Capture) -> None:
     """Hiding the shorter value first would break up the longer one, and show its end."""
-    nodes.controller.handlers[44] = scripted.altered(40, "'short and long' is no good")
+    nodes.controller.handlers[44] = altered(40, "'short and long' is no good")
     words = [*nodes.at_controller, "--broker-defaults", "--alter", "--add-config"]
     assert kafka_configs.main([*words, "my.own=short,my.other=short and long"]) == 1
     assert "'[hidden]' is no good" in capsys.readouterr().err

@@ -8,7 +8,7 @@ import importlib
 import pytest
 
 from kafkaproto import config
-from tests.unit.codec.test_imports import loaded_after
+from tests.unit.codec.loaded_modules import loaded_after
 
 
 def test_each_name_is_there() -> None:

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterator
 
 import pytest
 
 from kafkaproto import Explanation, Message, SchemaSet
 from kafkaproto.constants import METADATA_TOPIC_ID
 from kafkaproto.contents import expand_nested
-from kafkaproto.explanation.rows import Kind, Row, Rows
+from kafkaproto.explanation.rows import Kind
 from kafkaproto.explanation.text import plain_text
 from kafkaproto.messages import (
     ConfigRecord,
@@ -42,6 +41,7 @@ from kafkaproto.protocol.prefixes import encode_coordinator_key, encode_metadata
 from kafkaproto.records import Compression, Header, Record, encode_batch
 from kafkaproto.records.entries import control_batch, metadata_batch
 from tests.unit.config.canary import CANARY, leaks
+from tests.unit.contents.rows import all_rows
 
 BUNDLED = SchemaSet.bundled()
 
@@ -58,12 +58,6 @@ def produced(records: bytes, topic: str = "orders") -> Explanation:
 def fetched(records: bytes, topic_id: uuid.UUID = METADATA_TOPIC_ID) -> Explanation:
     data = FetchableTopicResponse(topic_id=topic_id, partitions=[PartitionData(records=records)])
     return view(FetchResponse(responses=[data]), 17)
-
-
-def all_rows(rows: Rows) -> Iterator[Row]:
-    for row in rows:
-        yield row
-        yield from all_rows(row.inside)
 
 
 def values(explanation: Explanation, name: str) -> list[object]:

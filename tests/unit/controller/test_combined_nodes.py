@@ -23,9 +23,9 @@ from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import Raft
 from tests.unit.controller.harness import Peer, running
 from tests.unit.controller.quorums import running_quorum
+from tests.unit.handlers.broker_requests import CLUSTER_ID, HERE
 from tests.unit.handlers.partitions import Cluster
-from tests.unit.handlers.test_brokers import CLUSTER_ID, HERE
-from tests.unit.handlers.test_topics import topic
+from tests.unit.handlers.topic_requests import topic
 
 NODE, REAL = 3000, 1
 CLIENT: Mapping[str, Any] = {"kind": "broker", "listener": "PLAINTEXT"}

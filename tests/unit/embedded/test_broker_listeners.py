@@ -20,36 +20,20 @@ from kafkaproto.messages import (
     JoinGroupRequest,
     ListGroupsRequest,
     ListGroupsResponse,
-    MetadataRequest,
-    MetadataResponse,
     UnregisterBrokerRecord,
 )
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.decommission import DecommissionControllerRequest, DecommissionControllerResponse
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
-from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from mockcontroller import running, running_cluster
 from mockcontroller.options.table import OptionError
 from mockcontroller.real_kafka.process import wait_until
+from tests.unit.embedded.broker_metadata import ANYWHERE, metadata, port_of
+from tests.unit.storage.broker_sample import BROKER
 from tests.unit.storage.client import Client
 from tests.unit.storage.samples import cluster_directory
-from tests.unit.storage.test_address_redaction import BROKER
 
-ANYWHERE = "127.0.0.1:0"
 NODES = "3000=4.4,3001=4.4,3002=4.4"
-
-
-def port_of(server: str) -> int:
-    return int(server.rpartition(":")[2])
-
-
-def metadata(server: str, *topics: str) -> MetadataResponse:
-    """What a client is told that knows this broker."""
-    asked = [MetadataRequestTopic(name=one) for one in topics]
-    with Client(port_of(server)) as client:
-        answer = client.ask(MetadataRequest(topics=asked, allow_auto_topic_creation=False), 12)
-    assert isinstance(answer, MetadataResponse)
-    return answer
 
 
 def create(server: str, name: str) -> None:

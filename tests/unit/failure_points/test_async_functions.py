@@ -8,8 +8,8 @@ from kafkaproto.client.asyncio import AdminClient
 from mockcontroller import every_fault
 from mockcontroller.failure_points.report import Outcome
 from mockcontroller.failure_points.runner import BaselineFailedError
-from tests.unit.failure_points.test_outcomes import BOTH
-from tests.unit.failure_points.test_outcomes import one as unregister_in_trio
+from tests.unit.failure_points.single_case import BOTH
+from tests.unit.failure_points.single_case import one as unregister_in_trio
 
 OPTIONS = {"register": BOTH, "faults": "drop=after@UnregisterController"}
 

@@ -5,7 +5,7 @@ from mockcontroller.failure_points.broker_apis import TRANSIENT_ERRORS
 from mockcontroller.failure_points.points import DEFAULT_FAULTS, BaselineRequest, Point, build_cases, sample_pairs
 from mockcontroller.options.api_names import api_keys
 from tests.unit.broker_role.requests import send
-from tests.unit.command.test_every_fault import run
+from tests.unit.command.every_fault_runs import run
 from tests.unit.failure_points.broker_clients import BROKERS, get_server, list_offset
 
 

@@ -20,24 +20,14 @@ from mockcontroller import AsyncMockCluster, MockCluster, aevery_fault, every_fa
 from mockcontroller.failure_points.report import Outcome, Report
 from mockcontroller.failure_points.runner import BaselineFailedError
 from mockcontroller.options.table import OptionError
+from tests.unit.failure_points.single_case import BOTH, one, unregister
 
-BOTH = ["9990=4.0", "9991=4.0"]
 HASTY = ClientConfig(retries=0)
 """With it a client never tries again."""
 
 
-async def unregister(cluster: AsyncMockCluster, *ids: int, config: ClientConfig | None = None) -> None:
-    async with AdminClient(bootstrap_controllers=cluster.bootstrap, config=config) as admin:
-        for one in ids:
-            await admin.unregister_controller(one)
-
-
 async def patient(cluster: AsyncMockCluster) -> None:
     await unregister(cluster, 9990, 9991)
-
-
-async def one(cluster: AsyncMockCluster) -> None:
-    await unregister(cluster, 9990)
 
 
 async def hasty(cluster: AsyncMockCluster) -> None:

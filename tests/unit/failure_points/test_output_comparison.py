@@ -11,7 +11,7 @@ from mockcontroller import every_fault
 from mockcontroller.failure_points.report import Outcome
 from mockcontroller.failure_points.runner import BaselineFailedError
 from tests.unit.broker_role.requests import send
-from tests.unit.command.test_every_fault import run
+from tests.unit.command.every_fault_runs import run
 from tests.unit.failure_points.broker_clients import BROKERS, get_server, list_offset, read_metadata
 
 CARELESS = """

@@ -5,7 +5,7 @@ import pytest
 from mockcontroller import every_fault
 from mockcontroller.failure_points.runner import BaselineFailedError
 from tests.unit.broker_role.requests import send
-from tests.unit.command.test_every_fault import RETIRE, run
+from tests.unit.command.every_fault_runs import RETIRE, run
 from tests.unit.failure_points.broker_clients import BROKERS, get_server, read_metadata
 
 ONE_BROKER = {"nodes": "3000=4.4", "topic": ["t"], **BROKERS}

@@ -6,7 +6,7 @@ import trio
 
 from mockcontroller.options.faults import PARAMETERS
 from tests.unit.command.process import MockProcess, run
-from tests.unit.faults.test_in_a_program import unregister
+from tests.unit.faults.unregistration import unregister
 
 
 def test_requests_meet_the_faults_of_the_command_line() -> None:

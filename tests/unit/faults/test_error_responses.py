@@ -12,7 +12,7 @@ from mockcontroller.faults.error_responses import InjectedErrorBuilder
 from mockcontroller.faults.item_errors import ItemErrors
 from mockcontroller.options.api_versions import list_api_versions
 from tests.unit.controller.large_messages import large_message
-from tests.unit.faults.test_response_shaping import exchange
+from tests.unit.faults.raw_exchange import exchange
 
 CODEC = SchemaSet.bundled()
 

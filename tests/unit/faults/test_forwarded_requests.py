@@ -8,8 +8,8 @@ from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import with_length
 from mockcontroller import arunning_cluster
-from tests.unit.faults.test_every_api import client_of
-from tests.unit.handlers.test_envelope import wrapped
+from tests.unit.faults.sample_requests import client_of
+from tests.unit.handlers.envelopes import wrapped
 
 CODEC = SchemaSet.bundled()
 VERSION = 7

@@ -8,25 +8,14 @@ import pytest
 import trio
 import trio.testing
 
-from kafkaproto.client import AdminClient, ClientConfig
 from kafkaproto.client.errors import ClientError, ConnectionLostError
-from mockcontroller import AsyncMockCluster, AsyncMockController, arunning, arunning_cluster, running, running_cluster
+from mockcontroller import arunning, arunning_cluster, running, running_cluster
 from mockcontroller.embedded.handle import FaultNotTriggeredError
 from mockcontroller.options.table import OptionError
+from tests.unit.faults.unregistration import STALE, unregister
 
-STALE = 9990
 NODES = "3000=4.4,3001=4.4,3002=4.4"
 KEY = 94
-
-
-async def unregister(mock: AsyncMockController | AsyncMockCluster | str, client_id: str = "test") -> list[ClientError]:
-    """Unregister a controller. Returns the failures after which the client tried again."""
-    failures: list[ClientError] = []
-    bootstrap = mock if isinstance(mock, str) else mock.bootstrap
-    config = ClientConfig(client_id=client_id, retry_backoff_ms=1)
-    async with AdminClient(bootstrap_controllers=bootstrap, config=config, on_retry=failures.append) as admin:
-        await admin.unregister_controller(STALE)
-    return failures
 
 
 async def test_an_error_is_answered_once_and_nothing_changes() -> None:

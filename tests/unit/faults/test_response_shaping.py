@@ -4,14 +4,14 @@ from contextlib import aclosing
 
 import pytest
 
-from kafkaproto import SchemaSet, messages
+from kafkaproto import messages
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 from mockcontroller import arunning_cluster, running
 from mockcontroller.embedded.handle import FaultFailedError
 from mockcontroller.options.table import OptionError
-from tests.unit.faults.test_every_api import answered, client_of
+from tests.unit.faults.raw_exchange import CODEC, exchange
+from tests.unit.faults.sample_requests import answered
 
-CODEC = SchemaSet.bundled()
 DESCRIBE_BROKERS = {"includeClusterAuthorizedOperations": False, "endpointType": 1, "includeFencedBrokers": False}
 
 
@@ -20,12 +20,6 @@ async def cluster():
     nodes = "3000=4.4/api-versions=Metadata=4-8+DescribeAcls=none,3001=4.4"
     async with arunning_cluster(nodes=nodes, broker_listen="127.0.0.1:0", topic=["a:3", "b"]) as running_cluster:
         yield running_cluster
-
-
-async def exchange(cluster, body, version):
-    async with client_of(cluster, "broker") as client:
-        await client.send(CODEC.encode_request(body, version))
-        return await client.answer()
 
 
 async def call(cluster, api, version, **form):

@@ -19,8 +19,8 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.elect_leaders_request import TopicPartitions
 from tests.unit.controller.harness import Peer
 
-from .test_brokers import beat, register, request
-from .test_topics import assigned, create
+from .broker_requests import beat, register, request
+from .topic_requests import assigned, create
 
 UNCHANGED = {"leader": -2, "leader_recovery_state": -1, "fenced": 0, "in_controlled_shutdown": 0, "log_dirs": []}
 

@@ -21,7 +21,7 @@ from mockcontroller.decisions.configs.loggers import LEVELS
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import running
-from tests.unit.handlers.test_configs import (
+from tests.unit.handlers.config_requests import (
     APPEND,
     BROKER,
     CANARY,

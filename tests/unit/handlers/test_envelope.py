@@ -16,18 +16,10 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
 )
 from kafkaproto.messages.base import Message
-from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
+from kafkaproto.protocol.frames import with_length
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import STALE, STALE_4_0, Peer, running
-
-PRINCIPAL = b"\0\0\x05User\x06alice\0\0"
-
-
-def wrapped(message: Message, version: int = 0, **more: Any) -> EnvelopeRequest:
-    data = kafkaproto.encode_request(message, version, correlation_id=3, client_id="c")[LENGTH_BYTES:]
-    return EnvelopeRequest(
-        **{"request_data": data, "request_principal": PRINCIPAL, "client_host_address": bytes([10, 0, 0, 7]), **more}
-    )
+from tests.unit.handlers.envelopes import wrapped
 
 
 async def forward(peer: Peer, message: Message, version: int = 0) -> Message:

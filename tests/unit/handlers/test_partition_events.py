@@ -27,10 +27,10 @@ from kafkaproto.messages.create_partitions_request import CreatePartitionsAssign
 from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import running
 
+from .broker_requests import GOES, HERE, SERVES, some_id
+from .config_requests import BROKER, SET, TOPIC, alter
 from .partitions import Cluster
-from .test_brokers import GOES, HERE, SERVES, some_id
-from .test_configs import BROKER, SET, TOPIC, alter
-from .test_topics import create, topic
+from .topic_requests import create, topic
 
 FENCED, UNFENCED = ("BrokerRegistrationChange", {"fenced": 1}), ("BrokerRegistrationChange", {"fenced": -1})
 LEAVING = ("BrokerRegistrationChange", {"in_controlled_shutdown": 1})

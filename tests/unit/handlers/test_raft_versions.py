@@ -18,7 +18,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.controller.fetching import batches_of, fetch_request
 from tests.unit.controller.harness import running
 from tests.unit.controller.quorums import running_quorum
-from tests.unit.handlers.test_votes import begin_of, end_of, vote_of
+from tests.unit.handlers.election_requests import begin_of, end_of, vote_of
 
 LEADER, FOLLOWER = 1, 2
 PAST_EPOCH, EPOCH, FUTURE_EPOCH, MAX_EPOCH = 0, 1, 2, 2**31 - 1

@@ -16,43 +16,18 @@ from kafkaproto.messages import (
     RemoveTopicRecord,
     TopicRecord,
 )
-from kafkaproto.messages.create_topics_request import (
-    CreatableReplicaAssignment,
-    CreatableTopic,
-    CreatableTopicConfig,
-)
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.table import OptionError
 from tests.unit.controller.harness import Peer, running
-from tests.unit.handlers.test_brokers import HERE, beat, register, request
-from tests.unit.handlers.test_configs import TOPIC
+from tests.unit.handlers.broker_requests import HERE, beat, register, request
+from tests.unit.handlers.config_requests import TOPIC
+from tests.unit.handlers.topic_requests import assigned, create, topic
 
 NONE, UNKNOWN, INVALID_TOPIC, DENIED, EXISTS, PARTITIONS, REPLICATION, ASSIGNMENT = 0, 3, 17, 29, 36, 37, 38, 39
 INVALID_CONFIG, NOT_CONTROLLER, INVALID_REQUEST, UNKNOWN_ID, POLICY, TIMED_OUT = 40, 41, 42, 100, 44, 7
 NOBODY = uuid.UUID(int=0)
-
-
-def topic(name: str, partitions: int = 1, replicas: int = 1, **configs: str | None) -> CreatableTopic:
-    return CreatableTopic(
-        name=name, num_partitions=partitions, replication_factor=replicas,
-        configs=[CreatableTopicConfig(name=key.replace("_", "."), value=value) for key, value in configs.items()],
-    )  # fmt: skip
-
-
-def assigned(name: str, *replicas: list[int], start: int = 0, partitions: int = -1) -> CreatableTopic:
-    places = [
-        CreatableReplicaAssignment(partition_index=index, broker_ids=ids) for index, ids in enumerate(replicas, start)
-    ]
-    return CreatableTopic(name=name, num_partitions=partitions, replication_factor=-1, assignments=places)
-
-
-async def create(
-    peer: Peer, *topics: CreatableTopic, validate_only: bool = False, timeout_ms: int = 30_000, **more: object
-) -> list[int]:
-    body = CreateTopicsRequest(topics=list(topics), validate_only=validate_only, timeout_ms=timeout_ms)
-    return [one.error_code for one in (await peer.ask(CreateTopicsResponse, body, 7, **more)).topics]
 
 
 async def delete(

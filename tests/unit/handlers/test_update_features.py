@@ -14,7 +14,6 @@ from kafkaproto.messages import (
     KRaftVersionRecord,
     NoOpRecord,
     UpdateFeaturesRequest,
-    UpdateFeaturesResponse,
     VotersRecord,
 )
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
@@ -22,26 +21,9 @@ from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import STALE, STALE_4_0, Peer, registration, running
+from tests.unit.handlers.feature_requests import INVALID_UPDATE_VERSION, ask, code, update
 
-INVALID_UPDATE_VERSION = 95
 OLD = {"release": "4.2", "metadata_version": "3.9", "register": [STALE_4_0]}
-
-
-def update(*levels: tuple[str, int], upgrade_type: int = 1, dry_run: bool = False) -> UpdateFeaturesRequest:
-    return UpdateFeaturesRequest(
-        validate_only=dry_run,
-        feature_updates=[
-            FeatureUpdateKey(feature=name, max_version_level=level, upgrade_type=upgrade_type) for name, level in levels
-        ],
-    )
-
-
-async def ask(peer: Peer, request: UpdateFeaturesRequest, version: int = 2) -> UpdateFeaturesResponse:
-    return await peer.ask(UpdateFeaturesResponse, request, version)
-
-
-async def code(peer: Peer, *levels: tuple[str, int], **more: object) -> int:
-    return (await ask(peer, update(*levels, **more))).error_code  # type: ignore[arg-type]
 
 
 async def finalized(peer: Peer) -> tuple[int, dict[str, int]]:

@@ -2,45 +2,22 @@
 
 from __future__ import annotations
 
-import uuid
 from typing import Any
 
 import pytest
 import trio
 
 from kafkaproto.messages import (
-    BeginQuorumEpochRequest,
     BeginQuorumEpochResponse,
-    EndQuorumEpochRequest,
     EndQuorumEpochResponse,
-    VoteRequest,
     VoteResponse,
-    begin_quorum_epoch_request,
-    end_quorum_epoch_request,
-    vote_request,
 )
 from tests.unit.controller.harness import HOST, PORT, Peer, running
+from tests.unit.handlers.election_requests import OTHER, SELF, THIRD, begin_of, end_of, vote_of
 
-SELF, OTHER, THIRD = 3000, 3001, 3002
 THREE: dict[str, Any] = {"voters": (SELF, OTHER, THIRD)}
-LOG_END = 1_000_000
-TOPIC = "__cluster_metadata"
 
 Found = tuple[int, int, int, bool, list[tuple[int, str, int]]]
-
-
-def vote_of(candidate_id: int, epoch: int, **fields: Any) -> VoteRequest:
-    candidate = vote_request.PartitionData(
-        **{
-            "replica_epoch": epoch,
-            "replica_id": candidate_id,
-            "replica_directory_id": uuid.UUID(int=candidate_id),
-            "last_offset_epoch": 1,
-            "last_offset": LOG_END,
-            **fields,
-        }
-    )
-    return VoteRequest(voter_id=SELF, topics=[vote_request.TopicData(topic_name=TOPIC, partitions=[candidate])])
 
 
 async def ask(peer: Peer, candidate_id: int, epoch: int, **fields: Any) -> Found:
@@ -52,26 +29,10 @@ async def ask(peer: Peer, candidate_id: int, epoch: int, **fields: Any) -> Found
     return found.error_code, found.leader_id, found.leader_epoch, found.vote_granted, at
 
 
-def begin_of(leader_id: int, epoch: int) -> BeginQuorumEpochRequest:
-    partition = begin_quorum_epoch_request.PartitionData(leader_id=leader_id, leader_epoch=epoch)
-    return BeginQuorumEpochRequest(
-        voter_id=SELF,
-        topics=[begin_quorum_epoch_request.TopicData(topic_name=TOPIC, partitions=[partition])],
-        leader_endpoints=[begin_quorum_epoch_request.LeaderEndpoint(name="CONTROLLER", host="there", port=9095)],
-    )
-
-
 async def begin(peer: Peer, leader_id: int, epoch: int) -> tuple[int, int, int, list[str]]:
     answer = await peer.ask(BeginQuorumEpochResponse, begin_of(leader_id, epoch), 1)
     (found,) = answer.topics[0].partitions
     return found.error_code, found.leader_id, found.leader_epoch, [one.host for one in answer.node_endpoints]
-
-
-def end_of(leader_id: int, epoch: int) -> EndQuorumEpochRequest:
-    partition = end_quorum_epoch_request.PartitionData(leader_id=leader_id, leader_epoch=epoch)
-    return EndQuorumEpochRequest(
-        topics=[end_quorum_epoch_request.TopicData(topic_name=TOPIC, partitions=[partition])]
-    )  # fmt: skip
 
 
 HERE = [(SELF, HOST, PORT)]

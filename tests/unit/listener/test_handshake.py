@@ -18,28 +18,14 @@ from kafkaproto.messages.base import Message
 from kafkaproto.messages.classes import class_of
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.schema.model import MessageKind
-from mockcontroller.exchange.requests import Reply, RequestContext
 from mockcontroller.listener.server import Server
 from mockcontroller.security.listener_security import ListenerSecurity
 from tests.unit.listener.inputs import SCHEMA_SET, frame
-from tests.unit.listener.stand_ins import API_VERSIONS_99, CONTROLLER, AtOnce, answers, client_of, unregisters
+from tests.unit.listener.stand_ins import API_VERSIONS_99, CONTROLLER, answers, client_of, unregisters
+from tests.unit.listener.witness import Witness
 
 PASSWORD = "secret-of-alice-17d0"
 GOOD, BAD = b"\0alice\0" + PASSWORD.encode(), b"\0alice\0wrong"
-
-
-class Witness(AtOnce):
-    """Knows who asked. ApiVersions is answered without a version."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.principals: list[str] = []
-
-    def answer(self, context: RequestContext) -> Reply:  # type: ignore[override]
-        if isinstance(context.request.body, ApiVersionsRequest) and not context.unsupported_version:
-            return Reply(ApiVersionsResponse(), context.request.api_version)
-        self.principals.append(context.client.principal)
-        return super().answer(context)
 
 
 def server_of(controller: Witness, **settings: str) -> Server:

@@ -17,6 +17,7 @@ from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import Server, open_listeners
 from mockcontroller.listener.session import ClientSession
 from mockcontroller.listener.sockets import SocketWatch
+from tests.unit.listener.exchanges import EXCHANGES
 from tests.unit.listener.inputs import unregister
 from tests.unit.listener.stand_ins import (
     CONTROLLER,
@@ -31,7 +32,6 @@ from tests.unit.listener.stand_ins import (
     receive_rest,
     unregisters,
 )
-from tests.unit.listener.test_session import EXCHANGES
 
 pytestmark = pytest.mark.skipif(SocketWatch.made() is None, reason="there is no watch on this system")
 

@@ -19,7 +19,7 @@ from mockcontroller.security.listener_security import ListenerSecurity
 from tests.certificates import Certificates
 from tests.soak.handshakes import HELLO
 from tests.unit.listener.stand_ins import CONTROLLER, Client, answers, client_of, unregisters
-from tests.unit.listener.test_handshake import Witness
+from tests.unit.listener.witness import Witness
 
 ALERT = bytes.fromhex("15 03 03 00 02 02 50")
 

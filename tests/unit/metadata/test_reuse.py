@@ -10,11 +10,12 @@ from mockcontroller.handlers import describe_configs
 from mockcontroller.metadata.image import Image
 from tests.seeding import SEED
 from tests.unit.controller.harness import running
-from tests.unit.handlers import test_acls as acls
+from tests.unit.handlers import acl_requests
+from tests.unit.handlers.broker_requests import HERE
+from tests.unit.handlers.config_requests import SET, TOPIC, alter
+from tests.unit.handlers.history_steps import BROKERS, list_directories, take_step
 from tests.unit.handlers.partitions import Cluster
-from tests.unit.handlers.test_configs import SET, TOPIC, alter
-from tests.unit.handlers.test_partition_histories import BROKERS, HERE, _directories, _step
-from tests.unit.handlers.test_topics import create, topic
+from tests.unit.handlers.topic_requests import create, topic
 
 NAMES = ["a.b", "a_b", *"cdefghijkl"]
 RESOURCES = [DescribeConfigsResource(resource_type=TOPIC, resource_name=name) for name in ("t", *NAMES)]
@@ -43,23 +44,25 @@ async def change(cluster, source, alive):
         case 2:
             await peer.reply(messages.DeleteTopicsRequest(topic_names=[name], timeout_ms=1000), 5)
         case 3:
-            await acls.create(peer, acls.creation(resource_name=name, operation=source.choice([3, 4, 10])))
+            await acl_requests.create(
+                peer, acl_requests.creation(resource_name=name, operation=source.choice([3, 4, 10]))
+            )
         case 4:
-            await acls.delete(peer, acls.wanted(resource_name_filter=name))
+            await acl_requests.delete(peer, acl_requests.wanted(resource_name_filter=name))
         case 5:
             kind, owner, config = source.choice([(TOPIC, name, "retention.ms"), (4, "", "log.retention.ms")])
             await alter(peer, kind, owner, (config, str(source.randrange(1000)), SET))
         case _:
-            await _step(cluster, source, alive)
+            await take_step(cluster, source, alive)
 
 
-@pytest.mark.parametrize("options", [{}, acls.STANDARD])
+@pytest.mark.parametrize("options", [{}, acl_requests.STANDARD])
 async def test_reused_results_equal_fresh_ones(options, autojump_clock, monkeypatch):
     source, clones = random.Random(SEED), []
     async with running({**HERE, **options}) as peer:
         cluster, state, alive = Cluster(peer), peer.controller.state, set(BROKERS)
         for broker_id in BROKERS:
-            await cluster.start(broker_id, log_dirs=_directories(broker_id))
+            await cluster.start(broker_id, log_dirs=list_directories(broker_id))
         await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])
         await create(peer, *map(topic, NAMES))
         for _ in range(80):

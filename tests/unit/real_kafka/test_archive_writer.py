@@ -11,7 +11,7 @@ from mockcontroller.real_kafka import archive_writer
 from mockcontroller.real_kafka.archive_writer import ArchiveWriter, start_writing
 from mockcontroller.real_kafka.class_archive import DISABLING_VARIABLE
 from mockcontroller.real_kafka.tools import KafkaTools
-from tests.unit.real_kafka.test_tools import lay_out, posix_only, script
+from tests.unit.real_kafka.fake_installations import lay_out, posix_only, script
 
 pytestmark = posix_only
 

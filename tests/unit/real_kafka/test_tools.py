@@ -16,8 +16,7 @@ from mockcontroller.real_kafka.errors import KafkaUnavailable
 from mockcontroller.real_kafka.java import find_java, java_environment
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
-
-posix_only = pytest.mark.skipif(os.name != "posix", reason="the stand-ins are shell scripts")
+from tests.unit.real_kafka.fake_installations import lay_out, posix_only, script
 
 
 @pytest.mark.parametrize(
@@ -81,13 +80,6 @@ def test_java_home_without_java(tmp_path: Path) -> None:
     assert caught.value.missing == "java"
 
 
-def script(path: Path, body: str) -> Path:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(f"#!/bin/sh\n{body}\n")
-    path.chmod(0o755)
-    return path
-
-
 @posix_only
 def test_java_home_wins_over_the_path(tmp_path: Path) -> None:
     home = script(tmp_path / "home" / "bin" / "java", "echo 'openjdk version \"21.0.2\" 2024-01-16' >&2")
@@ -127,14 +119,6 @@ def test_variables_that_make_java_talk_are_left_out(monkeypatch: pytest.MonkeyPa
     assert "COLUMNS" not in env
     assert env["MINE"] == "1"
     assert java_environment({"COLUMNS": "40"})["COLUMNS"] == "40"
-
-
-def lay_out(cache: Path, version: str) -> Path:
-    lib = cache / f"kafka-{version}" / "lib"
-    lib.mkdir(parents=True)
-    for name in ("kafka_2.13", "kafka-tools", "kafka-clients", "zz", "aa"):
-        (lib / f"{name}-{version}.jar").touch()
-    return lib
 
 
 def test_a_cached_release_needs_no_maven(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

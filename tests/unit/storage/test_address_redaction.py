@@ -11,22 +11,17 @@ from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeConfigsRequest,
     DescribeQuorumRequest,
-    RegisterBrokerRecord,
     UpdateRaftVoterRequest,
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
-from kafkaproto.messages.register_broker_record import BrokerEndpoint
 from mockcontroller import running, running_cluster
 from mockcontroller.metadata.address_redaction import LEFT_OUT_HOST
+from tests.unit.storage.broker_sample import BROKER, COPIED_HOST
 from tests.unit.storage.client import Client
 from tests.unit.storage.samples import cluster_directory
 
-COPIED_HOST = "there.example"
-BROKER = RegisterBrokerRecord(
-    broker_id=70, end_points=[BrokerEndpoint(name="PLAINTEXT", host=COPIED_HOST, port=9092)], fenced=False
-)
 QUESTIONS: list[tuple[Message, int]] = [
     (DescribeClusterRequest(endpoint_type=2), 1),
     (DescribeClusterRequest(endpoint_type=2, include_fenced_brokers=True), 2),

@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import gzip
 import json
-import socket
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -16,10 +15,8 @@ import pytest
 from kafkaproto.messages import (
     ApiVersionsRequest,
     DescribeConfigsRequest,
-    IncrementalAlterConfigsRequest,
     UnregisterBrokerRequest,
 )
-from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.sets import SchemaSet
 from mockcontroller import MockController, running, running_cluster
@@ -27,9 +24,9 @@ from mockcontroller.storage.directory import MetadataDirectory
 from mockcontroller.storage.errors import DirectoryError
 from mockcontroller.storage.loader import load
 from tests.unit.command.process import run
-from tests.unit.decisions.configs.test_audit import telling
-from tests.unit.handlers.test_brokers import CLUSTER_ID
-from tests.unit.handlers.test_configs import (
+from tests.unit.decisions.configs.reporting_brokers import telling
+from tests.unit.handlers.broker_requests import CLUSTER_ID
+from tests.unit.handlers.config_requests import (
     APPEND,
     BROKER,
     CANARY,
@@ -39,44 +36,24 @@ from tests.unit.handlers.test_configs import (
     SET,
     TOPIC,
     UNKNOWN_TOPIC,
-    Change,
-    resource,
 )
-from tests.unit.handlers.test_update_features import INVALID_UPDATE_VERSION, update
+from tests.unit.handlers.feature_requests import INVALID_UPDATE_VERSION
+from tests.unit.storage.config_logs import (
+    BAD,
+    PASSWORD,
+    PYTHON,
+    WITH_CONFIGS,
+    alter,
+    answer_to,
+    exchange,
+    fill,
+    upgrade,
+)
 from tests.unit.storage.samples import fingerprints
 
-WITH_CONFIGS = SchemaSet.bundled("static-configs")
-PASSWORD = "listener.name.internal.ssl.key.password"
 TOLD = (("num.io.threads", "8"), ("ssl.key.password", None))
 SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
 BROKER_REGISTRATION = 62
-
-
-def exchange(mock: MockController, frame: bytes) -> bytes:
-    host, _, port = mock.bootstrap.rpartition(":")
-    with socket.create_connection((host, int(port)), timeout=10) as client, client.makefile("rb") as stream:
-        client.sendall(frame)
-        length = stream.read(4)
-        return length + stream.read(int.from_bytes(length, "big"))
-
-
-def ask(mock: MockController, body: Message, version: int) -> Message:
-    """The answer's body, from a socket."""
-    frame = WITH_CONFIGS.encode_request(body, version, correlation_id=1, client_id="broker")
-    key = body.schema().api_key
-    assert key is not None
-    return WITH_CONFIGS.decode_response(exchange(mock, frame), key, version).body
-
-
-def answer_to(mock: MockController, body: Message, version: int) -> Any:
-    """The same, with the fields that it happens to have."""
-    return ask(mock, body, version)
-
-
-def alter(mock: MockController, kind: int, name: str, *changes: Change) -> int:
-    request = IncrementalAlterConfigsRequest(resources=[resource(kind, name, *changes)])
-    (found,) = answer_to(mock, request, 1).responses
-    return int(found.error_code)
 
 
 def value_of(mock: MockController, kind: int, name: str, config: str) -> tuple[str | None, int]:
@@ -86,38 +63,11 @@ def value_of(mock: MockController, kind: int, name: str, config: str) -> tuple[s
     return found.value, found.config_source
 
 
-def upgrade(mock: MockController, level: int, *, dry_run: bool = False) -> tuple[int, str]:
-    answer = answer_to(mock, update(("metadata.version", level), dry_run=dry_run), 2)
-    return answer.error_code, answer.error_message or ""
-
-
-PYTHON = """
-from kafkaproto.config.constraints import Constraint
-from kafkaproto.config.validators import at_least
-
-CONSTRAINTS = [
-    Constraint("num.io.threads", 31, at_least(8)),
-    Constraint("retention.ms", 31, at_least(1000), "topic"),
-]
-"""
-
-
 @pytest.fixture
 def rules(tmp_path: Path) -> Path:
     file = tmp_path / "rules.py"
     file.write_text(PYTHON)
     return file
-
-
-def fill(mock: MockController) -> None:
-    """Two brokers, one of which tells its configs, and configs of the topic, a broker, and all brokers: three of them
-    are against the rules from level 31 on.
-    """
-    assert answer_to(mock, telling(1, ("num.io.threads", "3"), ("ssl.key.password", None)), 6).error_code == 0
-    assert answer_to(mock, telling(2), 4).error_code == 0
-    assert alter(mock, TOPIC, "t", ("retention.ms", "7", SET), ("cleanup.policy", "compact", SET)) == 0
-    assert alter(mock, BROKER, "1", ("num.io.threads", "9", SET), (PASSWORD, CANARY, SET)) == 0
-    assert alter(mock, BROKER, "", ("num.io.threads", "4", SET)) == 0
 
 
 @pytest.mark.parametrize("snapshot", [False, True])
@@ -142,10 +92,6 @@ def test_a_directory_keeps_them(tmp_path: Path, snapshot: bool) -> None:
         assert (ended.returncode, ended.stdout, ended.stderr.count("\n")) == (1, "", 1)
         assert "--static-configs" in ended.stderr
     assert fingerprints(folder) == before
-
-
-BAD = ("broker 1, static num.io.threads=3", "the default of all brokers, dynamic num.io.threads=4",
-       "topic t, dynamic retention.ms=7")  # fmt: skip
 
 
 def audit_and_mend(mock: MockController) -> None:

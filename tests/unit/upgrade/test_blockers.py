@@ -9,7 +9,7 @@ import pytest
 
 from kafkaproto.config.constraints import Constraint, Constraints
 from kafkaproto.config.validators import at_least
-from kafkaproto.messages import ConfigRecord, KRaftVersionRecord, VotersRecord
+from kafkaproto.messages import KRaftVersionRecord, VotersRecord
 from mockcontroller.decisions.configs.rules import rules_of
 from mockcontroller.decisions.features.validation import Cause, FeatureContext, Update
 from mockcontroller.metadata.brokers import Brokers
@@ -18,8 +18,9 @@ from mockcontroller.options.behaviour import VANILLA, Behaviour
 from mockcontroller.options.configs import ConfigSettings
 from mockcontroller.upgrade.blockers import Report, Role, UpgradeContext, find_blockers
 from tests.unit.controller.harness import STALE, running
-from tests.unit.decisions.features.test_validation import OF_4_0, OF_4_4, broker, controller, image_of, situation
-from tests.unit.handlers.test_update_features import INVALID_UPDATE_VERSION, code
+from tests.unit.decisions.features.contexts import OF_4_0, OF_4_4, broker, controller, image_of, situation
+from tests.unit.handlers.feature_requests import INVALID_UPDATE_VERSION, code
+from tests.unit.upgrade.config_records import config
 
 TO_4_2 = [Update("metadata.version", 29)]
 ALIVE = {9991}
@@ -157,10 +158,6 @@ RULES = Constraints((Constraint("num.io.threads", 29, at_least(8)), Constraint("
 def checked(where: FeatureContext, updates: list[Update] = TO_4_2) -> Report:
     rules = rules_of(ConfigSettings(validation=True, constraints=RULES))
     return find_blockers(where, updates, UpgradeContext(frozenset({3000}), rules=rules))
-
-
-def config(resource_type: int, owner: str, name: str, value: str) -> ConfigRecord:
-    return ConfigRecord(resource_type=resource_type, resource_name=owner, name=name, value=value)
 
 
 def configured(**levels: int) -> FeatureContext:

@@ -15,8 +15,8 @@ from mockcontroller.upgrade.blockers import UpgradeContext
 from mockcontroller.upgrade.released.cluster import Upgrade
 from mockcontroller.upgrade.released.plans import plan_upgrade
 from mockcontroller.upgrade.released.report import UpgradeReport
-from tests.unit.decisions.features.test_validation import ELR, OF_4_0, OF_4_4, broker, controller, image_of, situation
-from tests.unit.upgrade.test_blockers import config
+from tests.unit.decisions.features.contexts import ELR, OF_4_0, OF_4_4, broker, controller, image_of, situation
+from tests.unit.upgrade.config_records import config
 
 MIN_ISR = "min.insync.replicas"
 OF_3_9 = registered_features("3.9")

@@ -11,30 +11,12 @@ from kafkaproto.captures.dumps import DumpError, read_dump
 from kafkaproto.schema.parse import parse_message
 from kafkaproto.tools.inspect import command_input
 from tests.golden.captures import capture
-from tests.unit.captures.test_capture import BUNDLED, packets, pairs
+from tests.unit.captures.conversations import BUNDLED, packets, pairs
 from tests.unit.tools.inspect.command_runs import FRAME, NAME, failure
-from tests.unit.tools.inspect.test_explain import run
+from tests.unit.tools.inspect.explain_runs import run
+from tests.unit.user_files.pastes import PASTES, REQUEST
 
 from .samples import DATA, every_encoding, save
-
-REQUEST = bytes.fromhex(FRAME)
-DECIMAL = ",".join(map(str, REQUEST))
-PASTES = [
-    f"<Buffer {REQUEST.hex(' ')}>",
-    f"12:00 DEBUG sent {{ payload: <Buffer {REQUEST.hex(' ')}> }}",
-    f'{{"type":"Buffer","data":[{DECIMAL}]}}',
-    f"Uint8Array(22) [\n  {DECIMAL}\n]",
-    f"{{tcp,#Port<0.5>,<<{DECIMAL}>>}}".replace(",94,", ", 94,\n  "),
-    f"# a\n{FRAME[:8]}  # it's 0x12 or 0x0\n{FRAME[8:12]} // key\n/* a\nb */ {FRAME[12:16]} -- v\n{FRAME[16:]} ; c",
-    "".join(f"0x{byte:02x}, // not 0xff\n" for byte in REQUEST),
-    """[id: 0x1a2b3c4d] WRITE: 22B
-         +-------------------------------------------------+
-         |  0  1  2  3  4  5  6  7  8  9  a  b  c  d  e  f |
-+--------+-------------------------------------------------+----------------+
-|00000000| 00 00 00 12 00 5e 00 00 00 00 00 07 00 02 6d 65 |.....^........me|
-|00000010| 00 00 00 27 06 00                               |...'..          |
-+--------+-------------------------------------------------+----------------+""",
-]
 
 
 @pytest.mark.parametrize("paste", PASTES)

@@ -12,7 +12,7 @@ from kafkaproto.records import Record, encode_batch, iter_batches
 from kafkaproto.removed_versions import LABEL, explain_request, is_removed, removed_schemas
 from kafkaproto.secrets import SECRETS
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.unit.tools.inspect.test_explain import run
+from tests.unit.tools.inspect.explain_runs import run
 
 from .samples import DATA, save
 

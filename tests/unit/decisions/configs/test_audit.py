@@ -11,16 +11,16 @@ import pytest
 
 from kafkaproto.messages import BrokerRegistrationChangeRecord, ConfigRecord
 from kafkaproto.messages import static_configs as overlay
-from kafkaproto.messages.static_configs.broker_registration_request import StaticConfig
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.sets import SchemaSet
 from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import Peer, running
-from tests.unit.handlers.test_brokers import CLUSTER_ID, request
-from tests.unit.handlers.test_configs import BROKER, CANARY, SET, TOPIC, alter
-from tests.unit.handlers.test_update_features import INVALID_UPDATE_VERSION, ask, update
+from tests.unit.decisions.configs.reporting_brokers import telling
+from tests.unit.handlers.broker_requests import CLUSTER_ID, request
+from tests.unit.handlers.config_requests import BROKER, CANARY, SET, TOPIC, alter
+from tests.unit.handlers.feature_requests import INVALID_UPDATE_VERSION, ask, update
 
 ROOT = Path(__file__).parents[3]
 RULES = """
@@ -59,17 +59,6 @@ def rules(tmp_path: Path) -> Path:
     file = tmp_path / "rules.toml"
     file.write_text(RULES)
     return file
-
-
-def telling(broker_id: int, *configs: tuple[str, str | None], **more: object) -> overlay.BrokerRegistrationRequest:
-    """A registration that tells these static configs."""
-    plain = request(broker_id, **more)  # type: ignore[arg-type]
-    fields = {name: getattr(plain, name) for name in type(plain).FIELDS}
-    for part in ("listeners", "features"):
-        struct = overlay.BrokerRegistrationRequest.STRUCTS[part.capitalize().removesuffix("s")]
-        fields[part] = [struct(**{name: getattr(one, name) for name in one.FIELDS}) for one in fields[part]]
-    told = [StaticConfig(name=name, value=value) for name, value in configs]
-    return overlay.BrokerRegistrationRequest(**fields, static_configs=told)
 
 
 async def upgrade(peer: Peer, level: int, *, validate_only: bool = False, upgrade_type: int = 1) -> tuple[int, str]:

@@ -14,13 +14,11 @@ from kafkaproto.messages import (
     FeatureLevelRecord,
     KRaftVersionRecord,
     NoOpRecord,
-    RegisterBrokerRecord,
     RegisterControllerRecord,
     UnregisterControllerRecord,
     VotersRecord,
 )
 from kafkaproto.messages.base import Message
-from kafkaproto.messages.register_broker_record import BrokerFeature
 from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, KRAFT_VERSION, METADATA_VERSION, release_facts
 from mockcontroller.decisions.features.records import update_batches
@@ -34,54 +32,21 @@ from mockcontroller.decisions.features.validation import (
 )
 from mockcontroller.decisions.quorum.decommission import mark_decommissioned
 from mockcontroller.metadata.image import Image
-from mockcontroller.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import ControllerRegistration
+from tests.unit.decisions.features.contexts import (
+    ACTIVE,
+    ELR,
+    OF_4_0,
+    OF_4_4,
+    Ranges,
+    broker,
+    controller,
+    image_of,
+    situation,
+)
 
-ACTIVE = 3000
-ELR = "eligible.leader.replicas.version"
-Ranges = dict[str, tuple[int, int]]
-OF_4_0: Ranges = release_facts("4.0").feature_ranges()
 OF_4_2: Ranges = release_facts("4.2").feature_ranges()
-OF_4_4: Ranges = release_facts("4.4").feature_ranges()
-
-
-def image_of(*messages: Message, metadata_version: int = 21, **levels: int) -> Image:
-    log = InMemoryLog()
-    finalized = [FeatureLevelRecord(name=METADATA_VERSION, feature_level=metadata_version)]
-    finalized += [FeatureLevelRecord(name=f"{name}.version", feature_level=level) for name, level in levels.items()]
-    log.append(PendingBatch.data(*finalized, *messages), epoch=1, timestamp=0)
-    image = Image()
-    for batch in log:
-        image.replay(batch)
-    return image
-
-
-def controller(controller_id: int, ranges: Ranges, *, marker: bool = False) -> RegisterControllerRecord:
-    features = [
-        ControllerFeature(name=name, min_supported_version=low, max_supported_version=high)
-        for name, (low, high) in ranges.items()
-    ]
-    if marker:
-        features.append(ControllerFeature(name=DECOMMISSION_MARKER, min_supported_version=1, max_supported_version=1))
-    return RegisterControllerRecord(controller_id=controller_id, features=features)
-
-
-def broker(broker_id: int, ranges: Ranges, *, fenced: bool = True) -> RegisterBrokerRecord:
-    return RegisterBrokerRecord(
-        broker_id=broker_id,
-        fenced=fenced,
-        features=[
-            BrokerFeature(name=name, min_supported_version=low, max_supported_version=high)
-            for name, (low, high) in ranges.items()
-        ],
-    )
-
-
-def situation(
-    image: Image, release: str = "4.4", *, patched: bool = True, static_voters: tuple[int, ...] = ()
-) -> FeatureContext:
-    return FeatureContext(image, release_facts(release), ACTIVE, static_voters, patched=patched)
 
 
 def against(

@@ -9,7 +9,7 @@ from mockcontroller.decisions.partitions.events import BATCH_SIZE, handle_broker
 from mockcontroller.failure_points.cluster_state import capture_state
 from tests.large_cluster import build_registration, write_cluster
 from tests.unit.controller.harness import Peer
-from tests.unit.handlers.test_brokers import beat, register
+from tests.unit.handlers.broker_requests import beat, register
 
 
 @pytest.fixture

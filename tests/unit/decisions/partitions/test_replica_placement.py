@@ -9,7 +9,7 @@ import pytest
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
 from mockcontroller.exchange.api_error import ApiError
 from tests.unit.controller.harness import Peer, running
-from tests.unit.handlers.test_brokers import HERE, beat, register, request
+from tests.unit.handlers.broker_requests import HERE, beat, register, request
 
 
 async def add(peer: Peer, racks: dict[int, str | None], *, fenced: frozenset[int] = frozenset()) -> ReplicaPlacer:

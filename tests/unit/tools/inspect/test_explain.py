@@ -10,16 +10,10 @@ import pytest
 
 import kafkaproto
 from kafkaproto.messages import MetadataResponse, SaslAuthenticateResponse
-from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.golden.captures import capture
-from tests.unit.captures.test_dumps import ANSWER, DUMPS, REQUEST
+from tests.unit.captures.dump_samples import ANSWER, DUMPS, REQUEST
 from tests.unit.tools.inspect.command_runs import Capture, failure
-
-
-def run(capsys: Capture, *words: object) -> str:
-    """What the command prints. Nothing may be wrong with the input."""
-    assert main([str(word) for word in words]) == 0
-    return capsys.readouterr().out
+from tests.unit.tools.inspect.explain_runs import run
 
 
 @pytest.fixture

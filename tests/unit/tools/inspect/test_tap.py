@@ -22,8 +22,8 @@ from kafkaproto.messages.metadata_response import MetadataResponseBroker
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.tools.inspect.proxy import Tap
 from tests.unit.captures.builders import PROXY_HEADERS
-from tests.unit.captures.test_capture import pairs, request
-from tests.unit.captures.test_packet_counts import PROBE
+from tests.unit.captures.conversations import pairs, request
+from tests.unit.captures.skipped_packets import PROBE
 from tests.unit.tools.inspect.command_runs import Capture, failure
 
 BUNDLED = SchemaSet.bundled()

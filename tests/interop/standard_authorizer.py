@@ -1,0 +1,8 @@
+"""The settings that give a real node Kafka's standard authorizer."""
+
+from __future__ import annotations
+
+STANDARD = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+}

@@ -1,0 +1,13 @@
+"""Flattens the rows of an explanation."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kafkaproto.explanation.rows import Row, Rows
+
+
+def all_rows(rows: Rows) -> Iterator[Row]:
+    for row in rows:
+        yield row
+        yield from all_rows(row.inside)

@@ -1,0 +1,25 @@
+"""Reads Metadata from the broker listener of an embedded mock."""
+
+from __future__ import annotations
+
+from kafkaproto.messages import (
+    MetadataRequest,
+    MetadataResponse,
+)
+from kafkaproto.messages.metadata_request import MetadataRequestTopic
+from tests.unit.storage.client import Client
+
+ANYWHERE = "127.0.0.1:0"
+
+
+def port_of(server: str) -> int:
+    return int(server.rpartition(":")[2])
+
+
+def metadata(server: str, *topics: str) -> MetadataResponse:
+    """What a client is told that knows this broker."""
+    asked = [MetadataRequestTopic(name=one) for one in topics]
+    with Client(port_of(server)) as client:
+        answer = client.ask(MetadataRequest(topics=asked, allow_auto_topic_creation=False), 12)
+    assert isinstance(answer, MetadataResponse)
+    return answer

@@ -1,0 +1,25 @@
+"""Builds stand-ins for Java, Maven and a Kafka distribution."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+import pytest
+
+posix_only = pytest.mark.skipif(os.name != "posix", reason="the stand-ins are shell scripts")
+
+
+def script(path: Path, body: str) -> Path:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(f"#!/bin/sh\n{body}\n")
+    path.chmod(0o755)
+    return path
+
+
+def lay_out(cache: Path, version: str) -> Path:
+    lib = cache / f"kafka-{version}" / "lib"
+    lib.mkdir(parents=True)
+    for name in ("kafka_2.13", "kafka-tools", "kafka-clients", "zz", "aa"):
+        (lib / f"{name}-{version}.jar").touch()
+    return lib

@@ -1,0 +1,12 @@
+"""The source files of the project."""
+
+from __future__ import annotations
+
+from tests.unit.docs.console import ROOT
+
+SOURCES = {
+    path.relative_to(ROOT).as_posix().removeprefix("server/"): path
+    for package in ("kafkaproto", "server/mockcontroller")
+    for path in (ROOT / package).rglob("*.py")
+    if path.parent != ROOT / "kafkaproto/messages"
+}

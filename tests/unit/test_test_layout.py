@@ -1,0 +1,27 @@
+"""Test modules are independent: what several of them need is in a helper module."""
+
+import ast
+from pathlib import Path
+
+TESTS = Path(__file__).resolve().parents[1]
+
+
+def list_imported_names(path):
+    """Return each part of each module path and each name that a file imports."""
+    names = []
+    for node in ast.walk(ast.parse(path.read_bytes())):
+        if isinstance(node, ast.ImportFrom) and node.module:
+            names += node.module.split(".")
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            for alias in node.names:
+                names += alias.name.split(".")
+    return names
+
+
+def test_no_module_imports_a_test_module():
+    importers = []
+    for path in TESTS.rglob("*.py"):
+        if any(name.startswith("test_") for name in list_imported_names(path)):
+            importers.append(path.relative_to(TESTS))
+
+    assert importers == []

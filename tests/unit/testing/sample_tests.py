@@ -1,0 +1,95 @@
+"""Sample test files that use the pytest plugin."""
+
+from __future__ import annotations
+
+SYNC_TESTS = """
+    import socket
+    import threading
+
+    import pytest
+
+    DESCRIBE_CLUSTER = bytes.fromhex("00000012003c00020000000700037261770000020000")
+    seen = []
+
+    def describe(mock):
+        with socket.create_connection((mock.host, mock.port), timeout=30) as client:
+            client.sendall(DESCRIBE_CLUSTER)
+            assert client.recv(4)
+
+    @pytest.fixture
+    def described(mock_controller):
+        describe(mock_controller)
+        return mock_controller
+
+    @pytest.mark.parametrize("turn", [1, 2])
+    def test_fresh_for_each_test(mock_controller, received, turn):
+        assert received == []
+        describe(mock_controller)
+        assert [one.api_key for one in received] == [60]
+        assert received is mock_controller.received
+        seen.append(mock_controller.cluster_id)
+        assert len(set(seen)) == turn
+
+    def test_a_fixture_on_top(described, received):
+        assert len(received) == 1
+
+    def test_make(make_mock_controller, mock_controller):
+        first = make_mock_controller(register=["9990=4.0"], metadata_version="3.7", release="4.2")
+        second = make_mock_controller(node_id=5)
+        assert list(first.registrations) == [3000, 9990]
+        assert len({first.port, second.port, mock_controller.port}) == 3
+
+    def test_nothing_is_left():
+        assert [one for one in threading.enumerate() if one.name == "mock-controller"] == []
+
+    def test_wrong_options(make_mock_controller):
+        with pytest.raises(ValueError, match="release"):
+            make_mock_controller(release="3.8")
+"""
+
+TRIO_TESTS = """
+    import pytest
+    import trio
+
+    DESCRIBE_CLUSTER = bytes.fromhex("00000012003c00020000000700037261770000020000")
+
+    async def describe(mock):
+        async with await trio.open_tcp_stream(mock.host, mock.port) as client:
+            await client.send_all(DESCRIBE_CLUSTER)
+            assert await client.receive_some()
+
+    @pytest.fixture
+    async def described(mock_controller):
+        await describe(mock_controller)
+        return mock_controller
+
+    {mark}
+    async def test_fresh(mock_controller, received):
+        await describe(mock_controller)
+        assert [one.api_key for one in received] == [60]
+        assert received is mock_controller.received
+
+    {mark}
+    async def test_a_fixture_on_top(described, received):
+        assert len(received) == 1
+
+    {mark}
+    async def test_make(make_mock_controller, mock_controller, nursery):
+        first = await make_mock_controller(register=["9990=4.0"])
+        assert list(first.registrations) == [3000, 9990]
+        assert first.port != mock_controller.port
+        nursery.start_soon(describe, first)
+
+    {mark}
+    async def test_it_runs_in_the_tests_own_run(mock_controller):
+        import threading
+        assert [one for one in threading.enumerate() if one.name == "mock-controller"] == []
+
+    {mark}
+    async def test_wrong_options(make_mock_controller):
+        with pytest.raises(ValueError, match="release"):
+            await make_mock_controller(release="3.8")
+
+    def test_sync_beside(mock_controller, make_mock_controller):
+        assert make_mock_controller().port != mock_controller.port
+"""
