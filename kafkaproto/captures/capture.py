@@ -1,7 +1,8 @@
-"""Reads a capture of any size in bounded memory: each request with its response, and notes on what is unreadable.
+"""Reads a capture of any size in bounded memory, into requests with their responses and notes on unreadable parts.
 
-Packets are read in windows. Requests are parsed one window late and responses two, so that packets captured out of
-order find their place. Every packet is counted under one outcome, and each outcome that may hide a request gets a note.
+Packets are read in windows. Requests are parsed one window late and responses two windows late, so that packets that
+were captured out of order can be sorted first. Every packet is counted under one outcome, and each outcome that may
+hide a request gets a note.
 """
 
 from __future__ import annotations
@@ -26,18 +27,22 @@ from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.sets import SchemaSet
 
 WINDOW_BYTES = 4 * 2**20
+"""The amount of traffic in one window."""
 
 BACKLOG_BYTES = 32 * 2**20
-"""After this much later traffic, a request that awaits its response is listed out of order instead of blocking the
-rest. Such requests may take this much memory together; beyond that the oldest count as unanswered."""
+"""The amount of later traffic that a request without a response may hold back.
+
+After that, the request is listed out of order. All such requests together may take the same amount of memory; beyond
+it, the oldest are listed without a response.
+"""
 
 INCOMPLETE_FRAME_BYTES = 101 * 2**20
-"""Memory for all incomplete frames. Kafka's default limit for a request is 100 MiB."""
+"""The memory limit for all incomplete frames together. Kafka's default limit for a request is 100 MiB."""
 
 MAX_CONNECTIONS = 20_000
-"""Beyond this many open connections, the longest idle ones are ended; they continue as new ones."""
+"""The limit for open connections. Beyond it, the longest idle connections are ended, and continue as new ones."""
 
-_OVERHEAD = 700
+_OVERHEAD_BYTES = 700
 """The approximate memory of the objects around one packet or frame."""
 
 
@@ -56,22 +61,27 @@ class CapturedConnection:
     tunnel: str = ""
 
     def with_original_client(self, client: Address | None) -> CapturedConnection:
-        """The connection with the client that a PROXY protocol header named, if any."""
-        return self if client is None else replace(self, client=client, proxy=self.client)
+        """Return the connection with the client that a PROXY protocol header named, or unchanged without one."""
+        if client is None:
+            return self
+        return replace(self, client=client, proxy=self.client)
 
 
 @dataclass(slots=True)
 class Capture:
-    """A capture, or the next part of one: new connections, exchanges in time order, and what could not be read."""
+    """The contents of a capture, or of the next part of a streamed capture."""
 
     dialogues: list[CapturedConnection] = field(default_factory=list)
+    """The connections that first appear in this part."""
     exchanges: list[tuple[CapturedConnection, Exchange]] = field(default_factory=list)
+    """The exchanges in time order, each with its connection."""
     notes: list[str] = field(default_factory=list)
+    """Descriptions of the data that could not be read."""
     packets: Counter[Outcome] = field(default_factory=Counter)
-    """What became of the packets of the whole capture. Only its last part has this."""
+    """The number of packets per outcome in the whole capture. Only the last part has these counts."""
 
     def add(self, exchanges: Iterable[Exchange], client: Address | None = None, server: Address | None = None) -> int:
-        """Add the exchanges of one connection. Returns its number."""
+        """Add a connection with its exchanges, and return the connection's number."""
         connection = CapturedConnection(len(self.dialogues) + 1, client, server)
         self.dialogues.append(connection)
         for exchange in exchanges:
@@ -80,6 +90,7 @@ class Capture:
         return connection.number
 
     def extend(self, part: Capture) -> None:
+        """Append the next part of the capture."""
         self.dialogues += part.dialogues
         self.exchanges += part.exchanges
         self.notes += part.notes
@@ -87,72 +98,111 @@ class Capture:
 
 
 def read_input(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
-    """Read blocks that are a capture file, packets, or the bytes of one side of a connection each. Never raises."""
+    """Read one capture file, several packets, or blocks of frames from one side of a connection each.
+
+    Invalid input results in notes, never in an exception.
+    """
     if not any(blocks):
         return Capture(notes=["there are no bytes"])
     if len(blocks) == 1 and is_capture(blocks[0]):
         return read_capture(schemas, read_packets(blocks[0]))
-    packets = [
-        Packet(number, 0.0, link, block, len(block))
-        for number, block in enumerate(blocks, 1)
-        if (link := guess_link(block)) is not None
-    ]
+
+    packets = _find_packets(blocks)
     if not packets:
         return _read_frames(schemas, blocks)
+
     capture = read_capture(schemas, packets, is_whole=False)
-    others = PacketCounts()
-    others.add(Outcome.NOT_A_PACKET, count=len(blocks) - len(packets))
-    capture.extend(Capture(notes=list(others.format_notes()), packets=others.totals))
+    skipped = PacketCounts()
+    skipped.add(Outcome.NOT_A_PACKET, count=len(blocks) - len(packets))
+    capture.extend(Capture(notes=list(skipped.format_notes()), packets=skipped.totals))
     return capture
 
 
-def _read_frames(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
-    capture, conversation = Capture(), Conversation(schemas, from_begin=True)
-    requests: list[Piece] = []
-    responses: list[Piece] = []
+def _find_packets(blocks: Sequence[bytes]) -> list[Packet]:
+    """Return the blocks that are complete TCP packets."""
+    packets = []
     for number, block in enumerate(blocks, 1):
-        data, is_from_client = _as_frames(schemas, block)
-        (requests if is_from_client else responses).append(Piece(number, 0.0, data))
+        link = guess_link(block)
+        if link is not None:
+            packets.append(Packet(number, time=0.0, link=link, data=block, size=len(block)))
+    return packets
+
+
+def _read_frames(schemas: SchemaSet, blocks: Sequence[bytes]) -> Capture:
+    """Read blocks of frames, without packet headers, as one connection."""
+    capture = Capture()
+    client_pieces: list[Piece] = []
+    server_pieces: list[Piece] = []
+    for number, block in enumerate(blocks, 1):
+        data, is_from_client = _classify_block(schemas, block)
+        piece = Piece(number, time=0.0, data=data)
+        if is_from_client:
+            client_pieces.append(piece)
+        else:
+            server_pieces.append(piece)
         if data != block:
             capture.notes.append("added the missing length prefix")
-    exchanges = [exchange for piece in requests for exchange in conversation.asked(piece)]
-    exchanges += [exchange for piece in responses for exchange in conversation.answered(piece) if not exchange.request]
-    capture.add([*exchanges, *conversation.end()])
+
+    conversation = Conversation(schemas, from_begin=True)
+    exchanges: list[Exchange] = []
+    for piece in client_pieces:
+        exchanges += conversation.asked(piece)
+    for piece in server_pieces:
+        # An exchange with a request is already in the list.
+        exchanges += [exchange for exchange in conversation.answered(piece) if not exchange.request]
+    exchanges += conversation.end()
+
+    capture.add(exchanges)
     capture.notes += conversation.describe_losses()
     return capture
 
 
-def _as_frames(schemas: SchemaSet, data: bytes) -> tuple[bytes, bool]:
-    """The bytes with their length prefix, which logs often omit, and whether they are requests."""
-    if data.startswith(SIGNATURES):
-        return data, True
-    forms = (data, with_length(data))
-    for form in forms:
-        if is_request(schemas, form):
-            return form, True
-    for form in forms:
-        if any(detect_responses(schemas, form[: LENGTH_BYTES + int.from_bytes(form[:LENGTH_BYTES])])):
-            return form, False
-    return data, may_be_request(schemas, data)
+def _classify_block(schemas: SchemaSet, block: bytes) -> tuple[bytes, bool]:
+    """Return the block with its length prefix, which logs often omit, and whether it comes from a client."""
+    if block.startswith(SIGNATURES):
+        return block, True
+
+    candidates = (block, with_length(block))
+    for candidate in candidates:
+        if is_request(schemas, candidate):
+            return candidate, True
+    for candidate in candidates:
+        first_frame_size = LENGTH_BYTES + int.from_bytes(candidate[:LENGTH_BYTES])
+        if any(detect_responses(schemas, candidate[:first_frame_size])):
+            return candidate, False
+    return block, may_be_request(schemas, block)
 
 
 def read_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: bool = True) -> Capture:
-    """All parts of `stream_capture` at once."""
+    """Read all packets, and return the parts of `stream_capture` as one capture."""
     capture = Capture()
     for part in stream_capture(schemas, packets, is_whole=is_whole):
         capture.extend(part)
-    capture.exchanges.sort(key=lambda entry: entry[1].number)
+    capture.exchanges.sort(key=_get_exchange_number)
     return capture
 
 
-def stream_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: bool = True) -> Iterator[Capture]:
-    """The capture in consecutive parts. Never raises.
+def _get_exchange_number(entry: tuple[CapturedConnection, Exchange]) -> int:
+    _, exchange = entry
+    return exchange.number
 
-    Unless ``is_whole``, the user selected the packets, so a missing TCP handshake is not worth a note.
+
+def stream_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: bool = True) -> Iterator[Capture]:
+    """Yield the capture in consecutive parts.
+
+    Invalid input results in notes, never in an exception. Pass ``is_whole=False`` if the user selected the packets; a
+    missing TCP handshake then gets no note.
     """
-    table, counts, notes = ConnectionTable(), PacketCounts(), []
-    timeline = _Timeline(schemas, table, counts, is_whole)
-    size = previous = before_previous = without_payload = 0
+    table = ConnectionTable()
+    counts = PacketCounts()
+    timeline = _Timeline(schemas, table, counts, is_whole=is_whole)
+    file_errors = []
+    packets_without_payload = 0
+    window_bytes = 0
+    # The numbers of the last packets of the previous window, and of the window before it.
+    request_horizon = 0
+    response_horizon = 0
+
     try:
         for packet in packets:
             try:
@@ -160,134 +210,173 @@ def stream_capture(schemas: SchemaSet, packets: Iterable[Packet], *, is_whole: b
             except PacketError as error:
                 counts.add(error.outcome, error.example)
                 continue
+
             # Packets with payload are counted when their connection ends, and its outcome is known.
             if not segment.size:
-                without_payload += 1
+                packets_without_payload += 1
                 if not segment.flags & (SYN | FIN | RST):
                     continue
-            if (connection := table.add(segment)) is not None:
-                timeline.flows.append(_NumberedFlow(schemas, connection))
-            size += len(segment.data) + _OVERHEAD
-            if size >= WINDOW_BYTES:
-                if before_previous:
-                    yield timeline.advance(previous, before_previous)
-                size, previous, before_previous = 0, packet.number, previous
+
+            new_connection = table.add(segment)
+            if new_connection is not None:
+                timeline.flows.append(_NumberedFlow(schemas, new_connection))
+
+            window_bytes += len(segment.data) + _OVERHEAD_BYTES
+            if window_bytes >= WINDOW_BYTES:
+                if response_horizon:
+                    yield timeline.advance(request_horizon, response_horizon)
+                window_bytes = 0
+                response_horizon = request_horizon
+                request_horizon = packet.number
     except CaptureError as error:
-        notes.append(str(error))
-    last = timeline.advance(math.inf, math.inf)
-    counts.add(Outcome.NO_PAYLOAD, count=without_payload)
-    last.notes[:0] = [*notes, *counts.format_notes()]
-    last.packets = counts.totals
-    yield last
+        file_errors.append(str(error))
+
+    last_part = timeline.advance(request_horizon=math.inf, response_horizon=math.inf)
+    counts.add(Outcome.NO_PAYLOAD, count=packets_without_payload)
+    last_part.notes = [*file_errors, *counts.format_notes(), *last_part.notes]
+    last_part.packets = counts.totals
+    yield last_part
 
 
 class _NumberedFlow(Flow):
-    label = CapturedConnection(0)
-    """Replaced at the flow's first exchange."""
+    """A flow with the numbered connection under which its exchanges are listed."""
+
+    label = CapturedConnection(number=0)
+    """The numbered connection. The number is 0 until the flow's first exchange."""
     labelled_addresses: tuple[Address, Address] | None = None
-    """The flow's addresses then. They were a guess if it had no requests yet."""
+    """The flow's addresses when the label was assigned. They were a guess if the flow had no requests yet."""
 
 
 _Entry = tuple[_NumberedFlow, Exchange]
 
 
+def _get_exchange_begin(entry: _Entry) -> tuple[float, int]:
+    _, exchange = entry
+    return exchange.begin
+
+
 class _Timeline:
     """Numbers the exchanges of all connections by time, and releases them when they are complete."""
 
-    def __init__(self, schemas: SchemaSet, table: ConnectionTable, counts: PacketCounts, is_whole: bool) -> None:
+    def __init__(self, schemas: SchemaSet, table: ConnectionTable, counts: PacketCounts, *, is_whole: bool) -> None:
         self._schemas = schemas
+        self._table = table
+        self._counts = counts
+        self._is_whole = is_whole
         self.flows: list[_NumberedFlow] = []
-        self._table, self._counts, self._is_whole = table, counts, is_whole
-        self._connections = self._exchanges = 0
+        self._connection_count = 0
+        self._exchange_count = 0
         self._unnumbered: list[_Entry] = []
         self._windows: deque[deque[_Entry]] = deque()
+        """The numbered exchanges that are not yet released, in order, grouped by the window that numbered them."""
         self._overdue: list[_Entry] = []
+        """The exchanges that waited for longer than `BACKLOG_BYTES` allows, and no longer hold back later ones."""
 
     def advance(self, request_horizon: float, response_horizon: float) -> Capture:
+        """Read requests and responses up to these packet numbers, and return the next part of the capture."""
         part = Capture()
         self._read_flows(part, request_horizon, response_horizon)
         self._limit_incomplete_frames(part)
-        self._number(response_horizon)
-        for flow, exchange in self._release():
+        self._number_exchanges(response_horizon)
+        for flow, exchange in self._release_exchanges():
             if exchange.answer is None and flow.conversation is not None:
                 flow.conversation.forget(exchange)
             part.exchanges.append((flow.label, exchange))
         return part
 
     def _read_flows(self, part: Capture, request_horizon: float, response_horizon: float) -> None:
-        flows, self.flows = list(self._separate_flows()), []
-        idle = max(sorted(flow.connection.last_packet for flow in flows)[:-MAX_CONNECTIONS], default=0)
+        """Collect the new exchanges of all flows, and close the flows that have ended."""
+        flows = list(self._separate_flows())
+        self.flows = []
+        last_packets = sorted(flow.connection.last_packet for flow in flows)
+        idle_horizon = max(last_packets[:-MAX_CONNECTIONS], default=0)
+        is_end_of_capture = response_horizon == math.inf
+
         for flow in flows:
             connection = flow.connection
-            has_data = any(stream.parts for stream in connection.streams.values())
-            exchanges = flow.read(request_horizon, response_horizon) if has_data else []
-            is_over = connection.is_closed or connection.last_packet <= idle or response_horizon == math.inf
-            ends = is_over and connection.last_packet <= response_horizon
-            if ends:
+            exchanges = []
+            if any(stream.parts for stream in connection.streams.values()):
+                exchanges = flow.read(request_horizon, response_horizon)
+
+            is_over = connection.is_closed or connection.last_packet <= idle_horizon or is_end_of_capture
+            has_ended = is_over and connection.last_packet <= response_horizon
+            if has_ended:
                 exchanges += flow.end()
+
             if exchanges and flow.labelled_addresses != flow.addresses:
-                self._label(flow)
+                self._assign_label(flow)
                 part.dialogues.append(flow.label)
             self._unnumbered += [(flow, exchange) for exchange in exchanges]
-            if ends:
-                self._close(flow, part)
+
+            if has_ended:
+                self._close_flow(flow, part)
             else:
                 self.flows.append(flow)
 
     def _separate_flows(self) -> Iterator[_NumberedFlow]:
-        """Each flow, then the connections that had been taken for its copies."""
+        """Yield each flow, followed by a new flow for each connection that was mistaken for a copy of it."""
         for flow in self.flows:
             yield flow
             for connection in self._table.separate(flow.connection):
                 yield _NumberedFlow(self._schemas, connection)
 
-    def _label(self, flow: _NumberedFlow) -> None:
-        self._connections += 1
-        label = CapturedConnection(self._connections, *flow.addresses, tunnel=flow.connection.tunnel)
+    def _assign_label(self, flow: _NumberedFlow) -> None:
+        self._connection_count += 1
+        client, server = flow.addresses
+        label = CapturedConnection(self._connection_count, client, server, tunnel=flow.connection.tunnel)
         flow.label = label.with_original_client(flow.original_client)
         flow.labelled_addresses = flow.addresses
 
-    def _close(self, flow: _NumberedFlow, part: Capture) -> None:
-        count = flow.connection.payload_packets
+    def _close_flow(self, flow: _NumberedFlow, part: Capture) -> None:
+        """Count the flow's packets under their outcome, add its notes, and remove its connection."""
+        packet_count = flow.connection.payload_packets
         if flow.label.number:
-            self._counts.add(Outcome.READ, count=count)
+            self._counts.add(Outcome.READ, count=packet_count)
             part.notes += flow.notes(flow.label.number, is_whole=self._is_whole)
         else:
-            self._counts.add(*flow.diagnose(), count=count)
+            outcome, example = flow.diagnose()
+            self._counts.add(outcome, example, count=packet_count)
         self._table.remove(flow.connection)
 
     def _limit_incomplete_frames(self, part: Capture) -> None:
-        conversations = (flow.conversation for flow in self.flows if flow.conversation is not None)
-        cutters = [cutter for sides in conversations for cutter in (sides.requests, sides.responses) if cutter.buffered]
-        total = 0
+        """Truncate the largest incomplete frames, until the rest fit into `INCOMPLETE_FRAME_BYTES`."""
+        cutters = []
+        for flow in self.flows:
+            if flow.conversation is not None:
+                both_sides = (flow.conversation.requests, flow.conversation.responses)
+                cutters += [cutter for cutter in both_sides if cutter.buffered]
+
+        total_bytes = 0
         for cutter in sorted(cutters, key=lambda cutter: cutter.buffered):
-            total += cutter.buffered
-            if total > INCOMPLETE_FRAME_BYTES:
+            total_bytes += cutter.buffered
+            if total_bytes > INCOMPLETE_FRAME_BYTES:
                 part.notes.append(f"skipped the body of a frame of more than {cutter.buffered} bytes to save memory")
                 cutter.truncate()
 
-    def _number(self, horizon: float) -> None:
-        entries = sorted(self._unnumbered, key=lambda entry: entry[1].begin)
+    def _number_exchanges(self, horizon: float) -> None:
+        """Number the exchanges in time order, up to the last one that begins at or before packet ``horizon``."""
+        entries = sorted(self._unnumbered, key=_get_exchange_begin)
         count = len(entries)
-        while count and entries[count - 1][1].begin[1] > horizon:
+        while count:
+            _, exchange = entries[count - 1]
+            _, packet = exchange.begin
+            if packet <= horizon:
+                break
             count -= 1
-        self._unnumbered = entries[count:]
-        self._windows.append(deque(entries[:count]))
-        for _, exchange in self._windows[-1]:
-            self._exchanges += 1
-            exchange.number = self._exchanges
 
-    def _release(self) -> Iterator[_Entry]:
+        window = deque(entries[:count])
+        for _, exchange in window:
+            self._exchange_count += 1
+            exchange.number = self._exchange_count
+        self._windows.append(window)
+        self._unnumbered = entries[count:]
+
+    def _release_exchanges(self) -> Iterator[_Entry]:
+        """Yield the finished overdue exchanges, then the others in order until one still awaits its response."""
         if len(self._windows) * WINDOW_BYTES > BACKLOG_BYTES:
             self._overdue += self._windows.popleft()
-        size, waiting, done = 0, list[_Entry](), list[_Entry]()
-        for flow, exchange in reversed(self._overdue):
-            waits = size < BACKLOG_BYTES and flow.awaits_response(exchange)
-            if waits and exchange.request is not None:
-                size += len(exchange.request.data) + 2 * _OVERHEAD
-            (waiting if waits else done).append((flow, exchange))
-        self._overdue = waiting[::-1]
-        yield from reversed(done)
+        yield from self._take_finished_overdue()
+
         while self._windows:
             window = self._windows[0]
             while window:
@@ -296,3 +385,19 @@ class _Timeline:
                     return
                 yield window.popleft()
             self._windows.popleft()
+
+    def _take_finished_overdue(self) -> list[_Entry]:
+        """Remove and return the overdue exchanges that await no response, or that exceed the memory limit."""
+        waiting: list[_Entry] = []
+        finished: list[_Entry] = []
+        waiting_bytes = 0
+        # The newest come first, so that the memory limit ends the wait of the oldest.
+        for flow, exchange in reversed(self._overdue):
+            if waiting_bytes < BACKLOG_BYTES and flow.awaits_response(exchange):
+                waiting.append((flow, exchange))
+                if exchange.request is not None:
+                    waiting_bytes += len(exchange.request.data) + 2 * _OVERHEAD_BYTES
+            else:
+                finished.append((flow, exchange))
+        self._overdue = waiting[::-1]
+        return finished[::-1]

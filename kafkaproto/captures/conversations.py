@@ -17,28 +17,28 @@ from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, pe
 from kafkaproto.removed_versions import api_versions, is_removed, schemas_for
 from kafkaproto.sets import SchemaSet
 
-_HEAD = struct.Struct(">ihhih")
+_REQUEST_HEAD = struct.Struct(">ihhih")
 """Length, API key, version, correlation id, and the length of the client id."""
 
 _RESPONSE_HEAD = struct.Struct(">4xi")
 """The correlation id, after the length."""
 
-_IMPLAUSIBLE = 1000
+_IMPLAUSIBLE_NUMBER = 1000
 """A version or unknown API key this high indicates another protocol."""
 
-_LATER_VERSIONS = 5
-"""How far a newer client's version may exceed the known ones."""
+_MAX_VERSIONS_AHEAD = 5
+"""How far a newer client's version may exceed the known versions."""
 
-_MAX_REJECTED = 100
+_MAX_REJECTED_FRAMES = 100
 """More unrecognized frames in a row indicate another protocol. The limit bounds the work for bytes such as zeros."""
 
 
 @dataclass(slots=True)
 class Exchange:
-    """A request and its response; either may be ``None``. ``number`` is its position in a capture, from 1.
+    """A request and its response (``answer``), either of which may be ``None``.
 
     ``api_key`` and ``version`` are ``None`` for a response whose request was not captured, and for the headerless SASL
-    tokens that follow SaslHandshake version 0.
+    tokens that follow SaslHandshake version 0. ``number`` is the exchange's position in a capture, from 1.
     """
 
     request: Frame | None
@@ -50,9 +50,11 @@ class Exchange:
 
     @property
     def begin(self) -> tuple[float, int]:
-        """The time and packet of the request, or else of the response. Exchanges are sorted by this."""
+        """The time and packet number of the request, or else of the response. This is the sort key of exchanges."""
         frame = self.request or self.answer
-        return (0.0, 0) if frame is None else (frame.time, frame.packet)
+        if frame is None:
+            return 0.0, 0
+        return frame.time, frame.packet
 
     @property
     def answered_version(self) -> int | None:
@@ -63,18 +65,25 @@ class Exchange:
 
     @property
     def client_id(self) -> str | None:
-        return None if self.request is None or self.api_key is None else _client_id(self.request.data)
+        """The client id in the request header, or ``None`` if there is no header or the id is not text."""
+        if self.request is None or self.api_key is None:
+            return None
+        return _read_client_id(self.request.data)
 
 
 class Conversation:
-    """One connection, read incrementally. Unless ``from_begin``, the first frame of each side is searched for."""
+    """Reads both sides of one connection incrementally, and matches responses to requests.
+
+    If ``from_begin`` is false, the start of the connection is missing, and the first frame of each side is searched
+    for.
+    """
 
     def __init__(self, schemas: SchemaSet, *, from_begin: bool) -> None:
         self._schemas = schemas
         self._pending: dict[int | None, list[Exchange]] = {}
-        """The requests that await a response, by correlation id; SASL tokens under ``None``."""
+        """The requests that await a response, by correlation id. SASL tokens have the key ``None``."""
         self._expects_tokens = False
-        self._rejected = 0
+        self._rejected_frames = 0
         """The number of unrecognized frames since the last request."""
         self.preamble = Preamble(from_begin=from_begin)
         self.requests = FrameCutter(partial(is_request, schemas, from_client=True), in_step=from_begin)
@@ -86,19 +95,22 @@ class Conversation:
         return self.requests.skipped + self.responses.skipped
 
     def describe_losses(self, also_skipped: int = 0) -> list[str]:
-        """Notes on the bytes that could not be read, including ``also_skipped`` bytes that the caller discarded."""
-        errors = [self.preamble.error] if self.preamble.error else []
-        return errors + describe_skipped(self.skipped + also_skipped)
+        """Return notes on the unreadable bytes, including ``also_skipped`` bytes that the caller discarded."""
+        notes = describe_skipped(self.skipped + also_skipped)
+        if self.preamble.error:
+            return [self.preamble.error, *notes]
+        return notes
 
     def asked(self, piece: Piece) -> Iterator[Exchange]:
-        """The requests that end in this piece from the client."""
+        """Add a piece from the client, and yield a new exchange for each request that ends in it."""
         if not self.preamble.is_complete:
-            rest = self.preamble.strip(piece)
-            if rest is None:
+            remainder = self.preamble.strip(piece)
+            if remainder is None:
                 return
             if self.preamble.error or self.preamble.is_tls:
                 self.requests.lose_step()
-            piece = rest
+            piece = remainder
+
         for frame in self.requests.add(piece):
             exchange = self._add_request(frame)
             if exchange is None:
@@ -107,36 +119,42 @@ class Conversation:
                 yield exchange
 
     def answered(self, piece: Piece) -> Iterator[Exchange]:
-        """The exchanges whose responses end in this piece from the server."""
+        """Add a piece from the server, and yield the exchange of each response that ends in it."""
         return map(self._add_response, self.responses.add(piece))
 
     def end(self) -> Iterator[Exchange]:
-        """The exchanges that start with a frame which the last pieces left incomplete."""
-        request, response = self.requests.rest(), self.responses.rest()
+        """Take the incomplete last frame of each side, and yield the exchanges that these frames start."""
+        request = self.requests.rest()
+        response = self.responses.rest()
         self.requests.skipped += len(self.preamble.held)
+
         if request is not None:
             exchange = self._add_request(request)
             if exchange is None:
                 self._reject(request)
             else:
                 yield exchange
-        if response is not None and (exchange := self._add_response(response)).request is None:
-            yield exchange
+
+        if response is not None:
+            exchange = self._add_response(response)
+            # An exchange with a request has already been yielded.
+            if exchange.request is None:
+                yield exchange
 
     def expects_response(self, exchange: Exchange) -> bool:
-        """False for Produce with acks=0."""
+        """Return whether the request gets a response, as all do except Produce with acks=0."""
         if exchange.api_key != ApiKey.PRODUCE or exchange.request is None:
             return True
         try:
-            request = schemas_for(self._schemas, exchange.api_key, exchange.version).decode_request(
-                exchange.request.data
-            )
+            schemas = schemas_for(self._schemas, exchange.api_key, exchange.version)
+            request = schemas.decode_request(exchange.request.data)
         except KafkaProtoError:
+            # The value of acks is unknown, so a response remains possible.
             return True
         return getattr(request.body, "acks", None) != 0
 
     def forget(self, exchange: Exchange) -> None:
-        """Stop waiting for a response."""
+        """Stop waiting for the exchange's response."""
         waiting = self._pending.get(exchange.correlation_id)
         if waiting and exchange in waiting:
             waiting.remove(exchange)
@@ -145,33 +163,39 @@ class Conversation:
 
     def _reject(self, frame: Frame) -> None:
         self.requests.reject(frame)
-        self._rejected += 1
-        if self._rejected > _MAX_REJECTED:
+        self._rejected_frames += 1
+        if self._rejected_frames > _MAX_REJECTED_FRAMES:
             self.requests.lose_step()
 
     def _add_request(self, frame: Frame) -> Exchange | None:
-        head = _head(self._schemas, frame.data)
+        """Start a pending exchange, or return ``None`` if the frame is neither a request nor a SASL token."""
+        head = _parse_request_head(self._schemas, frame.data)
         if self._expects_tokens and not is_request(self._schemas, frame.data):
             exchange = Exchange(frame)
         elif head is None:
             return None
-        elif self._rejected and not is_request(self._schemas, frame.data, from_client=True):
+        elif self._rejected_frames and not is_request(self._schemas, frame.data, from_client=True):
             # The connection may use another protocol, so a plausible header is too little evidence.
             return None
         else:
-            key, version, correlation_id = head
-            exchange = Exchange(frame, None, key, version, correlation_id)
-            if version == 0 and key == ApiKey.SASL_HANDSHAKE:
+            api_key, version, correlation_id = head
+            # This runs for every request, and positional arguments are faster than keywords.
+            exchange = Exchange(frame, None, api_key, version, correlation_id)
+            if version == 0 and api_key == ApiKey.SASL_HANDSHAKE:
                 self._expects_tokens = True
-        self._rejected = 0
+
+        self._rejected_frames = 0
         self._pending.setdefault(exchange.correlation_id, []).append(exchange)
         return exchange
 
     def _add_response(self, frame: Frame) -> Exchange:
-        correlation_id = _correlation_id(frame.data)
+        """Complete the oldest pending exchange that matches the response, or else return a new exchange."""
+        correlation_id = _read_correlation_id(frame.data)
+        # A SASL token has no correlation id, so any other frame may be the response to it.
         waiting = self._pending.get(correlation_id) or self._pending.get(None)
         if not waiting:
-            return Exchange(None, frame, correlation_id=correlation_id)
+            return Exchange(request=None, answer=frame, correlation_id=correlation_id)
+
         exchange = waiting.pop(0)
         if not waiting:
             del self._pending[exchange.correlation_id]
@@ -180,64 +204,84 @@ class Conversation:
 
 
 def describe_skipped(size: int) -> list[str]:
-    """The note on skipped bytes, if there are any."""
-    return [f"{size} bytes belong to no recognizable request or response"] if size else []
+    """Return a list with the note on ``size`` skipped bytes, or an empty list if there are none."""
+    if not size:
+        return []
+    return [f"{size} bytes belong to no recognizable request or response"]
 
 
 def _is_response(pending: dict[int | None, list[Exchange]], data: bytes) -> bool:
-    correlation_id = _correlation_id(data)
+    correlation_id = _read_correlation_id(data)
     return correlation_id is not None and correlation_id in pending
 
 
-def _head(schemas: SchemaSet, data: bytes) -> tuple[int, int, int] | None:
-    """API key, version and correlation id, if the bytes can start a request."""
-    if len(data) < _HEAD.size:
+def _parse_request_head(schemas: SchemaSet, data: bytes) -> tuple[int, int, int] | None:
+    """Return the API key, version and correlation id, or ``None`` if the bytes cannot start a request."""
+    if len(data) < _REQUEST_HEAD.size:
         return None
-    size, key, version, correlation_id, id_size = _HEAD.unpack_from(data)
-    if not (0 <= version < _IMPLAUSIBLE and -1 <= id_size <= size - _HEAD.size + LENGTH_BYTES):
+
+    length, api_key, version, correlation_id, client_id_size = _REQUEST_HEAD.unpack_from(data)
+    bytes_after_head = LENGTH_BYTES + length - _REQUEST_HEAD.size
+    if not 0 <= version < _IMPLAUSIBLE_NUMBER:
         return None
-    return (key, version, correlation_id) if 0 <= key < _IMPLAUSIBLE or api_versions(schemas, key) else None
+    # A null client id has the size -1.
+    if not -1 <= client_id_size <= bytes_after_head:
+        return None
+    if not 0 <= api_key < _IMPLAUSIBLE_NUMBER and not api_versions(schemas, api_key):
+        return None
+    return api_key, version, correlation_id
 
 
-def _correlation_id(data: bytes) -> int | None:
-    return _RESPONSE_HEAD.unpack_from(data)[0] if len(data) >= _RESPONSE_HEAD.size else None
+def _read_correlation_id(response: bytes) -> int | None:
+    if len(response) < _RESPONSE_HEAD.size:
+        return None
+    correlation_id: int = _RESPONSE_HEAD.unpack_from(response)[0]
+    return correlation_id
 
 
 def is_request(schemas: SchemaSet, data: bytes, *, from_client: bool = False) -> bool:
-    """Whether the bytes appear to start with a request.
+    """Return whether the bytes appear to start with a request.
 
-    Kafka ignores trailing bytes, but many responses also decode as a request with some. So such a request must have a
-    client id, or else be all of the bytes and known to come ``from_client``.
+    Kafka ignores trailing bytes in a request, but many responses also decode as a request with trailing bytes. So such
+    a request must have a client id, or else fill all of ``data`` and be known to come ``from_client``.
     """
     if not _has_known_head(schemas, data):
         return False
+
     size = LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES])
-    key, version = peek(data)
-    schemas = schemas_for(schemas, key, version)
-    if size <= len(data) and version in api_versions(schemas, key):
+    api_key, version = peek(data)
+    schemas = schemas_for(schemas, api_key, version)
+    if size <= len(data) and version in api_versions(schemas, api_key):
         try:
-            if not schemas.decode_request(data[:size]).trailing or (from_client and size == len(data)):
-                return True
+            request = schemas.decode_request(data[:size])
         except KafkaProtoError:
             return False
-    return bool(_client_id(data))
+        may_have_trailing_bytes = from_client and size == len(data)
+        if not request.trailing or may_have_trailing_bytes:
+            return True
+    return bool(_read_client_id(data))
 
 
 def may_be_request(schemas: SchemaSet, data: bytes) -> bool:
-    """Whether the bytes start with a request header; the body may be invalid."""
-    return _has_known_head(schemas, data) and _client_id(data) is not None
+    """Return whether the bytes start with a request header. The body may be invalid."""
+    return _has_known_head(schemas, data) and _read_client_id(data) is not None
 
 
 def _has_known_head(schemas: SchemaSet, data: bytes) -> bool:
-    head = _head(schemas, data)
+    """Return whether the bytes start with the header of a known or removed API, in a plausible version."""
+    head = _parse_request_head(schemas, data)
     if head is None:
         return False
-    key, version, _ = head
-    known = api_versions(schemas, key)
-    return version <= known.highest + _LATER_VERSIONS if known else is_removed(key, version)
+
+    api_key, version, _ = head
+    known_versions = api_versions(schemas, api_key)
+    if not known_versions:
+        return is_removed(api_key, version)
+    return version <= known_versions.highest + _MAX_VERSIONS_AHEAD
 
 
-def _client_id(data: bytes) -> str | None:
-    """The captured part of a request's client id; ``None`` if it is not text."""
-    id_size = _HEAD.unpack_from(data)[-1]
-    return text_in(data[_HEAD.size : _HEAD.size + max(0, id_size)])
+def _read_client_id(request: bytes) -> str | None:
+    """Return the captured part of a request's client id, or ``None`` if it is not text."""
+    _, _, _, _, client_id_size = _REQUEST_HEAD.unpack_from(request)
+    start = _REQUEST_HEAD.size
+    return text_in(request[start : start + max(0, client_id_size)])

@@ -1,4 +1,4 @@
-"""Turns text into the bytes that it shows, in the forms in which programs print bytes.
+"""Parses the text formats in which programs print bytes.
 
 Row dumps (``xxd``, ``hexdump``, ``od``, ``tcpdump``, Wireshark, Netty) are recognized by their offsets. Other text is
 tried as a Node.js buffer, an Erlang binary, a list of numbers, an escaped string, hex with comments, and base64.
@@ -15,240 +15,334 @@ from typing import NamedTuple
 
 from kafkaproto.errors import KafkaProtoError
 
-_FOLDED_LIMIT = 1024 * 1024
+_MAX_FOLDED_BYTES = 1024 * 1024
 """The maximum number of bytes in the repeated rows that a dump folds into a ``*``."""
+
+_BUFFER = re.compile(
+    r"""
+    # Node.js in hex: <Buffer 00 5e>
+    <Buffer[ ](?P<hexadecimal>[^<>]*+)>
+    # Erlang or Elixir: <<0,94>>
+    | <<(?P<erlang>\s*\d[\d\s,.]*+)>>
+    # Node.js in decimal: {"type":"Buffer","data":[0,94]} or Uint8Array(2) [ 0, 94 ]
+    | (?:Buffer["'],\s*"?data"?: | (?:Uint8Array|Buffer)\(\d+\)(?:[ ]\[Uint8Array\])?) \s*\[(?P<decimal>[^\[\]]*+)\]
+    """,
+    re.VERBOSE,
+)
+"""A printed buffer. A log line may surround it."""
+
+_COMMENT = re.compile(r"(?:#|(?<![^\s,])//|// |(?<!\S)--(?= )|(?<!\S);(?= ))[^\r\n]*|/\*(?s:.*?)(?:\*/|\Z)")
+"""A comment from ``#``, ``//``, ``--`` or ``;`` to the end of the line, or from ``/*`` to ``*/``."""
+
+_ESCAPED_STRING_START = re.compile(r"b?[\"']|\\")
+_BYTES_LITERAL_START = re.compile("b[\"']")
+_BASE64_LINES = re.compile(r"[\w+/=\r\n-]+")
 
 
 class DumpError(KafkaProtoError):
-    """The text is not a valid dump in a known format. The message never quotes it, since it may be secret."""
+    """The text is not a valid dump in a known format. The message never quotes the text, which may be secret."""
 
 
 def read_dump(text: str) -> list[bytes]:
-    """The bytes of a dump. If it shows several packets, or both sides of a connection, each has bytes of its own.
+    """Return the bytes of a dump, with one element for each packet or side of a connection that it shows.
 
-    Raises ``DumpError``.
+    Raises ``DumpError`` if the text is not a valid dump.
     """
-    rows = [row for row in map(_row, text.splitlines()) if row is not None]
-    if _are_rows(rows):
+    rows = [row for row in map(_parse_row, text.splitlines()) if row is not None]
+    if _is_row_dump(rows):
         return _read_rows(rows)
-    stripped = text.strip()
-    if not re.match(r"b?[\"']|\\", stripped) and (buffers := _BUFFER.findall(stripped)):
-        return [_read_buffer(*groups) for groups in buffers]
+
+    text = text.strip()
+    if not _ESCAPED_STRING_START.match(text):
+        buffers = _BUFFER.findall(text)
+        if buffers:
+            return [_read_buffer(hexadecimal, erlang, decimal) for hexadecimal, erlang, decimal in buffers]
+
+    without_comments = _strip_comments(text)
+    data = _parse_number_list(without_comments)
+    if data is not None:
+        return [data]
+    if "\\" in without_comments or _BYTES_LITERAL_START.match(without_comments):
+        return [_parse_escaped_string(text)]
+    return [_parse_hex_or_base64(without_comments)]
+
+
+def _strip_comments(text: str) -> str:
     # Base64 may start a line with two slashes, but has no spaces within lines.
-    plain = stripped if re.fullmatch(r"[\w+/=\r\n-]+", stripped) else _COMMENT.sub("", stripped).strip()
-    if (numbers := _numbers(plain)) is not None:
-        return [numbers]
-    if "\\" in plain or re.match("b[\"']", plain):
-        return [_unescaped(stripped)]
-    return [_hex_or_base64(plain)]
-
-
-# -- Rows
+    if _BASE64_LINES.fullmatch(text):
+        return text
+    return _COMMENT.sub("", text).strip()
 
 
 class _Row(NamedTuple):
-    """One row: its indent, its offset as it is written, and what follows. A ``*`` has no offset.
-
-    ``is_set_off`` is true if more than one space separates them, which is not the case in plain hex.
-    """
+    """One row of a dump."""
 
     indent: int
     offset: str
-    is_set_off: bool
-    rest: str
+    """The offset as it is written. It is empty for a ``*``, which replaces repeated rows."""
+    has_separator: bool
+    """Whether a colon, a tab or several spaces follow the offset, which is not the case in plain hex."""
+    content: str
+    """The text after the offset."""
 
 
-_ROW = re.compile(r"(\s*)(?:0x)?([0-9a-fA-F]{4,16})(?:(?:(:[ \t]*|[ \t]{2,}|\t)|[ \t])((?:[0-9a-fA-F]{2})+(?: .*)?))?")
+_ROW = re.compile(
+    r"(?P<indent>\s*)(?:0x)?(?P<offset>[0-9a-fA-F]{4,16})"
+    r"(?:(?:(?P<separator>:[ \t]*|[ \t]{2,}|\t)|[ \t])(?P<content>(?:[0-9a-fA-F]{2})+(?: .*)?))?"
+)
 _NETTY_ROW = re.compile(r"^\s*\|([0-9a-f]{8})\| ([0-9a-f ]+)\|.*")
-_GROUP = re.compile(r"(?:[0-9a-fA-F]{2})+(?= |\t|$)")
+_HEX_GROUP = re.compile(r"(?:[0-9a-fA-F]{2})+(?= |\t|$)")
 _GAP = re.compile(r"[ \t]*")
-_OCTAL_OFFSET = 7
-"""The number of digits in the offsets of ``hexdump`` and ``od``."""
+_HEX_WORD = re.compile(r"[0-9a-f]{4}(?: |$)")
 _OCTAL_WORD = re.compile(r"[0-7]{6}(?: |$)")
-_BINARY = re.compile(r"(?:[01]{8} ){5,}")
+_BINARY_GROUPS = re.compile(r"(?:[01]{8} ){5,}")
+
+_OD_OFFSET_DIGITS = 7
+"""The number of digits in the offsets of ``od`` and ``hexdump``."""
+_HALF_ROW_BYTES = 8
+_OFFSET_BASES = (16, 8, 10)
+_INVALID_OFFSET = -1
 
 
-def _row(line: str) -> _Row | None:
+def _parse_row(line: str) -> _Row | None:
     if line.strip() == "*":
-        return _Row(0, "", False, "")
-    found = _ROW.fullmatch(_NETTY_ROW.sub(r"\1: \2", line).rstrip())
-    return None if found is None else _Row(len(found[1].expandtabs()), found[2], bool(found[3]), found[4] or "")
+        return _Row(indent=0, offset="", has_separator=False, content="")
+
+    line = _NETTY_ROW.sub(r"\1: \2", line)
+    match = _ROW.fullmatch(line.rstrip())
+    if match is None:
+        return None
+    return _Row(
+        indent=len(match["indent"].expandtabs()),
+        offset=match["offset"],
+        has_separator=bool(match["separator"]),
+        content=match["content"] or "",
+    )
 
 
-def _are_rows(rows: Sequence[_Row]) -> bool:
-    """Whether these are the rows of a dump, starting at offset 0, rather than grouped digits."""
-    if not rows or int(rows[0].offset or "1", 16) != 0:
+def _is_row_dump(rows: Sequence[_Row]) -> bool:
+    """Return whether these are the rows of a dump, starting at offset 0, rather than grouped digits."""
+    if not rows:
         return False
-    return rows[0].is_set_off or _is_octal(rows[0]) or _second_offset(rows) is not None
+    first_row = rows[0]
+    if not first_row.offset or int(first_row.offset, 16) != 0:
+        return False
+    return first_row.has_separator or _is_octal(first_row) or _detect_offset_base(rows) is not None
 
 
 def _is_octal(row: _Row) -> bool:
-    return len(row.offset) == _OCTAL_OFFSET and _OCTAL_WORD.match(row.rest) is not None
+    return len(row.offset) == _OD_OFFSET_DIGITS and _OCTAL_WORD.match(row.content) is not None
 
 
-def _second_offset(rows: Sequence[_Row]) -> int | None:
-    """The base in which the second offset is the number of bytes in the first row."""
-    first, second = rows[0], next((row for row in rows[1:] if row.offset), None)
-    size = len(_bytes_of(first.rest))
-    if second is None or not size:
+def _has_swapped_bytes(row: _Row) -> bool:
+    # Without an option, hexdump and od show words in the byte order of the machine, which is mostly little endian.
+    return len(row.offset) == _OD_OFFSET_DIGITS and _HEX_WORD.match(row.content) is not None
+
+
+def _detect_offset_base(rows: Sequence[_Row]) -> int | None:
+    """Return the base in which the second offset equals the number of bytes in the first row, if there is one."""
+    first_row_size = len(_parse_row_bytes(rows[0].content))
+    second_row = next((row for row in rows[1:] if row.offset), None)
+    if second_row is None or not first_row_size:
         return None
-    return next((base for base in (16, 8, 10) if _number(second.offset, base) == size), None)
+
+    for base in _OFFSET_BASES:
+        if _parse_offset(second_row.offset, base) == first_row_size:
+            return base
+    return None
 
 
-def _number(text: str, base: int) -> int:
+def _parse_offset(text: str, base: int) -> int:
     try:
         return int(text, base)
     except ValueError:
-        return -1
+        return _INVALID_OFFSET
 
 
-def _bytes_of(rest: str) -> bytes:
-    """The bytes in a row. They end at a double space, except for the one in the middle."""
-    found, at = bytearray(), 0
-    while group := _GROUP.match(rest, at):
-        found += bytes.fromhex(group[0])
-        gap = _GAP.match(rest, group.end())
+def _parse_row_bytes(content: str) -> bytes:
+    """Return the bytes in a row. They end at a double space, unless that space separates the halves of the row."""
+    data = bytearray()
+    position = 0
+    while group := _HEX_GROUP.match(content, position):
+        digits = group[0]
+        data += bytes.fromhex(digits)
+
+        gap = _GAP.match(content, group.end())
         assert gap is not None
-        is_middle = len(found) == 8 and len(group[0]) == 2 and len(gap[0]) == 2
-        if len(gap[0]) != 1 and not is_middle:
+        gap_width = len(gap[0])
+        is_between_halves = len(data) == _HALF_ROW_BYTES and len(digits) == 2 and gap_width == 2
+        if gap_width != 1 and not is_between_halves:
             break
-        at = gap.end()
-    return bytes(found)
+        position = gap.end()
+    return bytes(data)
 
 
 def _read_rows(rows: Sequence[_Row]) -> list[bytes]:
-    if _is_octal(rows[0]):
+    """Return the bytes of each block of rows. A new block starts at offset 0, or at a new indent."""
+    first_row = rows[0]
+    if _is_octal(first_row):
         raise DumpError("these are octal numbers, in which od shows pairs of bytes; make the dump with xxd")
-    if _BINARY.match(rows[0].rest):
+    if _BINARY_GROUPS.match(first_row.content):
         raise DumpError("these are binary digits; make the dump with xxd, without -b")
-    base = _second_offset(rows) or 16
-    # Without an option, hexdump and od show words in the byte order of the machine, which is mostly little endian.
-    is_swapped = len(rows[0].offset) == _OCTAL_OFFSET and re.match(r"[0-9a-f]{4}(?: |$)", rows[0].rest) is not None
-    blocks: list[_Rows] = []
+
+    base = _detect_offset_base(rows) or 16
+    is_swapped = _has_swapped_bytes(first_row)
+    blocks: list[_Block] = []
     # Wireshark shows the two sides of a connection with different indents.
-    by_indent: dict[int, _Rows] = {}
-    folds = False
+    block_by_indent: dict[int, _Block] = {}
+    follows_fold = False
     for row in rows:
-        if row.offset:
-            offset, block = _number(row.offset, base), by_indent.get(row.indent)
-            if block is None or (offset == 0 and block.data):
-                block = by_indent[row.indent] = _Rows(is_swapped)
-                blocks.append(block)
-            block.add(row, offset, folds=folds)
-        folds = not row.offset
+        if not row.offset:
+            follows_fold = True
+            continue
+
+        offset = _parse_offset(row.offset, base)
+        block = block_by_indent.get(row.indent)
+        if block is None or (offset == 0 and block.data):
+            block = _Block(is_swapped)
+            block_by_indent[row.indent] = block
+            blocks.append(block)
+        block.add(row, offset, follows_fold=follows_fold)
+        follows_fold = False
     return [bytes(block.data) for block in blocks if block.data]
 
 
 @dataclass(slots=True)
-class _Rows:
-    """The bytes of the rows so far."""
+class _Block:
+    """Collects the bytes of the rows of one packet, or of one side of a connection."""
 
     is_swapped: bool
+    """Whether the rows show little-endian 16-bit words."""
     data: bytearray = field(default_factory=bytearray)
-    last: bytes = b""
-    folded: int = 0
+    last_row: bytes = b""
+    folded_bytes: int = 0
 
-    def add(self, row: _Row, offset: int, *, folds: bool) -> None:
-        """Add a row. If it ``folds``, all rows that were left out before it are like the one before them."""
+    def add(self, row: _Row, offset: int, *, follows_fold: bool) -> None:
+        """Add a row. If it follows a ``*``, the previous row is first repeated up to ``offset``."""
         missing = offset - len(self.data)
-        if folds and self.last and missing > 0:
-            self.folded += missing
-            if self.folded > _FOLDED_LIMIT:
-                raise DumpError(f"folded rows cover more than {_FOLDED_LIMIT} bytes; make the dump without folding")
-            self.data += (self.last * (missing // len(self.last) + 1))[:missing]
-        elif missing < 0 and -missing < len(self.last):
+        if follows_fold and self.last_row and missing > 0:
+            self._repeat_last_row(missing)
+        elif -len(self.last_row) < missing < 0:
             # The previous row was shorter than it seemed: it had a padded last word, or text that looks like hex.
             del self.data[offset:]
         elif missing:
             raise DumpError(f"a row has the offset {row.offset}, but there are {len(self.data)} bytes before it")
-        self.last = _bytes_of(row.rest)
+
+        self.last_row = _parse_row_bytes(row.content)
         if self.is_swapped:
-            self.last = b"".join(self.last[at : at + 2][::-1] for at in range(0, len(self.last), 2))
-        self.data += self.last
+            self.last_row = _swap_byte_pairs(self.last_row)
+        self.data += self.last_row
+
+    def _repeat_last_row(self, size: int) -> None:
+        self.folded_bytes += size
+        if self.folded_bytes > _MAX_FOLDED_BYTES:
+            raise DumpError(f"folded rows cover more than {_MAX_FOLDED_BYTES} bytes; make the dump without folding")
+        repeated = self.last_row * (size // len(self.last_row) + 1)
+        self.data += repeated[:size]
 
 
-# -- Numbers, escapes, digits
-
-
-_LIST = re.compile(r"\[\s*-?\d{1,3}(?:[\s,]+-?\d{1,3})*[\s,]*\]")
-_C_NUMBER = re.compile(r"\b0x([0-9a-fA-F]{1,2})\b")
-
-
-_COMMENT = re.compile(r"(?:#|(?<![^\s,])//|// |(?<!\S)--(?= )|(?<!\S);(?= ))[^\r\n]*|/\*(?s:.*?)(?:\*/|\Z)")
-_BUFFER = re.compile(
-    r"<Buffer ([^<>]*+)>|<<(\s*\d[\d\s,.]*+)>>"
-    r"""|(?:Buffer["'],\s*"?data"?:|(?:Uint8Array|Buffer)\(\d+\)(?: \[Uint8Array\])?)\s*\[([^\[\]]*+)\]"""
-)
-"""A Node.js buffer in hex, an Erlang or Elixir binary, or a Node.js buffer in decimal. A log line may surround it."""
+def _swap_byte_pairs(data: bytes) -> bytes:
+    pairs = [data[start : start + 2] for start in range(0, len(data), 2)]
+    return b"".join(pair[::-1] for pair in pairs)
 
 
 def _read_buffer(hexadecimal: str, erlang: str, decimal: str) -> bytes:
+    """Return the bytes of a printed buffer, given the groups of `_BUFFER`, of which at most one is not empty."""
     if "..." in hexadecimal + erlang + decimal:
         advice = "binary:encode_hex/1" if erlang else "toString('hex')"
         raise DumpError(f"the printed value is truncated at '...'; print all of it with {advice}")
-    data = _numbers(f"[{erlang}{decimal}]") if erlang or decimal else from_hex(hexadecimal)
+
+    numbers = erlang or decimal
+    if not numbers:
+        return from_hex(hexadecimal)
+    data = _parse_number_list(f"[{numbers}]")
     if data is None:
         raise DumpError("expected a list of numbers from 0 to 255")
     return data
 
 
-def _numbers(text: str) -> bytes | None:
-    """The bytes of a list: decimal as Java and Go print it, or hexadecimal as in a program in C."""
-    if _LIST.fullmatch(text):
+_DECIMAL_LIST = re.compile(r"\[\s*-?\d{1,3}(?:[\s,]+-?\d{1,3})*[\s,]*\]")
+_C_HEX_BYTE = re.compile(r"\b0x([0-9a-fA-F]{1,2})\b")
+
+
+def _parse_number_list(text: str) -> bytes | None:
+    """Parse a decimal list as Java and Go print it, or a hexadecimal list as in C. Return ``None`` for other text."""
+    if _DECIMAL_LIST.fullmatch(text):
         numbers = [int(number) for number in re.findall(r"-?\d+", text)]
+        # Java's bytes are signed, and Go's are unsigned.
         if min(numbers) < -128 or max(numbers) > 255:
             raise DumpError("invalid byte in the list: expected numbers from -128 to 255")
         return bytes(number & 0xFF for number in numbers)
-    found = _C_NUMBER.findall(text)
-    return bytes(int(digits, 16) for digits in found) if len(found) > 1 else None
+
+    hex_bytes = _C_HEX_BYTE.findall(text)
+    if len(hex_bytes) <= 1:
+        return None
+    return bytes(int(digits, 16) for digits in hex_bytes)
 
 
-_LITERAL = re.compile(r"""b?(["'])((?:\\.|(?!\1).)*+)\1""", re.DOTALL)
+_STRING_LITERAL = re.compile(r"""b?(["'])(?P<content>(?:\\.|(?!\1).)*+)\1""", re.DOTALL)
 _ESCAPE = re.compile(rb"\\(?:x([0-9a-fA-F]{1,2})|([0-7]{1,3})|(.))", re.DOTALL)
-_SIGNS = dict(zip(b"abfnrtve0", b"\a\b\f\n\r\t\v\x1b\0", strict=True))
+_ESCAPED_CHARACTERS = {
+    b"a": b"\a",
+    b"b": b"\b",
+    b"e": b"\x1b",
+    b"f": b"\f",
+    b"n": b"\n",
+    b"r": b"\r",
+    b"t": b"\t",
+    b"v": b"\v",
+    b"\n": b"",  # a line continuation
+}
 
 
-def _unescaped(text: str) -> bytes:
-    """The bytes of a text with escapes. Quotes around it, and between its lines, don't count."""
-    pieces = [found[2] for found in _LITERAL.finditer(text)] or [text]
-
-    def sign(found: re.Match[bytes]) -> bytes:
-        if found[1]:
-            return bytes([int(found[1], 16)])
-        if found[2]:
-            return bytes([int(found[2], 8) & 0xFF])
-        return b"" if found[3] == b"\n" else bytes([_SIGNS.get(found[3][0], found[3][0])])
-
-    return _ESCAPE.sub(sign, "".join(pieces).encode("utf-8", "surrogateescape"))
+def _parse_escaped_string(text: str) -> bytes:
+    """Return the bytes of a string with escapes. If the text has quoted literals, their contents are joined."""
+    literals = [match["content"] for match in _STRING_LITERAL.finditer(text)]
+    if literals:
+        text = "".join(literals)
+    return _ESCAPE.sub(_decode_escape, text.encode("utf-8", "surrogateescape"))
 
 
-_BETWEEN = re.compile(r"""[\s:,;_|\-"']+|0x(?=[0-9a-fA-F])""")
-_ODD = re.compile(r"[^0-9A-Fa-f]")
+def _decode_escape(escape: re.Match[bytes]) -> bytes:
+    hex_digits, octal_digits, character = escape.groups()
+    if hex_digits:
+        return bytes([int(hex_digits, 16)])
+    if octal_digits:
+        return bytes([int(octal_digits, 8) & 0xFF])
+    return _ESCAPED_CHARACTERS.get(character, character)
+
+
+_HEX_SEPARATOR = re.compile(r"""[\s:,;_|\-"']+|0x(?=[0-9a-fA-F])""")
+_NON_HEX_CHARACTER = re.compile(r"[^0-9A-Fa-f]")
 _BASE64 = re.compile(r"[\w+/\s-]++=*\s*", re.ASCII)
 
 
-def _hex_or_base64(text: str) -> bytes:
-    digits = _BETWEEN.sub("", text)
+def _parse_hex_or_base64(text: str) -> bytes:
+    digits = _HEX_SEPARATOR.sub("", text)
     # A single non-hex character is more likely a typo.
-    is_base64 = len(_ODD.findall(digits)) > 1 or "=" in text
-    return from_hex(digits) if not is_base64 or not _BASE64.fullmatch(text) else from_base64(text)
+    looks_like_base64 = len(_NON_HEX_CHARACTER.findall(digits)) > 1 or "=" in text
+    if looks_like_base64 and _BASE64.fullmatch(text):
+        return from_base64(text)
+    return from_hex(digits)
 
 
 def from_hex(text: str) -> bytes:
     """Parse hex, ignoring common separators and comments. Raises ``DumpError``."""
-    digits = _BETWEEN.sub("", _COMMENT.sub("", text))
-    odd = _ODD.search(digits)
-    if odd is not None:
-        raise DumpError(f"{odd[0]!r} is not a hexadecimal digit (after {odd.start()} digits)")
+    digits = _HEX_SEPARATOR.sub("", _COMMENT.sub("", text))
+    invalid = _NON_HEX_CHARACTER.search(digits)
+    if invalid is not None:
+        raise DumpError(f"{invalid[0]!r} is not a hexadecimal digit (after {invalid.start()} digits)")
     if len(digits) % 2:
         raise DumpError(f"{len(digits)} hexadecimal digits, and two make a byte")
     return bytes.fromhex(digits)
 
 
 def from_base64(text: str) -> bytes:
-    """The bytes of base64, padded or not, URL-safe or not. Raises ``DumpError``."""
-    digits = "".join(text.split()).rstrip("=").replace("-", "+").replace("_", "/")
+    """Parse standard or URL-safe base64, with or without padding. Raises ``DumpError``."""
+    digits = "".join(text.split()).rstrip("=")
+    digits = digits.replace("-", "+").replace("_", "/")
+    padding = "=" * (-len(digits) % 4)
     try:
-        return base64.b64decode(digits + "=" * (-len(digits) % 4), validate=True)
+        return base64.b64decode(digits + padding, validate=True)
     except (binascii.Error, ValueError) as error:
         raise DumpError(f"not base64: {error}") from None

@@ -14,22 +14,33 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.sets import SchemaSet
 
-_TLS_DATA = b"\x17\x03\x03"
+_TLS_APPLICATION_DATA = b"\x17\x03\x03"
+"""The start of a TLS record after the handshake."""
+
+_REQUEST_CORRELATION_ID = slice(8, 12)
+_RESPONSE_CORRELATION_ID = slice(4, 8)
 
 
 class Flow:
-    """``addresses`` are the client's and the server's. ``conversation`` exists once the client is known."""
+    """Turns the bytes of one captured connection into exchanges, and records the bytes that it could not read."""
 
     def __init__(self, schemas: SchemaSet, connection: Connection) -> None:
         self._schemas = schemas
         self.connection = connection
         self.conversation: Conversation | None = None
-        self.addresses = self._with_peer(next(iter(connection.streams)))
-        self._has_requests = self._is_tls = self._has_ended = self._is_truncated = False
-        self._missing = 0
-        self._skipped = 0
+        """The reader of both sides. It exists once the client is known."""
+        first_sender = next(iter(connection.streams))
+        self.addresses = self._pair_with_peer(first_sender)
+        """The addresses of the client and the server. Their order is a guess until the client is known."""
+        self._has_requests = False
+        self._has_ended = False
+        self._is_tls = False
+        self._is_truncated = False
+        self._missing_bytes = 0
+        self._skipped_bytes = 0
         """The number of bytes that were discarded here, apart from those that the conversation skipped."""
-        self._last_answered = 0.0, 0
+        self._last_completed_begin = (0.0, 0)
+        """The `Exchange.begin` of the exchange that most recently got its response."""
 
     @property
     def original_client(self) -> Address | None:
@@ -37,39 +48,30 @@ class Flow:
         return None if self.conversation is None else self.conversation.preamble.client
 
     def read(self, request_horizon: float, response_horizon: float) -> list[Exchange]:
-        """Read each side up to a packet number. Returns the new exchanges; a later call may add their responses."""
+        """Read each side up to a packet number, and return the new exchanges. A later call may add their responses."""
         if self.conversation is None and not self._is_tls:
-            self._identify()
+            self._identify_client()
         conversation = self.conversation
         if conversation is None:
             return list(self._read_lone_responses(response_horizon))
-        client, server = (self.connection.streams[address] for address in self.addresses)
-        exchanges: list[Exchange] = []
-        for piece in client.take(request_horizon):
-            self._missing += piece.missing
-            exchanges += conversation.asked(piece)
+
+        exchanges = self._read_requests(conversation, request_horizon)
         if conversation.preamble.is_tls and not self._has_requests:
-            self._is_tls, self.conversation = True, None
+            self._is_tls = True
+            self.conversation = None
             return list(self._read_lone_responses(response_horizon))
+
         self._has_requests |= bool(exchanges)
-        answered = None
-        for piece in server.take(response_horizon):
-            self._missing += piece.missing
-            for exchange in conversation.answered(piece):
-                if exchange.request is not None:
-                    answered = exchange
-                elif self._has_requests:
-                    exchanges.append(exchange)
-                else:
-                    self._discard(exchange)
-        if answered is not None:
-            self._last_answered = answered.begin
+        exchanges += self._read_responses(conversation, response_horizon)
         return exchanges
 
     def end(self) -> list[Exchange]:
-        """The exchanges that start with an incomplete frame."""
+        """End the flow, and return the exchanges that start with an incomplete frame."""
         self._has_ended = True
-        exchanges = [] if self.conversation is None else list(self.conversation.end())
+        if self.conversation is None:
+            return []
+
+        exchanges = list(self.conversation.end())
         self._has_requests |= any(exchange.request for exchange in exchanges)
         if self._has_requests:
             return exchanges
@@ -78,112 +80,195 @@ class Flow:
         return []
 
     def awaits_response(self, exchange: Exchange) -> bool:
-        """Whether the response may still come. Kafka responds in the order of the requests."""
-        if exchange.answer is not None or self._has_ended or exchange.begin < self._last_answered:
+        """Return whether the exchange's response may still come."""
+        if exchange.answer is not None or self._has_ended:
+            return False
+        # Kafka responds in the order of the requests, so the response to a later request ends the wait.
+        if exchange.begin < self._last_completed_begin:
             return False
         return self.conversation is not None and self.conversation.expects_response(exchange)
 
     def diagnose(self) -> tuple[Outcome, str]:
-        """Why the connection had no exchanges, and its description."""
-        first, second = self._with_peer(self.connection.client or self.addresses[0])
-        description = f"{first} to {second}"
+        """Return the reason why the connection had no exchanges, and a description of the connection."""
+        presumed_client, _ = self.addresses
+        client, server = self._pair_with_peer(self.connection.client or presumed_client)
+        description = f"{client} to {server}"
         if self._is_tls:
             return Outcome.TLS, description
-        return Outcome.TRUNCATED_PAYLOAD if self._is_truncated else Outcome.NO_REQUESTS, description
+        if self._is_truncated:
+            return Outcome.TRUNCATED_PAYLOAD, description
+        return Outcome.NO_REQUESTS, description
 
     def notes(self, number: int | None, *, is_whole: bool) -> list[str]:
-        """What could not be read. ``number`` is the connection's, or ``None`` if it had no exchanges."""
+        """Return notes on the data that could not be read.
+
+        ``number`` is the connection's number, or ``None`` if it had no exchanges. Unless ``is_whole``, the user
+        selected the packets, and a missing handshake gets no note.
+        """
         if number is None:
             # Programs written for earlier releases pass ``None``. A capture adds up such connections instead.
+            outcome, example = self.diagnose()
             counts = PacketCounts()
-            counts.add(*self.diagnose(), count=self.connection.payload_packets)
+            counts.add(outcome, example, count=self.connection.payload_packets)
             return list(counts.format_notes())
-        conversation, streams = self.conversation, self.connection.streams.values()
-        losses = (
-            describe_skipped(self._skipped) if conversation is None else conversation.describe_losses(self._skipped)
-        )
-        conflicting = sum(stream.conflicting for stream in streams)
+        return [f"connection {number}: {note}" for note in self._iter_notes(is_whole=is_whole)]
+
+    def _iter_notes(self, *, is_whole: bool) -> Iterator[str]:
+        if not self._has_requests:
+            yield "no requests were captured, so the APIs of the responses are unknown"
+        elif is_whole and self.connection.client is None:
+            yield "begins before the capture"
+
         other_routes = self._describe_other_routes()
+        if other_routes:
+            yield f"also captured as {', '.join(other_routes)}"
+        if self.connection.may_include_others:
+            yield "some requests may belong to a connection with equal sequence numbers"
+
+        if self._missing_bytes:
+            yield f"{self._missing_bytes} bytes weren't captured"
+        if self.conversation is None:
+            yield from describe_skipped(self._skipped_bytes)
+        else:
+            yield from self.conversation.describe_losses(self._skipped_bytes)
+
+        streams = self.connection.streams.values()
         # On several routes, every packet repeats.
-        was_retransmitted = not other_routes and any(stream.repeated for stream in streams)
-        notes = {
-            "no requests were captured, so the APIs of the responses are unknown": not self._has_requests,
-            "begins before the capture": self._has_requests and is_whole and self.connection.client is None,
-            f"also captured as {', '.join(other_routes)}": other_routes,
-            "some requests may belong to a connection with equal sequence numbers": self.connection.may_include_others,
-            f"{self._missing} bytes weren't captured": self._missing,
-            **dict.fromkeys(losses, True),
-            "some packets were retransmitted": was_retransmitted,
-            f"{conflicting} repeated packets differ from their first copies, which were used": conflicting,
-        }
-        return [f"connection {number}: {note}" for note, applies in notes.items() if applies]
+        if not other_routes and any(stream.repeated for stream in streams):
+            yield "some packets were retransmitted"
+        conflicting = sum(stream.conflicting for stream in streams)
+        if conflicting:
+            yield f"{conflicting} repeated packets differ from their first copies, which were used"
 
     def _describe_other_routes(self) -> list[str]:
-        routes = [route for route, sender in self.connection.routes.items() if sender == self.addresses[0]]
-        return [describe_route(*route) for route in routes[1:]]
+        """Describe the client's routes after the first, which has the addresses of the connection."""
+        client, _ = self.addresses
+        routes = [route for route, sender in self.connection.routes.items() if sender == client]
+        return [describe_route(source, target, tunnel) for source, target, tunnel in routes[1:]]
+
+    def _read_requests(self, conversation: Conversation, horizon: float) -> list[Exchange]:
+        client, _ = self.addresses
+        exchanges: list[Exchange] = []
+        for piece in self.connection.streams[client].take(horizon):
+            self._missing_bytes += piece.missing
+            exchanges += conversation.asked(piece)
+        return exchanges
+
+    def _read_responses(self, conversation: Conversation, horizon: float) -> list[Exchange]:
+        """Add the responses to their exchanges, and return the new exchanges of the responses without a request."""
+        _, server = self.addresses
+        unmatched = []
+        last_completed = None
+        for piece in self.connection.streams[server].take(horizon):
+            self._missing_bytes += piece.missing
+            for exchange in conversation.answered(piece):
+                if exchange.request is not None:
+                    last_completed = exchange
+                elif self._has_requests:
+                    unmatched.append(exchange)
+                else:
+                    self._discard(exchange)
+
+        if last_completed is not None:
+            self._last_completed_begin = last_completed.begin
+        return unmatched
 
     def _discard(self, exchange: Exchange) -> None:
-        """Count a response that is not listed: without any request, the connection may not be Kafka's."""
+        """Count a response as skipped, because a connection without any request may use another protocol."""
         if exchange.answer is not None:
-            self._skipped += len(exchange.answer.data)
+            self._skipped_bytes += len(exchange.answer.data)
 
-    def _with_peer(self, address: Address) -> tuple[Address, Address]:
-        return address, next((other for other in self.connection.streams if other != address), address)
+    def _pair_with_peer(self, address: Address) -> tuple[Address, Address]:
+        """Return the address and its peer. A socket that is connected to itself is its own peer."""
+        for peer in self.connection.streams:
+            if peer != address:
+                return address, peer
+        return address, address
 
-    def _identify(self) -> None:
-        """Find the client, unless the connection uses TLS."""
-        sent = {
-            address: [segment for _, segment in stream.parts if segment.size]
-            for address, stream in self.connection.streams.items()
-        }
-        self._is_truncated |= any(len(segment.data) < segment.size for side in sent.values() for segment in side)
+    def _identify_client(self) -> None:
+        """Find the client and start the conversation, unless the connection uses TLS."""
+        streams = self.connection.streams
+        self._is_truncated |= any(_has_truncated_segment(stream) for stream in streams.values())
+
+        has_handshake = self.connection.client is not None
         client = self.connection.client
         if client is None:
-            senders = (
-                address for address in sent for segment in sent[address] if is_request(self._schemas, segment.data)
-            )
-            client = next(senders, None) or self._find_proxy() or self._match_correlation_ids()
-        if client is None or self.connection.client is not None:
-            self._is_tls = any(_starts_with(stream, (TLS, _TLS_DATA)) for stream in self.connection.streams.values())
-        if client is not None and sent[client] and not self._is_tls:
-            self.addresses = self._with_peer(client)
-            self.conversation = Conversation(self._schemas, from_begin=self.connection.client is not None)
+            client = self._find_request_sender() or self._find_proxy() or self._find_client_by_correlation_id()
+
+        # A client that was recognized by its Kafka or PROXY protocol bytes rules out TLS.
+        if client is None or has_handshake:
+            self._is_tls = any(_starts_with(stream, (TLS, _TLS_APPLICATION_DATA)) for stream in streams.values())
+        if client is None or self._is_tls:
+            return
+
+        has_payload = any(segment.size for _, segment in streams[client].parts)
+        if has_payload:
+            self.addresses = self._pair_with_peer(client)
+            self.conversation = Conversation(self._schemas, from_begin=has_handshake)
+
+    def _find_request_sender(self) -> Address | None:
+        """Return the sender of a segment that starts with a request."""
+        for address, stream in self.connection.streams.items():
+            for _, segment in stream.parts:
+                if segment.size and is_request(self._schemas, segment.data):
+                    return address
+        return None
 
     def _find_proxy(self) -> Address | None:
-        """The sender of a PROXY protocol header."""
-        streams = self.connection.streams
-        return next((address for address in streams if _starts_with(streams[address], SIGNATURES)), None)
+        """Return the sender of a PROXY protocol header."""
+        for address, stream in self.connection.streams.items():
+            if _starts_with(stream, SIGNATURES):
+                return address
+        return None
 
-    def _match_correlation_ids(self) -> Address | None:
-        """The sender of a doubtful request whose correlation id came back later."""
+    def _find_client_by_correlation_id(self) -> Address | None:
+        """Return the sender of a doubtful request whose correlation id the peer sent back in a later packet."""
         streams = self.connection.streams
-        for client, server in map(self._with_peer, streams):
-            returned = {segment.data[4:8]: segment.packet for _, segment in streams[server].parts}
+        for client, server in map(self._pair_with_peer, streams):
+            response_packets = {
+                segment.data[_RESPONSE_CORRELATION_ID]: segment.packet for _, segment in streams[server].parts
+            }
             for _, segment in streams[client].parts:
-                came_back = returned.get(segment.data[8:12], 0) > segment.packet
-                if came_back and is_request(self._schemas, segment.data, from_client=True):
+                correlation_id = segment.data[_REQUEST_CORRELATION_ID]
+                has_response = response_packets.get(correlation_id, 0) > segment.packet
+                if has_response and is_request(self._schemas, segment.data, from_client=True):
                     return client
         return None
 
     def _read_lone_responses(self, horizon: float) -> Iterator[Exchange]:
-        """Without requests, only responses that fill exactly one packet can be recognized."""
+        """Yield the responses on a connection whose client is unknown.
+
+        Without requests, only responses that fill exactly one packet can be recognized. The sender of the first such
+        packet is taken to be the server.
+        """
         server = None
         for address, stream in self.connection.streams.items():
             for packet, time, data, missing in stream.take(horizon):
-                is_frame = not missing and len(data) == LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES])
-                if is_frame and not self._is_tls and server in (None, address):
-                    server, client = self._with_peer(address)
-                    self.addresses = client, server
-                    yield Exchange(None, Frame(packet, time, data, len(data)))
+                frame_size = LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES])
+                is_whole_frame = not missing and len(data) == frame_size
+                if is_whole_frame and not self._is_tls and server in (None, address):
+                    server, client = self._pair_with_peer(address)
+                    self.addresses = (client, server)
+                    yield Exchange(request=None, answer=Frame(packet, time, data, frame_size))
                 else:
-                    self._skipped += len(data)
-                    self._missing += missing
+                    self._skipped_bytes += len(data)
+                    self._missing_bytes += missing
 
 
 def describe_route(client: Address, server: Address, tunnel: str) -> str:
-    return f"{client} to {server} in {tunnel}" if tunnel else f"{client} to {server}"
+    """Return a description of a route for a note."""
+    if tunnel:
+        return f"{client} to {server} in {tunnel}"
+    return f"{client} to {server}"
+
+
+def _has_truncated_segment(stream: Stream) -> bool:
+    return any(len(segment.data) < segment.size for _, segment in stream.parts)
 
 
 def _starts_with(stream: Stream, signatures: tuple[bytes, ...]) -> bool:
-    """Whether the first unread segment starts with one of the signatures."""
-    return bool(stream.parts) and min(stream.parts)[1].data.startswith(signatures)
+    """Return whether the first unread segment starts with one of the signatures."""
+    if not stream.parts:
+        return False
+    _, first_segment = min(stream.parts)
+    return first_segment.data.startswith(signatures)

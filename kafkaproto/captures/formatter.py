@@ -19,12 +19,14 @@ from kafkaproto.protocol.frames import LENGTH_BYTES, peek, with_length
 from kafkaproto.removed_versions import RELEASE, explain_request, explain_response, is_removed, schemas_for
 from kafkaproto.sets import SchemaSet
 
-_MIN_HEADER = 8
+_MIN_REQUEST_HEADER_BYTES = 8
+"""The size of the API key, version and correlation id."""
+_API_KEY_BYTES = 2
 
 
 @lru_cache(maxsize=1024)
 def api_name(schemas: SchemaSet, api_key: int) -> str:
-    """The name that the request and the response have in common."""
+    """Return the name of an API, such as ``Fetch``, or a placeholder with the key if the API is unknown."""
     try:
         return schemas.request(api_key).NAME.removesuffix("Request")
     except UnknownMessageError:
@@ -32,122 +34,175 @@ def api_name(schemas: SchemaSet, api_key: int) -> str:
 
 
 class ExchangeFormatter:
-    """Formats exchanges. Pass them in order, since it learns topic names from earlier ones.
-
-    ``hidden`` is how many secrets were left out of the JSON so far.
-    """
+    """Formats exchanges. Pass them in order, because topic names are learned from earlier exchanges."""
 
     def __init__(self, schemas: SchemaSet, *, show_secrets: bool = False) -> None:
         self._schemas = schemas
         self._show_secrets = show_secrets
-        self._digester = Summarizer(schemas)
+        self._summarizer = Summarizer(schemas)
         self.hidden = 0
+        """The number of secrets that were omitted from the JSON so far."""
 
     def api(self, exchange: Exchange) -> str:
-        """The name of the API, or what the frames are instead of a request and its response."""
+        """Return the name of the API, or a label for a SASL token or for a response without a request."""
         if exchange.api_key is None:
             return "SASL token" if exchange.request else "answer"
         return api_name(self._schemas, exchange.api_key)
 
     def asked(self, exchange: Exchange) -> str:
-        """A summary of the request, or why there is none."""
-        request = self._request(exchange)
+        """Return a summary of the request, or the reason why it cannot be decoded."""
+        request = self._decode_request(exchange)
+        if isinstance(request, str):
+            return request
         if isinstance(request, EnvelopeRequest) and _wraps_request(request):
-            within = _enveloped(request, None)
-            return f"{self.api(within)} {within.version}: {self.asked(within)}"
-        return request if isinstance(request, str) else self._digester.digest(request)
+            forwarded = _unwrap_envelope(request, response=None)
+            return f"{self.api(forwarded)} {forwarded.version}: {self.asked(forwarded)}"
+        return self._summarizer.digest(request)
 
     def came(self, exchange: Exchange) -> str:
-        """A summary of the response, or why there is none."""
-        answer = self._answer(exchange)
-        if isinstance(answer, EnvelopeResponse) and answer.response_data:
-            request = self._request(exchange)
+        """Return a summary of the response, or the reason why it cannot be decoded."""
+        response = self._decode_response(exchange)
+        if isinstance(response, str):
+            return response
+        if isinstance(response, EnvelopeResponse) and response.response_data:
+            request = self._decode_request(exchange)
             if isinstance(request, EnvelopeRequest) and _wraps_request(request):
-                return self.came(_enveloped(request, answer))
-        return answer if isinstance(answer, str) else self._digester.outcome(answer)
+                return self.came(_unwrap_envelope(request, response))
+        return self._summarizer.outcome(response)
 
     def explain(self, exchange: Exchange) -> tuple[Explanation | None, Explanation | None]:
-        """Explain the request and its response, where present."""
-        asked = answered = None
-        topics = self._digester.topics
-        if exchange.request is not None:
-            data = exchange.request.data
-            asked = _token(exchange.request) if exchange.api_key is None else explain_request(self._schemas, data)
-            asked = expand_nested(self._schemas, asked, topics=topics)
-        if exchange.answer is not None:
-            key, version = exchange.api_key, exchange.answered_version
-            if key is None or version is None:
-                answered = _token(exchange.answer)
-            else:
-                answered = explain_response(self._schemas, exchange.answer.data, key, version)
-            answered = expand_nested(self._schemas, answered, topics=topics, request=asked)
-        return asked, answered
+        """Return the explanations of the request and of the response, or ``None`` for a missing frame."""
+        request = self._explain_request(exchange)
+        response = self._explain_response(exchange, request)
+        return request, response
 
     def to_json(self, exchange: Exchange) -> dict[str, JsonValue]:
-        """Both messages in Kafka's JSON form. An unreadable one is replaced by a string with the reason."""
-        version = exchange.version
-        request, answer = self._request(exchange), self._answer(exchange)
-        return {
-            "api": self.api(exchange),
-            "version": version,
-            **({"removedIn": RELEASE} if is_removed(exchange.api_key, version) else {}),
-            "correlationId": exchange.correlation_id,
-            "request": request if isinstance(request, str) else self._form(request, version or 0),
-            "answer": answer if isinstance(answer, str) else self._form(answer, exchange.answered_version or 0),
-        }
+        """Return the exchange with both messages in Kafka's JSON form.
 
-    def _form(self, message: Message, version: int) -> JsonValue:
-        form = self._schemas.to_json(message, version)
+        A message that cannot be decoded is replaced by a string with the reason.
+        """
+        request = self._decode_request(exchange)
+        response = self._decode_response(exchange)
+
+        document: dict[str, JsonValue] = {"api": self.api(exchange), "version": exchange.version}
+        if is_removed(exchange.api_key, exchange.version):
+            document["removedIn"] = RELEASE
+        document["correlationId"] = exchange.correlation_id
+        document["request"] = self._convert_to_json(request, exchange.version or 0)
+        document["answer"] = self._convert_to_json(response, exchange.answered_version or 0)
+        return document
+
+    def _convert_to_json(self, message: Message | str, version: int) -> JsonValue:
+        if isinstance(message, str):
+            return message
+        json_form = self._schemas.to_json(message, version)
         if not self._show_secrets:
-            self.hidden += hide_in_form(message, form)
-        return form
+            self.hidden += hide_in_form(message, json_form)
+        return json_form
 
-    def _request(self, exchange: Exchange) -> Message | str:
+    def _explain_request(self, exchange: Exchange) -> Explanation | None:
+        if exchange.request is None:
+            return None
+        if exchange.api_key is None:
+            explanation = _explain_sasl_token(exchange.request)
+        else:
+            explanation = explain_request(self._schemas, exchange.request.data)
+        return expand_nested(self._schemas, explanation, topics=self._summarizer.topics)
+
+    def _explain_response(self, exchange: Exchange, request: Explanation | None) -> Explanation | None:
+        if exchange.answer is None:
+            return None
+        version = exchange.answered_version
+        if exchange.api_key is None or version is None:
+            explanation = _explain_sasl_token(exchange.answer)
+        else:
+            explanation = explain_response(self._schemas, exchange.answer.data, exchange.api_key, version)
+        return expand_nested(self._schemas, explanation, topics=self._summarizer.topics, request=request)
+
+    def _decode_request(self, exchange: Exchange) -> Message | str:
+        """Return the body of the request, or a text to show instead."""
         frame = exchange.request
         if frame is None:
             return "not captured"
-        data = frame.data
-        if exchange.api_key is None or len(data) < frame.size:
-            return _size(frame)
+        if exchange.api_key is None or len(frame.data) < frame.size:
+            return _describe_size(frame)
         try:
-            return schemas_for(self._schemas, exchange.api_key, exchange.version).decode_request(data).body
+            schemas = schemas_for(self._schemas, exchange.api_key, exchange.version)
+            return schemas.decode_request(frame.data).body
         except KafkaProtoError as error:
             return f"broken: {error}"
 
-    def _answer(self, exchange: Exchange) -> Message | str:
-        frame, key, version = exchange.answer, exchange.api_key, exchange.answered_version
+    def _decode_response(self, exchange: Exchange) -> Message | str:
+        """Return the body of the response, or a text to show instead."""
+        frame = exchange.answer
         if frame is None:
             return "no answer"
-        data = frame.data
-        if key is None or version is None or len(data) < frame.size:
-            return _size(frame)
+        api_key = exchange.api_key
+        version = exchange.answered_version
+        if api_key is None or version is None or len(frame.data) < frame.size:
+            return _describe_size(frame)
         try:
-            return schemas_for(self._schemas, key, version).decode_response(data, key, version).body
+            schemas = schemas_for(self._schemas, api_key, version)
+            return schemas.decode_response(frame.data, api_key, version).body
         except KafkaProtoError as error:
             return f"broken: {error}"
 
 
-def _wraps_request(message: EnvelopeRequest) -> bool:
-    return len(message.request_data) >= _MIN_HEADER and int.from_bytes(message.request_data[:2]) != ApiKey.ENVELOPE
+def _wraps_request(envelope: EnvelopeRequest) -> bool:
+    """Return whether the envelope holds the header of a request other than another Envelope."""
+    if len(envelope.request_data) < _MIN_REQUEST_HEADER_BYTES:
+        return False
+    api_key = int.from_bytes(envelope.request_data[:_API_KEY_BYTES])
+    return api_key != ApiKey.ENVELOPE
 
 
-def _enveloped(request: EnvelopeRequest, answer: EnvelopeResponse | None) -> Exchange:
-    """The request that a broker forwards for a client, and its response. Neither has a length prefix."""
-    asked = with_length(request.request_data)
-    answered = b"" if answer is None else with_length(answer.response_data or b"")
-    return Exchange(Frame(0, 0.0, asked, len(asked)), Frame(0, 0.0, answered, len(answered)), *peek(asked))
+def _unwrap_envelope(request: EnvelopeRequest, response: EnvelopeResponse | None) -> Exchange:
+    """Return the exchange that a broker forwards for a client, with the length prefixes that an envelope omits."""
+    request_data = with_length(request.request_data)
+    response_data = b""
+    if response is not None:
+        response_data = with_length(response.response_data or b"")
 
-
-def _token(frame: Frame) -> Explanation:
-    """A SASL token after SaslHandshake version 0. It has no header, and is secret."""
-    head, token = frame.data[:LENGTH_BYTES], frame.data[LENGTH_BYTES:]
-    rows = (
-        Row(0, head, 0, "length", "length", 0, Kind.FIELD, "int32", frame.size - LENGTH_BYTES),
-        Row(LENGTH_BYTES, token, 0, "token", "token", 0, Kind.FIELD, "bytes", token, hidden=True),
+    api_key, version = peek(request_data)
+    return Exchange(
+        request=Frame(packet=0, time=0.0, data=request_data, size=len(request_data)),
+        answer=Frame(packet=0, time=0.0, data=response_data, size=len(response_data)),
+        api_key=api_key,
+        version=version,
     )
-    return Explanation("SASL token", frame.data, rows, None)
 
 
-def _size(frame: Frame) -> str:
+def _explain_sasl_token(frame: Frame) -> Explanation:
+    """Explain a SASL token that follows SaslHandshake version 0. The token has no header, and is secret."""
+    token = frame.data[LENGTH_BYTES:]
+    length_row = Row(
+        offset=0,
+        raw=frame.data[:LENGTH_BYTES],
+        head=0,
+        path="length",
+        name="length",
+        depth=0,
+        kind=Kind.FIELD,
+        type="int32",
+        value=frame.size - LENGTH_BYTES,
+    )
+    token_row = Row(
+        offset=LENGTH_BYTES,
+        raw=token,
+        head=0,
+        path="token",
+        name="token",
+        depth=0,
+        kind=Kind.FIELD,
+        type="bytes",
+        value=token,
+        hidden=True,
+    )
+    return Explanation("SASL token", frame.data, rows=(length_row, token_row), fault=None)
+
+
+def _describe_size(frame: Frame) -> str:
     size = frame.size - LENGTH_BYTES
-    return f"{size} bytes, {frame.missing} of them not captured" if frame.missing else f"{size} bytes"
+    if frame.missing:
+        return f"{size} bytes, {frame.missing} of them not captured"
+    return f"{size} bytes"

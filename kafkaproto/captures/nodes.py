@@ -1,4 +1,7 @@
-"""Finds the nodes that a response names. Clients connect to them, so a tap puts addresses of its own there."""
+"""Finds the node addresses in a response.
+
+Clients connect to these addresses, so ``kafkaproto tap`` replaces them with its own.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +12,7 @@ from typing import Protocol, cast
 from kafkaproto.messages.base import Struct
 from kafkaproto.schema.model import MessageSchema
 
-_IDS = frozenset({"broker_id", "leader_id", "node_id"})
+_NODE_ID_FIELDS = frozenset({"broker_id", "leader_id", "node_id"})
 
 
 class NamedNode(Protocol):
@@ -21,23 +24,28 @@ class NamedNode(Protocol):
 
 @cache
 def may_name_nodes(schema: MessageSchema, version: int) -> bool:
-    """Whether this version of a response has a field for a host."""
-    structs = (schema.root, *schema.structs.values())
-    return any(field.name == "Host" and version in field.versions for struct in structs for field in struct.fields)
+    """Return whether this version of a response has a field for a host."""
+    for struct in (schema.root, *schema.structs.values()):
+        if any(field.name == "Host" and version in field.versions for field in struct.fields):
+            return True
+    return False
 
 
 def named_nodes(answer: Struct, within_node: bool = False) -> Iterator[NamedNode]:
-    """The structs in a response that have addresses of nodes.
+    """Yield the structs in the response ``answer`` that have the address of a node.
 
-    Responses also hold addresses of Kafka Streams applications, but those come without a node id.
+    An address counts only in or below a struct with a node id, because responses also hold the addresses of Kafka
+    Streams applications. ``within_node`` is true if an enclosing struct has a node id.
     """
-    is_node = within_node or not _IDS.isdisjoint(answer.FIELDS)
+    is_node = within_node or not _NODE_ID_FIELDS.isdisjoint(answer.FIELDS)
     if is_node and "host" in answer.FIELDS:
         node = cast("NamedNode", answer)
         if node.host and node.port > 0:
             yield node
+
     for name in answer.FIELDS:
         value = getattr(answer, name)
-        for element in value if isinstance(value, list | tuple) else (value,):
+        elements = value if isinstance(value, list | tuple) else (value,)
+        for element in elements:
             if isinstance(element, Struct):
-                yield from named_nodes(element, is_node)
+                yield from named_nodes(element, within_node=is_node)

@@ -1,4 +1,4 @@
-"""Counts what became of the packets of a capture. Each packet has exactly one outcome."""
+"""Counts the packets of a capture by outcome. Each packet has exactly one outcome."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ _MAX_EXAMPLES = 5
 
 
 class Outcome(Enum):
-    """What became of a packet. The value is the text in a note."""
+    """The result of reading a packet. The value is the text that a note shows."""
 
     READ = "payload of a listed connection"
     NO_PAYLOAD = "TCP without payload"
@@ -31,31 +31,31 @@ class Outcome(Enum):
     NOT_A_PACKET = "not recognized as a complete TCP packet"
 
 
-_LOSSLESS = {Outcome.READ, Outcome.NO_PAYLOAD, Outcome.NETWORK_CONTROL}
-"""These cannot hide a request, so they are not worth a note."""
+_LOSSLESS_OUTCOMES = {Outcome.READ, Outcome.NO_PAYLOAD, Outcome.NETWORK_CONTROL}
+"""The outcomes that cannot hide a request, and therefore get no note."""
 
 
 class PacketCounts:
-    """The number of packets per outcome, with a few examples of each, so that its size is bounded."""
+    """Counts the packets per outcome. It keeps only a few examples of each outcome, so that its size is bounded."""
 
     def __init__(self) -> None:
         self.totals: Counter[Outcome] = Counter()
         self._examples: dict[Outcome, list[str]] = {outcome: [] for outcome in Outcome}
 
     def add(self, outcome: Outcome, example: str = "", count: int = 1) -> None:
-        """Count packets. ``example`` says which they are, such as a port or a protocol number."""
+        """Count packets. ``example`` identifies them, for instance by a port or a protocol number."""
         if not count:
             return
         self.totals[outcome] += count
         examples = self._examples[outcome]
-        # One more than is shown proves that there are others.
+        # One example more than is shown is kept, as evidence for "and others".
         if example and len(examples) <= _MAX_EXAMPLES and example not in examples:
             examples.append(example)
 
     def format_notes(self) -> Iterator[str]:
-        """A note for each outcome that may have hidden a request, the most frequent first."""
+        """Yield a note for each outcome that may have hidden a request, the most frequent first."""
         for outcome, count in self.totals.most_common():
-            if outcome not in _LOSSLESS:
+            if outcome not in _LOSSLESS_OUTCOMES:
                 noun = "packet" if count == 1 else "packets"
                 yield f"skipped {count} {noun}: {outcome.value}{self._format_examples(outcome)}"
 
@@ -63,5 +63,7 @@ class PacketCounts:
         examples = self._examples[outcome]
         if not examples:
             return ""
-        others = " and others" if len(examples) > _MAX_EXAMPLES else ""
-        return f" ({', '.join(examples[:_MAX_EXAMPLES])}{others})"
+        text = ", ".join(examples[:_MAX_EXAMPLES])
+        if len(examples) > _MAX_EXAMPLES:
+            text += " and others"
+        return f" ({text})"

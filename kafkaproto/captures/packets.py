@@ -23,25 +23,31 @@ from kafkaproto.captures.packet_counts import Outcome
 from kafkaproto.captures.pcap_reader import Packet, new_tuple
 from kafkaproto.protocol.addresses import Address
 
-FIN, SYN, RST, PSH, ACK = 0x01, 0x02, 0x04, 0x08, 0x10
-"""Flags of TCP."""
+# TCP flags.
+FIN = 0x01
+SYN = 0x02
+RST = 0x04
+PSH = 0x08
+ACK = 0x10
 
 MAX_HEADERS = 32
-"""The limit for the headers before TCP. A VXLAN tunnel takes four."""
+"""The maximum number of headers before TCP. A VXLAN tunnel takes four."""
 
-_TCP = struct.Struct(">4sIIBB6x")
+_TCP_HEADER = struct.Struct(">4sIIBB6x")
 """Both ports, sequence number, acknowledgement number, header length and flags."""
 
-_MIN_PACKET = 40
-_MAX_PADDED = 50
+_MIN_PACKET_BYTES = 40
+"""The size of an IPv4 header and a TCP header without options."""
+_MAX_PADDED_BYTES = 50
 """Ethernet pads a short packet, at most to this size."""
 
 
 class Segment(NamedTuple):
-    """What one packet adds to a connection.
+    """The TCP segment in one packet.
 
-    ``size`` is the number of bytes that were sent. ``data`` may have fewer, if the capture cut the packet.
-    ``tunnel`` describes the tunnels that the packet was captured in, if any.
+    * ``packet`` is the packet's number in the capture.
+    * ``size`` is the number of payload bytes that were sent. ``data`` is shorter if the capture truncated the packet.
+    * ``tunnel`` describes the tunnels that the packet was captured in, if any.
     """
 
     packet: int
@@ -57,31 +63,36 @@ class Segment(NamedTuple):
 
 
 def read_segment(packet: Packet) -> Segment:
-    """The segment in a packet. Raises ``PacketError`` if there is none."""
+    """Return the TCP segment in a packet. Raises ``PacketError`` if there is none."""
     number, time, link, data, size = packet
     cursor = Cursor(data, size)
-    parser, depth = LINK_TYPES[link], 0
+    parser = LINK_TYPES[link]
+    header_count = 0
     try:
         while parser is not None:
-            depth += 1
-            if depth > MAX_HEADERS:
+            header_count += 1
+            if header_count > MAX_HEADERS:
                 raise PacketError(Outcome.TOO_MANY_HEADERS)
             parser = parser(cursor)
-        ports, sequence, acknowledgement, offset, flags = _TCP.unpack_from(data, cursor.at)
+        ports, sequence, acknowledgement, data_offset, flags = _TCP_HEADER.unpack_from(data, cursor.position)
     except (struct.error, IndexError):
         raise PacketError(Outcome.TRUNCATED_HEADER) from None
-    header_size = 4 * (offset >> 4)
-    start, end = cursor.at + header_size, cursor.end
-    if header_size < _TCP.size or start > end:
+
+    # The upper four bits count the header's 32-bit words.
+    header_size = 4 * (data_offset >> 4)
+    payload_start = cursor.position + header_size
+    payload_size = cursor.end - payload_start
+    if header_size < _TCP_HEADER.size or payload_size < 0:
         raise PacketError(Outcome.INVALID_HEADER, "TCP")
-    source, target = _addresses(cursor.hosts, ports)
-    payload = data[start:end]
-    fields = number, time, source, target, sequence, flags, payload, end - start, acknowledgement, cursor.tunnel
+
+    source, target = _parse_addresses(cursor.hosts, ports)
+    payload = data[payload_start : cursor.end]
+    fields = (number, time, source, target, sequence, flags, payload, payload_size, acknowledgement, cursor.tunnel)
     return new_tuple(Segment, fields)
 
 
 def segment_of(packet: Packet) -> Segment | None:
-    """Like `read_segment`, but ``None`` for another protocol than TCP."""
+    """Return the segment like `read_segment`, or ``None`` if the packet holds a protocol other than TCP."""
     try:
         return read_segment(packet)
     except OtherProtocolError:
@@ -89,19 +100,22 @@ def segment_of(packet: Packet) -> Segment | None:
 
 
 @lru_cache(maxsize=16_384)
-def _addresses(hosts: bytes, ports: bytes) -> tuple[Address, Address]:
-    source, target = split_hosts(hosts)
-    return Address(source, int.from_bytes(ports[:2])), Address(target, int.from_bytes(ports[2:]))
+def _parse_addresses(hosts: bytes, ports: bytes) -> tuple[Address, Address]:
+    source_host, target_host = split_hosts(hosts)
+    source = Address(source_host, int.from_bytes(ports[:2]))
+    target = Address(target_host, int.from_bytes(ports[2:]))
+    return source, target
 
 
 def guess_link(data: bytes) -> int | None:
-    """Guess the link type of a single TCP packet. ``None`` if the bytes are not one.
+    """Guess the link type of a single TCP packet, or return ``None`` if the bytes are not such a packet.
 
-    A packet is only believed if its headers agree on its length.
+    A link type is accepted only if the length in the IP header matches the number of bytes.
     """
     for link in (RAW, ETHERNET, LINUX, LINUX_2, NULL):
         try:
-            if segment_of(Packet(1, 0.0, link, data, len(data))) is not None and _is_whole(link, data):
+            segment = segment_of(_make_packet(link, data))
+            if segment is not None and _has_stated_length(link, data):
                 return link
         except PacketError:
             continue
@@ -109,18 +123,29 @@ def guess_link(data: bytes) -> int | None:
 
 
 def payload_of(data: bytes) -> bytes:
-    """The payload of a complete packet. Other bytes are returned unchanged."""
+    """Return the payload of a complete TCP packet. Other bytes are returned unchanged."""
     link = guess_link(data)
-    return data if link is None else read_segment(Packet(1, 0.0, link, data, len(data))).data
+    if link is None:
+        return data
+    return read_segment(_make_packet(link, data)).data
 
 
-def _is_whole(link: int, data: bytes) -> bool:
-    """Whether the outermost IP header of a TCP packet states the length that the packet has."""
-    cursor = Cursor(data, 0)
+def _make_packet(link: int, data: bytes) -> Packet:
+    return Packet(number=1, time=0.0, link=link, data=data, size=len(data))
+
+
+def _has_stated_length(link: int, data: bytes) -> bool:
+    """Return whether a TCP packet has the length that its outermost IP header states, apart from padding."""
+    cursor = Cursor(data, size=0)
     parser = LINK_TYPES[link]
     while parser is not None and parser is not parse_ip:
         parser = parser(cursor)
-    start = cursor.at
+
+    ip_start = cursor.position
     parse_ip(cursor)
-    stated, actual = cursor.end - start, len(data) - start
-    return _MIN_PACKET <= stated <= actual <= max(stated, _MAX_PADDED)
+    stated_size = cursor.end - ip_start
+    actual_size = len(data) - ip_start
+    if stated_size < _MIN_PACKET_BYTES:
+        return False
+    is_padded = stated_size < actual_size <= _MAX_PADDED_BYTES
+    return actual_size == stated_size or is_padded

@@ -1,8 +1,9 @@
-"""Writes the bytes of connections as a pcap file, with the headers that packets have."""
+"""Writes the bytes of connections as a pcap file, with synthetic IP and TCP headers."""
 
 from __future__ import annotations
 
 import struct
+from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from itertools import chain
 from typing import BinaryIO
@@ -11,96 +12,161 @@ from kafkaproto.captures.headers import RAW
 from kafkaproto.captures.packets import ACK, FIN, PSH, SYN
 from kafkaproto.protocol.addresses import PORT_MAX, Address
 
-_MAGIC, _MOST = 0xA1B2C3D4, 262_144
-_PAYLOAD = 65_000
+_FILE_HEADER = struct.Struct("<IHH8xII")
+"""Magic number, major and minor version, snapshot length and link type."""
+_MAGIC = 0xA1B2C3D4
+_MAJOR_VERSION = 2
+_MINOR_VERSION = 4
+_SNAPSHOT_LENGTH = 262_144
+
+_PACKET_HEADER = struct.Struct("<IIII")
+"""Seconds, microseconds, captured length and original length."""
+
+_IPV4_HEADER = struct.Struct(">BxH4xBB2x4s4s")
+"""Version with header length, total length, time to live, protocol, source and destination."""
+_IPV4_VERSION_AND_LENGTH = 0x45
+_IPV6_HEADER = struct.Struct(">B3xHBB16s16s")
+"""Version, payload length, next header, hop limit, source and destination."""
+_IPV6_VERSION = 0x60
+_HOP_LIMIT = 64
+_TCP_PROTOCOL = 6
+
+_TCP_HEADER = struct.Struct(">HHIIBBH4x")
+"""Both ports, sequence number, acknowledgement number, header length, flags and window."""
+_TCP_DATA_OFFSET = 0x50
+"""The header length: five 32-bit words, in the upper four bits."""
+_TCP_WINDOW = 65_535
+
+_MAX_PAYLOAD_BYTES = 65_000
 """The maximum payload of a packet, leaving space for the headers."""
 
-_INITIAL_NUMBERS = 2**20
-"""Each connection starts at the next sequence number below this, so that its SYN does not look retransmitted.
-The numbers are small because ``sequence_index`` does not take connections with small numbers for copies."""
+_INITIAL_SEQUENCE_LIMIT = 2**20
+"""Each connection starts at the next sequence number below this limit, so that its SYN does not look retransmitted.
+
+The numbers are small because ``sequence_index`` never treats connections with small numbers as copies of each other.
+"""
 
 
 class CaptureWriter:
-    """Writes packets into a file, which can be read after each of them."""
+    """Writes packets to a pcap file, and flushes the file after each packet so that it can be read at any time."""
 
     def __init__(self, file: BinaryIO) -> None:
         self._file = file
-        self._connections = 0
-        self._open: set[tuple[Address, Address]] = set()
-        file.write(struct.pack("<IHHiIII", _MAGIC, 2, 4, 0, 0, _MOST, RAW))
+        self._connection_count = 0
+        self._open_connections: set[tuple[Address, Address]] = set()
+        file.write(_FILE_HEADER.pack(_MAGIC, _MAJOR_VERSION, _MINOR_VERSION, _SNAPSHOT_LENGTH, RAW))
 
     def connection(self, client: Address, server: Address, time: float) -> WrittenConnection:
-        """Write how a connection is made between these addresses, which are those of IP."""
+        """Write a TCP handshake, and return the new connection. Both hosts must be IP addresses."""
         return WrittenConnection(self, client, server, time)
 
     def reserve(self, client: Address, server: Address) -> tuple[Address, int]:
-        """Returns the client's address in the file, and the initial sequence number, for a new connection.
+        """Return the client's address in the file, and the initial sequence number, for a new connection.
 
         A client may reuse its port while a proxy still serves the earlier connection. Readers could not separate the
-        packets of the two, so the later one gets the lowest free port.
+        packets of the two connections, so the later one gets the lowest free port.
         """
-        ports = chain([client.port], range(1, PORT_MAX + 1))
-        candidates = (client._replace(port=port) for port in ports)
-        free = next((candidate for candidate in candidates if (candidate, server) not in self._open), client)
-        self._open.add((free, server))
-        self._connections += 1
-        return free, self._connections % _INITIAL_NUMBERS
+        client = self._find_free_address(client, server)
+        self._open_connections.add((client, server))
+        self._connection_count += 1
+        return client, self._connection_count % _INITIAL_SEQUENCE_LIMIT
 
     def release(self, client: Address, server: Address) -> None:
         """Allow a later connection to have these addresses."""
-        self._open.discard((client, server))
+        self._open_connections.discard((client, server))
 
     def packet(self, time: float, data: bytes) -> None:
-        """Write one packet, which begins with its header of IP."""
+        """Write one packet, which begins with its IP header."""
         seconds = int(time)
-        self._file.write(struct.pack("<IIII", seconds, int((time - seconds) * 1e6), len(data), len(data)) + data)
+        microseconds = int((time - seconds) * 1e6)
+        header = _PACKET_HEADER.pack(seconds, microseconds, len(data), len(data))
+        self._file.write(header + data)
         self._file.flush()
+
+    def _find_free_address(self, client: Address, server: Address) -> Address:
+        for port in chain([client.port], range(1, PORT_MAX + 1)):
+            candidate = client._replace(port=port)
+            if (candidate, server) not in self._open_connections:
+                return candidate
+        return client
+
+
+@dataclass(slots=True)
+class _Side:
+    """The client or the server of a written connection."""
+
+    address: Address
+    packed_host: bytes
+    next_sequence: int
+    is_open: bool = True
 
 
 class WrittenConnection:
-    """One connection in the file. Checksums are left at zero, as where a network card works them out."""
+    """Writes the packets of one TCP connection.
+
+    Checksums are left at zero, as in a capture on a host whose network card computes them.
+    """
 
     def __init__(self, writer: CaptureWriter, client: Address, server: Address, time: float) -> None:
         self._writer = writer
-        client, initial_number = writer.reserve(client, server)
-        self._addresses = client, server
-        self._open_sides = {0, 1}
-        hosts = ip_address(client.host), ip_address(server.host)
-        self._is_ipv4 = all(host.version == 4 for host in hosts)
-        self._hosts = tuple(host.packed if self._is_ipv4 else _as_ipv6(host).packed for host in hosts)
-        self._ports = client.port, server.port
-        self._next = [initial_number, initial_number]
-        self._segment(0, SYN, time)
-        self._segment(1, SYN | ACK, time)
-        self._segment(0, ACK, time)
+        client, initial_sequence = writer.reserve(client, server)
+
+        client_host = ip_address(client.host)
+        server_host = ip_address(server.host)
+        self._is_ipv4 = client_host.version == 4 and server_host.version == 4
+        if not self._is_ipv4:
+            client_host = _map_to_ipv6(client_host)
+            server_host = _map_to_ipv6(server_host)
+        self._client = _Side(client, client_host.packed, initial_sequence)
+        self._server = _Side(server, server_host.packed, initial_sequence)
+
+        self._write_segment(self._client, SYN, time)
+        self._write_segment(self._server, SYN | ACK, time)
+        self._write_segment(self._client, ACK, time)
 
     def add(self, data: bytes, time: float, *, by_client: bool) -> None:
-        """Write what one side sent."""
-        for start in range(0, len(data), _PAYLOAD):
-            self._segment(0 if by_client else 1, PSH | ACK, time, data[start : start + _PAYLOAD])
+        """Write the bytes that one side sent."""
+        sender = self._client if by_client else self._server
+        for start in range(0, len(data), _MAX_PAYLOAD_BYTES):
+            self._write_segment(sender, PSH | ACK, time, payload=data[start : start + _MAX_PAYLOAD_BYTES])
 
     def end(self, time: float, *, by_client: bool) -> None:
-        """Write that one side sends nothing more."""
-        side = 0 if by_client else 1
-        self._segment(side, FIN | ACK, time)
-        self._open_sides.discard(side)
-        if not self._open_sides:
-            self._writer.release(*self._addresses)
+        """Write one side's FIN. When both sides have ended, their addresses are released."""
+        sender = self._client if by_client else self._server
+        self._write_segment(sender, FIN | ACK, time)
+        sender.is_open = False
+        if not self._client.is_open and not self._server.is_open:
+            self._writer.release(self._client.address, self._server.address)
 
-    def _segment(self, side: int, flags: int, time: float, data: bytes = b"") -> None:
-        source, target = side, 1 - side
-        size = 20 + len(data)
-        tcp = struct.pack(
-            ">HHIIBBHHH", self._ports[source], self._ports[target], self._next[source],
-            self._next[target] if flags & ACK else 0, 5 << 4, flags, 65_535, 0, 0,
-        )  # fmt: skip
+    def _write_segment(self, sender: _Side, flags: int, time: float, payload: bytes = b"") -> None:
+        receiver = self._server if sender is self._client else self._client
+        acknowledgement = receiver.next_sequence if flags & ACK else 0
+        tcp_header = _TCP_HEADER.pack(
+            sender.address.port,
+            receiver.address.port,
+            sender.next_sequence,
+            acknowledgement,
+            _TCP_DATA_OFFSET,
+            flags,
+            _TCP_WINDOW,
+        )
+        ip_header = self._pack_ip_header(sender.packed_host, receiver.packed_host, len(tcp_header) + len(payload))
+        self._writer.packet(time, ip_header + tcp_header + payload)
+
+        next_sequence = sender.next_sequence + len(payload)
+        if flags & (SYN | FIN):
+            # Each of these flags takes one sequence number.
+            next_sequence += 1
+        sender.next_sequence = next_sequence % 2**32
+
+    def _pack_ip_header(self, source: bytes, target: bytes, segment_size: int) -> bytes:
         if self._is_ipv4:
-            ip = struct.pack(">BBHHHBBH", 4 << 4 | 5, 0, 20 + size, 0, 0, 64, 6, 0)
-        else:
-            ip = struct.pack(">IHBB", 6 << 28, size, 6, 64)
-        self._writer.packet(time, ip + self._hosts[source] + self._hosts[target] + tcp + data)
-        self._next[source] = (self._next[source] + len(data) + (flags & (SYN | FIN) != 0)) % 2**32
+            total_size = _IPV4_HEADER.size + segment_size
+            return _IPV4_HEADER.pack(_IPV4_VERSION_AND_LENGTH, total_size, _HOP_LIMIT, _TCP_PROTOCOL, source, target)
+        return _IPV6_HEADER.pack(_IPV6_VERSION, segment_size, _TCP_PROTOCOL, _HOP_LIMIT, source, target)
 
 
-def _as_ipv6(host: IPv4Address | IPv6Address) -> IPv6Address:
-    return host if isinstance(host, IPv6Address) else IPv6Address(f"::ffff:{host}")
+def _map_to_ipv6(host: IPv4Address | IPv6Address) -> IPv6Address:
+    if isinstance(host, IPv6Address):
+        return host
+    return IPv6Address(f"::ffff:{host}")

@@ -8,19 +8,27 @@ from typing import NamedTuple
 
 from kafkaproto.protocol.addresses import PORT_MAX, Address
 
-_V1, _V2 = b"PROXY ", b"\r\n\r\n\0\r\nQUIT\n"
-SIGNATURES = _V1, _V2
-"""As length prefixes, both exceed Kafka's default limit for a request."""
+_V1_SIGNATURE = b"PROXY "
+_V2_SIGNATURE = b"\r\n\r\n\0\r\nQUIT\n"
+SIGNATURES = (_V1_SIGNATURE, _V2_SIGNATURE)
+"""The first bytes of each version. Read as length prefixes, both exceed Kafka's default limit for a request."""
 
 _V1_END = b"\r\n"
 _V1_MAX_SIZE = 107
 _V1_FAMILIES: dict[str, type[IPv4Address | IPv6Address]] = {"TCP4": IPv4Address, "TCP6": IPv6Address}
 
-_V2_HEAD = struct.Struct(f">{len(_V2)}xBBH")
+_V2_HEAD = struct.Struct(f">{len(_V2_SIGNATURE)}xBBH")
 """Version with command, address family with transport, and the length of the rest."""
-_V2_LOCAL, _V2_PROXY = 0x20, 0x21
-_V2_FAMILIES = {0: None, 1: struct.Struct(">4s4xH2x"), 2: struct.Struct(">16s16xH2x"), 3: None}
-"""Where the client's host and port are. The families without them are "unspecified" and Unix sockets."""
+_V2_LOCAL_COMMAND = 0x20
+_V2_PROXY_COMMAND = 0x21
+_V2_UNSPECIFIED_FAMILY = 0
+_V2_ADDRESS_LAYOUTS = {
+    _V2_UNSPECIFIED_FAMILY: None,
+    1: struct.Struct(">4s4xH2x"),  # IPv4
+    2: struct.Struct(">16s16xH2x"),  # IPv6
+    3: None,  # Unix socket
+}
+"""The layout of the client's host and port for each address family, or ``None`` if the family has neither."""
 
 
 class ProxyHeaderError(ValueError):
@@ -28,30 +36,41 @@ class ProxyHeaderError(ValueError):
 
 
 class ProxyHeader(NamedTuple):
-    """``client`` is ``None`` for the load balancer's own connections, and for clients without an IP address."""
+    """A parsed PROXY protocol header."""
 
     size: int
+    """The size of the header in bytes."""
     client: Address | None
+    """The client, or ``None`` for the load balancer's own connections and for clients without an IP address."""
 
 
 def parse_proxy_header(data: bytes) -> ProxyHeader | None:
-    """Parse bytes that start with one of `SIGNATURES`. ``None`` if more are needed. Raises ``ProxyHeaderError``."""
-    return _parse_v1(data) if data.startswith(_V1) else _parse_v2(data)
+    """Parse bytes that start with one of `SIGNATURES`, or return ``None`` if the header is incomplete.
+
+    Raises ``ProxyHeaderError`` if the header is invalid.
+    """
+    if data.startswith(_V1_SIGNATURE):
+        return _parse_v1(data)
+    return _parse_v2(data)
 
 
 def _parse_v1(data: bytes) -> ProxyHeader | None:
-    line, end, _ = data[:_V1_MAX_SIZE].partition(_V1_END)
-    if not end:
+    line, line_end, _ = data[:_V1_MAX_SIZE].partition(_V1_END)
+    if not line_end:
         if len(data) >= _V1_MAX_SIZE:
             raise ProxyHeaderError(f"no line end within {_V1_MAX_SIZE} bytes")
         return None
-    size = len(line) + len(end)
-    family, *fields = line.removeprefix(_V1).decode("ascii", "replace").split(" ")
+
+    size = len(line) + len(line_end)
+    text = line.removeprefix(_V1_SIGNATURE).decode("ascii", "replace")
+    family, *fields = text.split(" ")
     if family == "UNKNOWN":
-        return ProxyHeader(size, None)
+        return ProxyHeader(size, client=None)
+
     try:
         host, _, port, _ = fields
-        client_host = _V1_FAMILIES[family](host)
+        address_class = _V1_FAMILIES[family]
+        client_host = address_class(host)
     except (KeyError, ValueError):
         raise ProxyHeaderError("expected TCP4 or TCP6, two addresses and two ports") from None
     # Python accepts any text after a percent sign, as the zone of an IPv6 address.
@@ -63,20 +82,26 @@ def _parse_v1(data: bytes) -> ProxyHeader | None:
 def _parse_v2(data: bytes) -> ProxyHeader | None:
     if len(data) < _V2_HEAD.size:
         return None
+
     command, family_and_transport, length = _V2_HEAD.unpack_from(data)
-    if command not in (_V2_LOCAL, _V2_PROXY):
+    if command == _V2_PROXY_COMMAND:
+        family = family_and_transport >> 4
+    elif command == _V2_LOCAL_COMMAND:
+        # The addresses of a LOCAL header have no meaning.
+        family = _V2_UNSPECIFIED_FAMILY
+    else:
         raise ProxyHeaderError(f"unknown version and command 0x{command:02x}")
-    # The addresses of a LOCAL header have no meaning.
-    family = 0 if command == _V2_LOCAL else family_and_transport >> 4
-    if family not in _V2_FAMILIES:
+
+    if family not in _V2_ADDRESS_LAYOUTS:
         raise ProxyHeaderError(f"unknown address family {family}")
-    layout = _V2_FAMILIES[family]
+    layout = _V2_ADDRESS_LAYOUTS[family]
     if layout is not None and length < layout.size:
         raise ProxyHeaderError(f"{length} bytes are too few for the addresses")
+
     size = _V2_HEAD.size + length
     if len(data) < size:
         return None
     if layout is None:
-        return ProxyHeader(size, None)
+        return ProxyHeader(size, client=None)
     host, port = layout.unpack_from(data, _V2_HEAD.size)
     return ProxyHeader(size, Address(str(ip_address(host)), port))

@@ -13,30 +13,39 @@ from kafkaproto.sets import SchemaSet
 
 
 class ResponseCandidate(NamedTuple):
-    """An API whose responses can be these bytes, and in which versions. ``answer`` is read in the highest of them."""
+    """An API that a response may belong to."""
 
     api_key: int
     versions: tuple[int, ...]
+    """The versions in which the bytes are a valid response, in ascending order."""
     answer: Message
+    """The response, decoded in the highest of these versions."""
 
 
 def detect_responses(schemas: SchemaSet, frame: bytes) -> Iterator[ResponseCandidate]:
-    """All APIs whose responses can be this frame, by their API keys."""
-    responses = [schema for schema in schemas.definitions.values() if schema.kind is MessageKind.RESPONSE]
-    for schema in sorted(responses, key=lambda candidate: candidate.api_key or 0):
-        key = schema.api_key or 0
-        versions = sorted({*api_versions(removed_schemas(), key), *schema.valid_versions})
-        found = {version: _read(schemas_for(schemas, key, version), frame, key, version) for version in versions}
-        read = {version: answer for version, answer in found.items() if answer is not None}
-        if read:
-            yield ResponseCandidate(key, tuple(read), read[max(read)])
+    """Yield each API for which the frame is a valid response, in the order of the API keys."""
+    response_schemas = [schema for schema in schemas.definitions.values() if schema.kind is MessageKind.RESPONSE]
+    response_schemas.sort(key=lambda schema: schema.api_key or 0)
+
+    for schema in response_schemas:
+        api_key = schema.api_key or 0
+        removed_versions = api_versions(removed_schemas(), api_key)
+        responses_by_version = {}
+        for version in sorted({*removed_versions, *schema.valid_versions}):
+            response = _decode_exactly(schemas_for(schemas, api_key, version), frame, api_key, version)
+            if response is not None:
+                responses_by_version[version] = response
+
+        if responses_by_version:
+            versions = tuple(responses_by_version)
+            yield ResponseCandidate(api_key, versions, responses_by_version[max(versions)])
 
 
-def _read(schemas: SchemaSet, frame: bytes, key: int, version: int) -> Message | None:
-    """The response, if a server would have written it as these bytes."""
+def _decode_exactly(schemas: SchemaSet, frame: bytes, api_key: int, version: int) -> Message | None:
+    """Return the body of the response, or ``None`` unless encoding it again yields exactly the same frame."""
     try:
-        found = schemas.decode_response(frame, key, version)
-        written = schemas.encode_response(found.body, version, correlation_id=found.correlation_id)
+        response = schemas.decode_response(frame, api_key, version)
+        encoded = schemas.encode_response(response.body, version, correlation_id=response.correlation_id)
     except KafkaProtoError:
         return None
-    return found.body if written == frame else None
+    return response.body if encoded == frame else None

@@ -25,8 +25,14 @@ from kafkaproto.captures.route_comparison import (
     is_consistent,
     reverse_route,
 )
-from kafkaproto.captures.sequence_index import COUNTED_BELOW, SequenceIndex, measure_distance
+from kafkaproto.captures.sequence_index import MIN_RANDOM_SEQUENCE, SequenceIndex, measure_distance
 from kafkaproto.protocol.addresses import Address
+
+_MAX_ROUTES = 64
+"""A connection that appears on more routes continues as a new connection, which bounds the memory for each."""
+
+_KEEP_ALIVE_BYTES = 1
+"""A keep-alive repeats one position with an arbitrary byte, so it is neither a retransmission nor a conflict."""
 
 
 class Piece(NamedTuple):
@@ -40,7 +46,7 @@ class Piece(NamedTuple):
 
 @dataclass(slots=True)
 class Stream:
-    """What one side of a connection sent. Positions are sequence numbers that do not wrap at 4 GiB."""
+    """The bytes that one side of a connection sent. Positions are sequence numbers that do not wrap at 4 GiB."""
 
     parts: list[Part] = field(default_factory=list)
     """The segments not yet taken, with their positions."""
@@ -51,8 +57,11 @@ class Stream:
     _last: int | None = None
     """The position of the latest segment."""
     is_finished: bool = False
+    """Whether the side has sent FIN or RST."""
     _taken: int | None = None
+    """The position after the last byte that was taken."""
     _time: float = 0.0
+    """The time of the last piece that was taken."""
     conflicting: int = 0
     """The number of retransmitted packets whose bytes differ from the first transmission."""
 
@@ -62,74 +71,105 @@ class Stream:
         return self._last is not None
 
     @property
-    def taken(self) -> float:
+    def taken_up_to(self) -> float:
         """The position up to which the bytes were taken."""
         return -math.inf if self._taken is None else self._taken
 
     def restore(self, parts: list[Part]) -> None:
-        """Continue from segments that another stream has positioned. It may have wrapped around since ``begin``."""
+        """Continue from segments whose positions another stream has assigned."""
         self.parts = parts
-        if parts:
-            first, self._last = parts[0][0], parts[-1][0]
-            if self.begin is not None:
-                self.begin = first + measure_distance(first, self.begin)
+        if not parts:
+            return
+
+        first_position, _ = parts[0]
+        self._last, _ = parts[-1]
+        if self.begin is not None:
+            # The other stream's positions may have wrapped around since the handshake.
+            self.begin = first_position + measure_distance(first_position, self.begin)
 
     def add(self, segment: Segment) -> None:
-        sequence, flags = segment.sequence, segment.flags
+        """Buffer a segment at its position in the stream."""
+        sequence = segment.sequence
+        flags = segment.flags
         if flags & SYN:
             # The SYN takes one number. With TCP Fast Open, data follows it in the same packet.
             sequence += 1
             self.begin = sequence
-        if segment.size or flags & FIN:  # a FIN shows where the last bytes ended
-            last = self._last or self.begin or sequence
-            self._last = last + measure_distance(last, sequence)
+
+        # A FIN is kept because it shows where the last bytes ended.
+        if segment.size or flags & FIN:
+            reference = self._last or self.begin or sequence
+            self._last = reference + measure_distance(reference, sequence)
             self.parts.append((self._last, segment))
 
     def pieces(self) -> Iterator[Piece]:
-        """The remaining bytes in order, without taking them."""
+        """Yield the remaining bytes in order, without taking them."""
         copy = replace(self, repeated=0)
         yield from copy.take()
         self.repeated = copy.repeated
 
     def take(self, horizon: float = math.inf) -> list[Piece]:
         """Remove and return the bytes of the packets up to number ``horizon``, and all bytes that precede them."""
-        parts = sorted(self.parts, key=itemgetter(0))
-        count = len(parts)
-        while count and parts[count - 1][1].packet > horizon:
-            count -= 1
-        self.parts = parts[count:]
         pieces: list[Piece] = []
-        end, time = self.begin if self._taken is None else self._taken, self._time
-        for start, segment in parts[:count]:
-            packet, sent, data, size = segment.packet, segment.time, segment.data, segment.size
+        end = self.begin if self._taken is None else self._taken
+        time = self._time
+        for start, segment in self._take_parts(horizon):
+            data = segment.data
+            size = segment.size
+            # A negative overlap with the earlier bytes is a gap.
             overlap = 0 if end is None else end - start
-            if overlap > 0 and size > 1 and pieces:
-                self.conflicting += _contradicts(pieces[-1], data, overlap)
+
+            if overlap > 0 and size > _KEEP_ALIVE_BYTES:
+                if pieces and _contradicts(pieces[-1], data, overlap):
+                    self.conflicting += 1
+                if overlap >= size:
+                    self.repeated += 1
             if overlap >= size:
-                self.repeated += size > 1  # a single repeated byte is a keep-alive
                 continue
+
             end = start + size
             if overlap > 0:
-                data, size = data[overlap:], size - overlap
+                data = data[overlap:]
+                size -= overlap
             elif overlap < 0:
-                before = pieces.pop() if pieces else Piece(packet, sent, b"")
-                pieces.append(before._replace(missing=before.missing - overlap))
+                _append_gap(pieces, segment, gap_size=-overlap)
+
             # The receiver could read these bytes only after the earlier ones had arrived.
-            time = sent if sent > time else time  # noqa: FURB136 - faster than max
-            pieces.append(new_tuple(Piece, (packet, time, data, size - len(data))))
-        self._taken, self._time = end, time
+            if segment.time > time:
+                time = segment.time
+            pieces.append(new_tuple(Piece, (segment.packet, time, data, size - len(data))))
+
+        self._taken = end
+        self._time = time
         return pieces
 
+    def _take_parts(self, horizon: float) -> list[Part]:
+        """Remove and return the parts in stream order, up to the last one whose packet is within ``horizon``."""
+        parts = sorted(self.parts, key=itemgetter(0))
+        count = len(parts)
+        while count:
+            _, segment = parts[count - 1]
+            if segment.packet <= horizon:
+                break
+            count -= 1
+        self.parts = parts[count:]
+        return parts[:count]
 
-def _contradicts(last: Piece, data: bytes, overlap: int) -> bool:
-    """Whether bytes that start ``overlap`` bytes before the end of a piece differ from it, where both were captured."""
-    offset = len(last.data) + last.missing - overlap
-    earlier, later = last.data[max(offset, 0) :], data[max(-offset, 0) :]
-    return not is_consistent(earlier, later)
+
+def _append_gap(pieces: list[Piece], next_segment: Segment, gap_size: int) -> None:
+    """Record missing bytes after the last piece, or in an empty piece if there is none."""
+    if not pieces:
+        pieces.append(Piece(next_segment.packet, next_segment.time, data=b""))
+    last_piece = pieces[-1]
+    pieces[-1] = last_piece._replace(missing=last_piece.missing + gap_size)
 
 
-_MAX_ROUTES = 64
-"""A connection that appears on more routes continues as another one, which bounds the memory for each."""
+def _contradicts(piece: Piece, data: bytes, overlap: int) -> bool:
+    """Return whether ``data``, which starts ``overlap`` bytes before the end of the piece, differs from the piece."""
+    offset = len(piece.data) + piece.missing - overlap
+    if offset < 0:
+        return not is_consistent(piece.data, data[-offset:])
+    return not is_consistent(piece.data[offset:], data)
 
 
 @dataclass(slots=True)
@@ -143,16 +183,16 @@ class Connection:
     last_packet: int = 0
     is_closed: bool = False
     routes: dict[Route, Address] = field(default_factory=dict)
-    """Where it was captured, each with the key of its stream. The first route has the addresses of the streams."""
+    """The routes it was captured on, each with the key of its stream. The first has the addresses of the streams."""
     payload_packets: int = 0
     handshakes: dict[Route, Segment] = field(default_factory=dict)
     """The SYN of each route, without its data."""
     endings: dict[Route, int] = field(default_factory=dict)
-    """Which of FIN and RST each route had."""
-    reached: dict[Route, float] = field(default_factory=dict)
+    """The flags of the FIN and RST segments of each route."""
+    compared_up_to: dict[Route, float] = field(default_factory=dict)
     """The position up to which each route's bytes were compared, if there are several routes."""
     may_include_others: bool = False
-    """Whether bytes were taken before its routes proved to be distinct connections."""
+    """Whether bytes were taken before the routes proved to be distinct connections."""
 
     @property
     def tunnel(self) -> str:
@@ -160,54 +200,74 @@ class Connection:
         return next((tunnel for _, _, tunnel in self.routes), "")
 
     def add_handshake(self, route: Route, syn: Segment) -> None:
+        """Record a SYN or SYN-ACK, which shows which side is the client."""
         self.handshakes[route] = syn._replace(data=b"", size=0)
         client_route = reverse_route(route) if syn.flags & ACK else route
         self.client = self.routes[client_route]
 
     def add_ending(self, route: Route, flags: int) -> None:
+        """Record a FIN or RST. The connection is closed by an RST, or when both sides have finished."""
         self.endings[route] = self.endings.get(route, 0) | flags
-        self.streams[self.routes[route]].is_finished = True
-        self.is_closed |= bool(flags & RST) or all(side.is_finished for side in self.streams.values())
+        sender = self.routes[route]
+        self.streams[sender].is_finished = True
+        if flags & RST or all(stream.is_finished for stream in self.streams.values()):
+            self.is_closed = True
 
     def keep_routes(self, routes: list[Route]) -> None:
-        """Forget what the other routes added."""
+        """Keep only these routes, and drop the segments, handshakes and endings of all other routes."""
         self.routes = {route: self.routes[route] for route in routes}
-        self.reached = {route: self.reached[route] for route in routes}
-        self.is_closed = not routes
-        for stream in self.streams.values():
-            stream.parts = [part for part in stream.parts if find_route(part[1]) in self.routes]
-            stream.is_finished = False
+        self.compared_up_to = {route: self.compared_up_to[route] for route in routes}
         self.handshakes = {route: syn for route, syn in self.handshakes.items() if route in self.routes}
-        endings, self.endings = self.endings, {}
-        for route in endings.keys() & self.routes.keys():
-            self.add_ending(route, endings[route])
+        for stream in self.streams.values():
+            stream.parts = [(start, segment) for start, segment in stream.parts if find_route(segment) in self.routes]
+            stream.is_finished = False
+
+        # Whether the connection is closed follows from the endings of the remaining routes.
+        self.is_closed = not routes
+        previous_endings = self.endings
+        self.endings = {}
+        for route in previous_endings.keys() & self.routes.keys():
+            self.add_ending(route, previous_endings[route])
 
 
-def _list_pairs(connection: Connection) -> Iterator[RoutePair]:
-    """The routes of a connection in pairs, each starting with the same direction. Updates ``connection.reached``."""
-    parts: dict[Route, list[Part]] = {route: [] for route in connection.routes}
+def _iter_route_pairs(connection: Connection) -> Iterator[RoutePair]:
+    """Yield the routes of a connection in pairs, each starting with the same direction."""
+    parts_by_route: dict[Route, list[Part]] = {route: [] for route in connection.routes}
     for stream in connection.streams.values():
-        for part in stream.parts:
-            parts[find_route(part[1])].append(part)
-    late: set[Route] = set()
-    for sender, stream in connection.streams.items():
-        routes = [route for route in connection.routes if connection.routes[route] == sender]
-        # Only the first pair has no entry, and all that was taken came from it.
-        windows = {route: RouteWindow(parts[route], connection.reached.get(route, stream.taken)) for route in routes}
-        for route, window in windows.items():
-            if window.is_late(stream.taken, windows.values()):
-                late.add(route)
-            connection.reached[route] = max([window.reached, *(end for _, end in window.spans)])
+        for start, segment in stream.parts:
+            parts_by_route[find_route(segment)].append((start, segment))
+    late_routes = _compare_windows(connection, parts_by_route)
+
     first_sender = next(iter(connection.streams))
     for route, sender in connection.routes.items():
         if sender == first_sender:
-            both = route, reverse_route(route)
-            yield RoutePair({one: parts[one] for one in both}, is_late=not late.isdisjoint(both))
+            reverse = reverse_route(route)
+            parts = {route: parts_by_route[route], reverse: parts_by_route[reverse]}
+            yield RoutePair(parts, is_late=route in late_routes or reverse in late_routes)
+
+
+def _compare_windows(connection: Connection, parts_by_route: dict[Route, list[Part]]) -> set[Route]:
+    """Return the routes with late bytes, and advance ``connection.compared_up_to`` past the buffered segments."""
+    late_routes = set()
+    for sender, stream in connection.streams.items():
+        windows = {}
+        for route, route_sender in connection.routes.items():
+            if route_sender == sender:
+                # Only the first pair of routes can lack an entry, and then all taken bytes came from that pair.
+                compared_up_to = connection.compared_up_to.get(route, stream.taken_up_to)
+                windows[route] = RouteWindow(parts_by_route[route], compared_up_to)
+
+        for route, window in windows.items():
+            if window.is_late(stream.taken_up_to, windows.values()):
+                late_routes.add(route)
+            ends = [end for _, end in window.spans]
+            connection.compared_up_to[route] = max([window.compared_up_to, *ends])
+    return late_routes
 
 
 @dataclass(frozen=True, slots=True)
 class _Direction:
-    """One direction of a connection, by the addresses of its streams."""
+    """A direction of a connection. ``sender`` and ``receiver`` are keys of the connection's streams."""
 
     connection: Connection
     stream: Stream
@@ -215,17 +275,20 @@ class _Direction:
     receiver: Address
 
     def reverse(self) -> _Direction:
-        return _Direction(self.connection, self.connection.streams[self.receiver], self.receiver, self.sender)
+        stream = self.connection.streams[self.receiver]
+        return _Direction(self.connection, stream, sender=self.receiver, receiver=self.sender)
 
 
 def _starts_new_connection(earlier: _Direction, syn: Segment) -> bool:
-    """Whether a SYN reuses the addresses of an earlier connection, rather than repeating its handshake."""
-    connection, begin = earlier.connection, earlier.stream.begin
+    """Return whether a SYN reuses the addresses of an earlier connection, rather than repeating its handshake."""
+    connection = earlier.connection
+    begin = earlier.stream.begin
     if not any(stream.is_used for stream in connection.streams.values()):
-        # A refused SYN may be retried with the same number, and the connection that follows is open.
+        # A rejected SYN may be retried with the same number, and the connection that follows is open.
         return connection.is_closed
+
     has_other_number = begin != syn.sequence + 1
-    if not has_other_number and syn.sequence >= COUNTED_BELOW:
+    if not has_other_number and syn.sequence >= MIN_RANDOM_SEQUENCE:
         # A large number is random, so it repeats only in a retransmission, which may arrive after the end.
         return False
     if connection.is_closed:
@@ -233,6 +296,7 @@ def _starts_new_connection(earlier: _Direction, syn: Segment) -> bool:
     if syn.flags & ACK:
         # The server's first SYN may follow data, with TCP Fast Open.
         return begin is not None and has_other_number
+
     # Earlier releases of tap started every connection at 0, and could save its end after the next one's start.
     is_from_earlier_tap = syn.sequence == 0 and not syn.size
     return has_other_number or is_from_earlier_tap
@@ -246,126 +310,201 @@ class ConnectionTable:
         self._by_sequence = SequenceIndex[_Direction]()
 
     def add(self, segment: Segment) -> Connection | None:
-        """Add a segment. Returns its connection if that is new."""
-        route, flags = (segment.source, segment.target, segment.tunnel), segment.flags
-        direction, new = self._by_route.get(route), None
+        """Add a segment, and return its connection if that connection is new."""
+        route = (segment.source, segment.target, segment.tunnel)
+        flags = segment.flags
+        direction = self._by_route.get(route)
         if flags & SYN and direction is not None and _starts_new_connection(direction, segment):
             direction.connection.add_ending(route, RST)
             direction = None
+
+        new_connection = None
         if direction is None:
-            source, target, _ = route
-            new = Connection({source: Stream(), target: Stream()}, None, segment.packet, segment.time, segment.packet)
-            direction = _Direction(new, new.streams[source], source, target)
-            self._assign(route, direction)
+            direction = self._open_connection(route, segment)
+            new_connection = direction.connection
+
         if segment.size:
             # Only the first payload is compared: a SYN has just one random number, which may be equal by chance.
             if not direction.connection.payload_packets:
-                direction = self._merge(route, direction, segment)
+                direction = self._merge_route(route, direction, segment)
             direction.connection.payload_packets += 1
             self._by_sequence.add(segment, direction)
-        connection, stream = direction.connection, direction.stream
+
+        connection = direction.connection
         connection.last_packet = segment.packet
         if flags & SYN:
             connection.add_handshake(route, segment)
         elif flags & (FIN | RST):
             connection.add_ending(route, flags)
-        stream.add(segment)
-        return new if new is connection else None
+        direction.stream.add(segment)
+
+        # A new connection that was merged into an existing one is not reported.
+        return connection if connection is new_connection else None
 
     def separate(self, connection: Connection) -> list[Connection]:
         """Move the routes whose bytes differ to new connections, and return those. Call it before taking bytes."""
         has_one_pair = len(connection.routes) <= 2
         if has_one_pair or not any(stream.parts for stream in connection.streams.values()):
             return []
-        groups = group_copies(_list_pairs(connection))
+        groups = group_copies(_iter_route_pairs(connection))
         if len(groups) == 1:
             return []
-        connection.may_include_others = any(stream.taken > -math.inf for stream in connection.streams.values())
-        # The first pair has the connection's addresses, but cannot continue it if another one has overtaken it.
-        kept = [] if groups[0][0].is_late else groups.pop(0)
-        others = [self._move(connection, group) for group in groups]
-        connection.keep_routes([route for pair in kept for route in pair.parts])
-        return others
 
-    def _move(self, old: Connection, pairs: list[RoutePair]) -> Connection:
-        """A new connection with what these routes added to the old one."""
-        parts = {route: route_parts for pair in pairs for route, route_parts in pair.parts.items()}
-        source, target, _ = next(iter(parts))
-        new = Connection({source: Stream(), target: Stream()}, None, old.first_packet, old.time, old.last_packet)
+        connection.may_include_others = any(stream.taken_up_to > -math.inf for stream in connection.streams.values())
+        # The first pair has the connection's addresses, but cannot continue it if another pair has overtaken it.
+        first_pair = groups[0][0]
+        kept_routes: list[Route] = []
+        if not first_pair.is_late:
+            first_group = groups.pop(0)
+            for pair in first_group:
+                kept_routes += pair.parts.keys()
+
+        new_connections = [self._split_off(connection, group) for group in groups]
+        connection.keep_routes(kept_routes)
+        return new_connections
+
+    def remove(self, connection: Connection) -> None:
+        """Remove a connection, so that later segments on its routes start a new one."""
+        for route in connection.routes:
+            if self._is_current_connection(route, connection):
+                del self._by_route[route]
+        connection.routes = {}
+
+    def _open_connection(self, route: Route, segment: Segment) -> _Direction:
+        """Create a connection for its first segment, and return the direction of that segment."""
+        source, target, _ = route
+        connection = Connection(
+            {source: Stream(), target: Stream()},
+            first_packet=segment.packet,
+            time=segment.time,
+            last_packet=segment.packet,
+        )
+        direction = _Direction(connection, connection.streams[source], sender=source, receiver=target)
+        self._assign_route(route, direction)
+        return direction
+
+    def _split_off(self, old: Connection, pairs: list[RoutePair]) -> Connection:
+        """Return a new connection with the segments, handshakes and endings of these routes of the old connection."""
+        parts_by_route: dict[Route, list[Part]] = {}
+        for pair in pairs:
+            parts_by_route.update(pair.parts)
+
+        source, target, _ = next(iter(parts_by_route))
+        new = Connection(
+            {source: Stream(), target: Stream()},
+            first_packet=old.first_packet,
+            time=old.time,
+            last_packet=old.last_packet,
+        )
         new_senders = dict(zip(old.streams, new.streams, strict=True))
-        new.routes = {route: new_senders[old.routes[route]] for route in parts}
+        new.routes = {route: new_senders[old.routes[route]] for route in parts_by_route}
+
         for route, sender in new.routes.items():
-            stream, receiver = new.streams[sender], new.routes[reverse_route(route)]
-            stream.parts += parts[route]
+            stream = new.streams[sender]
+            stream.parts += parts_by_route[route]
             if route in old.handshakes:
                 new.add_handshake(route, old.handshakes[route])
                 stream.begin = old.handshakes[route].sequence + 1
             if route in old.endings:
                 new.add_ending(route, old.endings[route])
-            if self._leads_to(route, old):
+            if self._is_current_connection(route, old):
+                receiver = new.routes[reverse_route(route)]
                 self._by_route[route] = _Direction(new, stream, sender, receiver)
+
         for stream in new.streams.values():
-            stream.restore(sorted(stream.parts, key=lambda part: part[1].packet))
-            new.payload_packets += sum(segment.size > 0 for _, segment in stream.parts)
+            stream.restore(sorted(stream.parts, key=_get_packet_number))
+            new.payload_packets += sum(1 for _, segment in stream.parts if segment.size)
         old.payload_packets -= new.payload_packets
         return new
 
-    def _leads_to(self, route: Route, connection: Connection) -> bool:
-        """False once a later connection has reused the route."""
+    def _is_current_connection(self, route: Route, connection: Connection) -> bool:
+        """Return whether the route still belongs to the connection, rather than to a later one that reused it."""
         return route in self._by_route and self._by_route[route].connection is connection
 
-    def remove(self, connection: Connection) -> None:
-        for route in connection.routes:
-            if self._leads_to(route, connection):
-                del self._by_route[route]
-        connection.routes = {}
+    def _assign_route(self, route: Route, direction: _Direction) -> None:
+        """Assign a route to a direction, and the reverse route to the opposite direction."""
+        self._by_route[route] = direction
+        direction.connection.routes[route] = direction.sender
 
-    def _assign(self, route: Route, direction: _Direction) -> None:
-        for one_route, one_direction in ((route, direction), (reverse_route(route), direction.reverse())):
-            self._by_route[one_route] = one_direction
-            direction.connection.routes[one_route] = one_direction.sender
+        reverse = reverse_route(route)
+        self._by_route[reverse] = direction.reverse()
+        direction.connection.routes[reverse] = direction.receiver
 
-    def _merge(self, route: Route, own: _Direction, segment: Segment) -> _Direction:
-        """Move a route without payload so far to the connection that the segment continues or repeats, if any."""
-        has_handshake = own.stream.begin is not None or bool(segment.flags & SYN)
+    def _merge_route(self, route: Route, current: _Direction, segment: Segment) -> _Direction:
+        """Move a route to the connection that its first payload continues or repeats, if there is one.
+
+        Return the direction that the segment belongs to afterwards.
+        """
+        original = self._find_original(current, segment)
+        if original is None or not _can_merge(route, current, original):
+            return current
+
+        stream_pairs = (
+            (current.stream, original.stream),
+            (current.reverse().stream, original.reverse().stream),
+        )
+        if any(_have_different_starts(stream, original_stream) for stream, original_stream in stream_pairs):
+            return current
+
+        # The handshake may have been captured only on this route.
+        for stream, original_stream in stream_pairs:
+            if not original_stream.is_used and original_stream.begin is None:
+                original_stream.begin = stream.begin
+
+        current.connection.is_closed = True
+        self._assign_route(route, original)
+        original.connection.handshakes |= current.connection.handshakes
+        original.connection.compared_up_to |= dict.fromkeys(current.connection.routes, -math.inf)
+        return original
+
+    def _find_original(self, current: _Direction, segment: Segment) -> _Direction | None:
+        """Return the direction of an earlier connection whose sequence numbers match those of the segment."""
+        has_handshake = current.stream.begin is not None or bool(segment.flags & SYN)
         match = self._by_sequence.find(segment, has_handshake=has_handshake)
         if match is None:
-            return own
-        known = match.owner.reverse() if match.is_opposite else match.owner
-        has_same_addresses = (segment.source, segment.target) == (known.sender, known.receiver)
+            return None
+
+        original = match.owner.reverse() if match.is_opposite else match.owner
+        has_same_addresses = segment.source == original.sender and segment.target == original.receiver
         if not (match.is_exact or has_same_addresses):
             # Some hosts start every connection at the same number, so one equal number is too little evidence.
-            return own
-        connection = known.connection
-        was_removed = not connection.routes
-        if was_removed or route in connection.routes or len(connection.routes) >= _MAX_ROUTES:
-            return own
-        if connection.is_closed:
-            # A copy is captured while its connection is open.
-            return own
-        if own.sender == own.receiver or known.sender == known.receiver:
-            # The directions of a socket that is connected to itself cannot be matched with those of another.
-            return own
-        sides = (own.stream, known.stream), (own.reverse().stream, known.reverse().stream)
-        if any(_have_different_starts(*streams) for streams in sides):
-            return own
-        # The handshake may have been captured only on this route.
-        for own_stream, known_stream in sides:
-            if not known_stream.is_used and known_stream.begin is None:
-                known_stream.begin = own_stream.begin
-        own.connection.is_closed = True
-        self._assign(route, known)
-        connection.handshakes |= own.connection.handshakes
-        connection.reached |= dict.fromkeys(own.connection.routes, -math.inf)
-        return known
+            return None
+        return original
+
+
+def _can_merge(route: Route, current: _Direction, original: _Direction) -> bool:
+    """Return whether the original connection can take another route."""
+    connection = original.connection
+    was_removed = not connection.routes
+    if was_removed or route in connection.routes or len(connection.routes) >= _MAX_ROUTES:
+        return False
+    if connection.is_closed:
+        # A copy is captured while its connection is open.
+        return False
+    # The directions of a socket that is connected to itself cannot be matched with those of another.
+    return current.sender != current.receiver and original.sender != original.receiver
 
 
 def _have_different_starts(first: Stream, second: Stream) -> bool:
     return first.begin is not None and second.begin is not None and first.begin != second.begin
 
 
+def _get_packet_number(part: Part) -> int:
+    _, segment = part
+    return segment.packet
+
+
 def reassemble(segments: Iterable[Segment]) -> list[Connection]:
-    """All connections, in the order of their first packets."""
+    """Return the connections of all segments, in the order of their first packets."""
     table = ConnectionTable()
-    connections = list(filter(None, map(table.add, segments)))
-    return [distinct for connection in connections for distinct in (connection, *table.separate(connection))]
+    merged_connections = []
+    for segment in segments:
+        new_connection = table.add(segment)
+        if new_connection is not None:
+            merged_connections.append(new_connection)
+
+    distinct_connections = []
+    for connection in merged_connections:
+        distinct_connections.append(connection)
+        distinct_connections += table.separate(connection)
+    return distinct_connections
