@@ -1,4 +1,4 @@
-"""Explains messages and whole frames."""
+"""Builds the explanations of messages and of whole frames."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ from kafkaproto.protocol import frames
 from kafkaproto.schema.model import MessageSchema
 from kafkaproto.secrets import may_hold_secrets
 
-_BODY_AT = 14
-"""No body of a request begins before this offset, since the frame's length and most of the header need these bytes."""
+_MIN_REQUEST_BODY_OFFSET = 14
+"""The size of the length prefix and of a request header's fixed fields. These bytes cannot hold a secret."""
 
 
 def explain_message(schema: MessageSchema, version: int, data: bytes) -> Explanation:
@@ -24,12 +24,17 @@ def explain_message(schema: MessageSchema, version: int, data: bytes) -> Explana
     As in ``decode``, trailing bytes are an error.
     """
     outline = outline_of(schema, version)
-    end, fault = find_end(outline, data)
-    if fault is None and end != len(data):
-        fault = DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
-    subject = f"{schema.name}, version {version}"
-    rows = gather_rows(lambda: iter_rows(outline, data))
-    return Explanation(subject, data, rows, fault, _hidden_from(schema), schema.name)
+    end, error = find_end(outline, data)
+    if error is None and end != len(data):
+        error = DecodeError(f"{len(data) - end} bytes left over", ("", end), message=schema.name)
+    return Explanation(
+        subject=f"{schema.name}, version {version}",
+        data=data,
+        rows=gather_rows(lambda: iter_rows(outline, data)),
+        fault=error,
+        hidden_from=_find_hidden_offset(schema),
+        message=schema.name,
+    )
 
 
 def explain_request(
@@ -39,78 +44,106 @@ def explain_request(
 ) -> Explanation:
     """Explain the frame of a request.
 
-    ``request_of`` returns the request and version that a frame claims to have, or raises ``DecodeError``.
+    ``request_of`` returns the schema and version that a frame's header names, or raises ``DecodeError``.
     """
-    length, wrong_length = _length(frame)
     payload = frame[frames.LENGTH_BYTES :]
     try:
-        # The frame's own length is ignored here, so that a frame can be shown of which only a part was captured.
+        # The frame's own length is ignored here, so that a partly captured frame can be shown.
         schema, version = request_of(frames.with_length(payload))
     except DecodeError as error:
-        if wrong_length is not None:
-            return Explanation("request frame", frame, (), wrong_length, _BODY_AT)
-        # The fields before the invalid one are the same in every header version.
-        header = iter_rows(outline_of(RequestHeader.schema(), 1), frame, frames.LENGTH_BYTES, "header")
-        before = [row for row in header if row.end <= error.offset]
-        return Explanation("request frame", frame, (*length, *before), error, _BODY_AT)
-    subject = f"request frame of {schema.name}, version {version}"
-    return _framed(subject, frame, frames.header_of(definitions or {}, schema, version), (schema, version))
+        return _explain_unknown_request(frame, error)
+    return _explain_frame(f"request frame of {schema.name}", frame, schema, version, definitions or {})
 
 
 def explain_response(
     frame: bytes, schema: MessageSchema, version: int, definitions: Mapping[str, MessageSchema] | None = None
 ) -> Explanation:
     """Explain the frame of a response. Raises ``UnsupportedVersionError`` if the response doesn't have this version."""
-    header = frames.header_of(definitions or {}, schema, version)
-    return _framed(f"response frame of {schema.name}, version {version}", frame, header, (schema, version))
+    return _explain_frame(f"response frame of {schema.name}", frame, schema, version, definitions or {})
 
 
-def _framed(
-    subject: str, frame: bytes, header: tuple[MessageSchema, int], body: tuple[MessageSchema, int]
+def _explain_unknown_request(frame: bytes, header_error: DecodeError) -> Explanation:
+    """Explain a request frame whose header does not name a known API and version."""
+    length_row, length_error = _explain_length(frame)
+    if length_row is None or length_error is not None:
+        return Explanation("request frame", frame, rows=(), fault=length_error, hidden_from=_MIN_REQUEST_BODY_OFFSET)
+
+    # The fields before the invalid one are the same in every header version.
+    header_outline = outline_of(RequestHeader.schema(), 1)
+    header_rows = iter_rows(header_outline, frame, frames.LENGTH_BYTES, part="header")
+    valid_rows = [row for row in header_rows if row.end <= header_error.offset]
+    rows = (length_row, *valid_rows)
+    return Explanation("request frame", frame, rows, fault=header_error, hidden_from=_MIN_REQUEST_BODY_OFFSET)
+
+
+def _explain_frame(
+    title: str, frame: bytes, schema: MessageSchema, version: int, definitions: Mapping[str, MessageSchema]
 ) -> Explanation:
-    subject = f"{subject}, with header version {header[1]}"
-    outlines = {"header": outline_of(*header), "body": outline_of(*body)}
-    length, wrong_length = _length(frame)
-    hidden_from = _hidden_from(body[0])
-    if not length:
-        return Explanation(subject, frame, (), wrong_length, hidden_from, body[0].name)
-    starts, fault = _locate_parts(frame, outlines)
+    """Explain the length prefix, the header and the body of a frame whose message and version are known."""
+    header_schema, header_version = frames.header_of(definitions, schema, version)
+    subject = f"{title}, version {version}, with header version {header_version}"
+    outlines = {"header": outline_of(header_schema, header_version), "body": outline_of(schema, version)}
+    hidden_from = _find_hidden_offset(schema)
 
-    def produce() -> Iterator[Row]:
-        yield from length
-        for part, start in starts.items():
-            yield from iter_rows(outlines[part], frame, start, part, secrets=hidden_from is not None)
+    length_row, length_error = _explain_length(frame)
+    if length_row is None:
+        return Explanation(subject, frame, rows=(), fault=length_error, hidden_from=hidden_from, message=schema.name)
+    part_offsets, part_error = _locate_parts(frame, outlines)
 
-    return Explanation(subject, frame, gather_rows(produce), fault or wrong_length, hidden_from, body[0].name)
+    def produce_rows() -> Iterator[Row]:
+        yield length_row
+        for part, offset in part_offsets.items():
+            yield from iter_rows(outlines[part], frame, offset, part, secrets=hidden_from is not None)
+
+    return Explanation(
+        subject=subject,
+        data=frame,
+        rows=gather_rows(produce_rows),
+        fault=part_error or length_error,
+        hidden_from=hidden_from,
+        message=schema.name,
+    )
 
 
 def _locate_parts(frame: bytes, outlines: Mapping[str, Outline]) -> tuple[dict[str, int], DecodeError | None]:
-    """The offset of each part up to the first invalid one, and its error."""
-    starts: dict[str, int] = {}
+    """Return the offset of each part up to the first invalid part, and the error of that part, if any."""
+    part_offsets: dict[str, int] = {}
     offset = frames.LENGTH_BYTES
     for part, outline in outlines.items():
-        starts[part] = offset
-        offset, fault = find_end(outline, frame, offset, part)
-        if fault is not None:
-            return starts, fault
-    return starts, None
+        part_offsets[part] = offset
+        offset, error = find_end(outline, frame, offset, part)
+        if error is not None:
+            return part_offsets, error
+    return part_offsets, None
 
 
-def _hidden_from(schema: MessageSchema) -> int | None:
-    """The offset from which undecoded bytes are hidden, because the message may hold secrets."""
+def _find_hidden_offset(schema: MessageSchema) -> int | None:
+    """Return the offset from which undecoded bytes are hidden, or ``None`` if the message cannot hold secrets."""
     return 0 if may_hold_secrets(schema.name) else None
 
 
-def _length(frame: bytes) -> tuple[tuple[Row, ...], DecodeError | None]:
-    """The row of the length prefix, if it is complete, and the error if it is incorrect."""
-    wrong = None
+def _explain_length(frame: bytes) -> tuple[Row | None, DecodeError | None]:
+    """Return the row of the length prefix, if the prefix is complete, and the error, if the length is incorrect."""
+    length_error = None
     try:
         frames.check_length(frame)
     except DecodeError as error:
-        wrong = error
-        if len(frame) < frames.LENGTH_BYTES:
-            return (), wrong
+        length_error = error
+    if len(frame) < frames.LENGTH_BYTES:
+        return None, length_error
+
     raw = frame[: frames.LENGTH_BYTES]
-    stated = int.from_bytes(raw, "big", signed=True)
-    note = "" if wrong is None else wrong.reason
-    return (Row(0, raw, 0, "length", "length", 0, Kind.FIELD, "int32", stated, note),), wrong
+    note = "" if length_error is None else length_error.reason
+    row = Row(
+        offset=0,
+        raw=raw,
+        head=0,
+        path="length",
+        name="length",
+        depth=0,
+        kind=Kind.FIELD,
+        type="int32",
+        value=int.from_bytes(raw, "big", signed=True),
+        note=note,
+    )
+    return row, length_error

@@ -1,4 +1,4 @@
-"""What the rows of a layout have in common, whatever the bytes are: names, types, constructs and kinds of secret."""
+"""Precomputes the parts of an explanation that depend only on the layout: names, types, constructs and secrets."""
 
 from __future__ import annotations
 
@@ -17,47 +17,56 @@ from kafkaproto.secrets import Secret, secret_of
 
 @dataclass(slots=True)
 class Outline:
-    """A message, a field or the elements of an array, with the construct of the reference codec that reads it."""
+    """Describes a message, a field or the elements of an array."""
 
     message: str
+    """The name of the enclosing message."""
     node: nodes.Node
     construct: Any
+    """The construct of the reference codec that reads the node. Its methods depend on the type of the node."""
     type: str
+    """The name of the type, in Kafka's terms."""
     secret: Secret | None = None
     element: Outline | None = None
+    """The outline of an array's elements."""
     fields: Mapping[str, Outline] = field(default_factory=dict)
     """The untagged fields of a struct, by attribute and in the order of their bytes."""
     tagged_fields: Mapping[str, Outline] = field(default_factory=dict)
     tag_section: Any = None
+    """The construct that reads a struct's tagged fields, or ``None`` if the struct has no tag section."""
 
 
 @cache
 def outline_of(schema: MessageSchema, version: int) -> Outline:
-    """The outline of a message. Raises ``UnsupportedVersionError`` if it doesn't have this version."""
+    """Return the cached outline of a message. Raises ``UnsupportedVersionError`` if it doesn't have this version."""
     return build_outline(resolve(schema, version))
 
 
 def build_outline(layout: nodes.Layout) -> Outline:
-    """The outline of a layout."""
+    """Build the outline of a layout's message, including the outlines of all nested fields."""
     types = TypeTable(layout)
 
-    def build(node: nodes.Node, path: str) -> Outline:
-        outline = Outline(layout.message, node, construct_of(node), types.type_at(path))
-        parent, _, attribute = path.rpartition(".")
-        parent_attribute = parent.rpartition(".")[2].removesuffix("[]")
-        outline.secret = secret_of(layout.message, types.struct_at(parent), attribute, parent_attribute)
+    def find_secret(path: str) -> Secret | None:
+        parent_path, _, attribute = path.rpartition(".")
+        _, _, parent_attribute = parent_path.removesuffix("[]").rpartition(".")
+        return secret_of(layout.message, types.struct_at(parent_path), attribute, within=parent_attribute)
+
+    def build_node(node: nodes.Node, path: str) -> Outline:
+        outline = Outline(layout.message, node, construct_of(node), types.type_at(path), find_secret(path))
         if isinstance(node, nodes.Array):
-            outline.element = build(node.element, f"{path}[]")
+            outline.element = build_node(node.element, f"{path}[]")
+
         struct = node.struct if isinstance(node, nodes.NullableStruct) else node
         if isinstance(struct, nodes.Struct):
             outline.fields = build_fields(struct.fields, path)
             if struct.tags is not None:
-                outline.tagged_fields = build_fields(tuple(tagged.field for tagged in struct.tags.fields), path)
+                tagged_fields = tuple(tagged.field for tagged in struct.tags.fields)
+                outline.tagged_fields = build_fields(tagged_fields, path)
                 outline.tag_section = construct_of(struct.tags)
         return outline
 
     def build_fields(fields: tuple[nodes.Field, ...], path: str) -> dict[str, Outline]:
         prefix = f"{path}." if path else ""
-        return {member.attribute: build(member.node, prefix + member.attribute) for member in fields}
+        return {member.attribute: build_node(member.node, prefix + member.attribute) for member in fields}
 
-    return build(layout.root, "")
+    return build_node(layout.root, path="")

@@ -1,4 +1,4 @@
-"""An explanation as data: a row per field, and the decode error, if any."""
+"""The data model of an explanation: a row per field, and the decode error, if any."""
 
 from __future__ import annotations
 
@@ -21,9 +21,12 @@ Value = None | bool | int | float | str | bytes | uuid.UUID
 _ROW_BYTES = 400
 """The approximate memory of a row with a short value."""
 
+_ArrayFactory = Callable[[Iterator[dict[str, Any]]], Iterable[dict[str, Any]]]
+"""Turns the JSON objects of rows into a JSON array. ``list`` holds them in memory, and ``iter`` keeps them lazy."""
+
 
 class Kind(Enum):
-    """What the bytes of a row are."""
+    """The role of a row's bytes in the message."""
 
     FIELD = "field"
     """A value, after its length if it has one."""
@@ -44,12 +47,12 @@ class Kind(Enum):
     MESSAGE = "message"
     """The start of an embedded message, with its prefix. The value is its version."""
     COMPRESSED = "compressed"
-    """Records of a batch that are compressed."""
+    """The compressed records of a batch."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)
 class Row:
-    """One field, or something between fields, such as the count of an array.
+    """A field, or a structural element such as the count of an array, with its bytes.
 
     * ``offset`` counts from the start of the data.
     * ``raw`` has all bytes of the row. The first ``head`` of them are the length of the value, or the tag and size of
@@ -59,7 +62,7 @@ class Row:
     * ``depth`` is the nesting level.
     * ``type`` is the type in Kafka's terms.
     * ``note`` gives the value's meaning, and anything unusual about the bytes.
-    * ``hidden`` means that views don't show the value and its bytes. The row has them all the same.
+    * ``hidden`` means that views don't show the value and its bytes. The row still contains both.
     * ``inside`` has the rows of embedded messages or records, with paths of their own. Their offsets continue, except
       within ``Kind.COMPRESSED``, where they refer to the decompressed bytes.
     """
@@ -93,87 +96,110 @@ class Row:
 
     @property
     def secrets(self) -> int:
-        """How many values are hidden, in this row or inside."""
+        """The number of hidden values in the nested rows, or else 1 if this row is hidden."""
         return summarize_rows(self.inside).secrets or int(self.hidden)
 
     def estimate_memory(self, *, is_decompressed: bool = False) -> int:
-        """The memory of this row. Its bytes count only if they were decompressed, since the input bounds all others."""
-        size = _ROW_BYTES + (2 * len(self.raw) if is_decompressed else 0)
+        """Estimate the bytes of memory that this row and its nested rows keep.
+
+        The raw bytes count only if they were decompressed, since the size of the input bounds all other bytes.
+        """
+        size = _ROW_BYTES
+        if is_decompressed:
+            # Both ``raw`` and ``value`` hold the bytes.
+            size += 2 * len(self.raw)
         if self.inside and not isinstance(self.inside, RowStream):
             is_decompressed |= self.kind is Kind.COMPRESSED
             size += sum(row.estimate_memory(is_decompressed=is_decompressed) for row in self.inside)
         return size
 
-    def shift(self, by: int) -> Row:
-        """This row with its offset increased, and those of the nested rows that continue it."""
+    def shift(self, distance: int) -> Row:
+        """Return a copy whose offset, and the offsets of its uncompressed nested rows, are larger by ``distance``."""
         inside = self.inside
         if inside and self.kind is not Kind.COMPRESSED:
-            inside = shift_rows(inside, by)
+            inside = shift_rows(inside, distance)
         # ``replace`` takes three times as long, and there may be millions of rows.
         return Row(
-            self.offset + by, self.raw, self.head, self.path, self.name, self.depth, self.kind, self.type, self.value,
-            self.note, self.hidden, inside,
-        )  # fmt: skip
+            self.offset + distance,
+            self.raw,
+            self.head,
+            self.path,
+            self.name,
+            self.depth,
+            self.kind,
+            self.type,
+            self.value,
+            self.note,
+            self.hidden,
+            inside,
+        )
 
     def holding(self, rows: Sequence[Row], fault: str = "") -> Row:
-        """This row with its nested rows. ``fault`` is the reason if they don't cover the whole value.
+        """Return a copy of this row with nested rows. ``fault`` is the reason if they don't cover the whole value.
 
-        If they do, they decide what is hidden.
+        If the nested rows cover the whole value, the copy is hidden only if one of them is.
         """
         if not rows and not fault and not self.inside:
             return self
+
         note = "; ".join(part for part in (self.note, fault) if part)
-        hidden = summarize_rows(rows).has_hidden or (self.hidden and (bool(fault) or not rows))
+        hidden = summarize_rows(rows).has_hidden
+        if fault or not rows:
+            hidden = hidden or self.hidden
         return replace(self, inside=rows, note=note, hidden=hidden)
 
     def to_json(self, *, show_secrets: bool = False) -> dict[str, JsonValue]:
-        """The row for ``json.dumps``, with ``raw`` as hexadecimal digits and ``value`` in Kafka's JSON form.
+        """Return the row for ``json.dumps``, with ``raw`` as hexadecimal digits and ``value`` in Kafka's JSON form.
 
         If ``hidden`` is true, ``raw`` is only the length, and ``value`` is ``[hidden]``.
         """
-        return self.build_json(show_secrets, list)
+        return self.build_json(show_secrets, make_array=list)
 
-    def build_json(self, show_secrets: bool, array: _ArrayType) -> dict[str, Any]:
-        """The result of ``to_json``, with ``array`` applied to the nested rows."""
+    def build_json(self, show_secrets: bool, make_array: _ArrayFactory) -> dict[str, Any]:
+        """Return the result of ``to_json``, with ``make_array`` applied to the nested rows."""
         hidden = self.hidden and not show_secrets
+        raw = self.raw[: self.head] if hidden else self.raw
+        value = HIDDEN if hidden else _convert_to_json(self.value)
         return {
             "offset": self.offset,
             "length": self.length,
-            "raw": (self.raw[: self.head] if hidden else self.raw).hex(),
+            "raw": raw.hex(),
             "head": self.head,
             "path": self.path,
             "name": self.name,
             "depth": self.depth,
             "kind": self.kind.value,
             "type": self.type,
-            "value": HIDDEN if hidden else _json_value(self.value),
+            "value": value,
             "hidden": hidden,
             "note": self.note,
-            "inside": _build_array(self.inside, show_secrets, array),
+            "inside": _build_json_array(self.inside, show_secrets, make_array),
         }
 
 
 Rows = tuple[Row, ...]
 
 
-_ArrayType = Callable[[Iterator[dict[str, Any]]], Iterable[dict[str, Any]]]
-
-
 def shift_rows(rows: Sequence[Row], by: int) -> Sequence[Row]:
-    """The rows with their offsets increased. A tuple stays a tuple."""
+    """Return the rows with their offsets increased. A stream stays lazy, and other sequences become a tuple."""
     if isinstance(rows, RowStream):
         return RowStream(lambda: (row.shift(by) for row in rows))
     return tuple(row.shift(by) for row in rows)
 
 
 def collect_rows(rows: Iterable[Row]) -> Rows:
-    """The rows as a tuple, and likewise all that are nested in them."""
-    return tuple(replace(row, inside=collect_rows(row.inside)) if row.inside else row for row in rows)
+    """Return the rows as a tuple, in which all nested rows are tuples too."""
+    collected = []
+    for row in rows:
+        if row.inside:
+            row = replace(row, inside=collect_rows(row.inside))
+        collected.append(row)
+    return tuple(collected)
 
 
 @dataclass(frozen=True, slots=True, repr=False)
 class _ExplanationFields:
-    """A base class, so that ``Explanation`` can make one of its dataclass fields a property."""
+    """The fields of ``Explanation``. They are in a base class so that the subclass can make ``rows`` a property."""
 
     subject: str
     data: bytes
@@ -184,19 +210,20 @@ class _ExplanationFields:
 
 
 class Explanation(_ExplanationFields):
-    """What all bytes of ``data`` are. The ``rows`` have no gaps, and ``rest`` has the bytes after them.
+    """The annotated view of a message or frame, which assigns each byte of ``data`` to a row or to the ``rest``.
 
-    ``rows`` and ``to_json`` hold every row in memory. ``stream`` and ``text.lines`` don't.
+    * ``subject`` is the title of the view.
+    * ``rows`` cover the start of the data without gaps, and ``rest`` has the bytes after them.
+    * ``fault`` is the ``DecodeError`` that decoding raises, or ``None``. Unlike in decoding, an incorrect length prefix
+      is reported only if there is no other error.
+    * ``hidden_from`` is the offset from which the rest is hidden, since its fields are unknown and may be secret. If it
+      is ``None``, all of the rest may be shown.
+    * ``message`` is the name of the message, if it is known.
 
-    ``fault`` is the ``DecodeError`` that decoding raises, or ``None``. Unlike in decoding, an incorrect length prefix
-    is reported only if there is no other error.
+    ``str()`` returns the view as text, with long values truncated; ``kafkaproto.explanation.text`` can show them in
+    full. By default, views hide the ``hidden`` rows and the hidden part of the rest.
 
-    ``str()`` gives the view as text, with long values cut. ``kafkaproto.explanation.text`` can show them in full.
-
-    ``message`` is the name of the message, if it is known.
-
-    Views hide secrets by default: the ``hidden`` rows, and the rest from offset ``hidden_from`` on, since its fields
-    are unknown. If that is ``None``, all of the rest may be shown.
+    ``rows`` and ``to_json`` hold every row in memory, whereas ``stream`` and ``text.lines`` use bounded memory.
     """
 
     __slots__ = ("_is_collected", "_stream")
@@ -204,12 +231,12 @@ class Explanation(_ExplanationFields):
     _stream: Sequence[Row]
 
     def __repr__(self) -> str:
-        fault = "" if self.fault is None else f", {self.fault}"
-        return f"<Explanation of {self.subject}: {len(self.data)} bytes, {len(self.stream)} rows{fault}>"
+        error_text = "" if self.fault is None else f", {self.fault}"
+        return f"<Explanation of {self.subject}: {len(self.data)} bytes, {len(self.stream)} rows{error_text}>"
 
     @property
     def stream(self) -> Sequence[Row]:
-        """The rows, for iteration in bounded memory. Those of a large message are decoded again each time."""
+        """The rows, for iteration in bounded memory. The rows of a large message are decoded again each time."""
         return self._stream
 
     @property
@@ -245,26 +272,38 @@ class Explanation(_ExplanationFields):
 
     @property
     def hidden(self) -> int:
-        """How many values are hidden. Hidden bytes of the rest count as one."""
-        return summarize_rows(self.stream).secrets + (len(self.open_rest) < len(self.rest))
+        """The number of hidden values. The hidden bytes of the rest count as one value."""
+        count = summarize_rows(self.stream).secrets
+        if len(self.open_rest) < len(self.rest):
+            count += 1
+        return count
 
     def to_json(self, *, show_secrets: bool = False) -> dict[str, JsonValue]:
-        """The explanation for ``json.dumps``. ``fault`` and ``rest`` are null if there is none.
+        """Return the explanation for ``json.dumps``. ``fault`` and ``rest`` are null if there is none.
 
         In ``rest``, ``hidden`` is the number of bytes that are missing in ``raw``.
         """
-        return dict(self.iter_json(show_secrets, list))
+        return dict(self.iter_json(show_secrets, make_array=list))
 
-    def iter_json(self, show_secrets: bool, array: _ArrayType) -> Iterator[tuple[str, Any]]:
-        """The members of ``to_json``, with ``array`` applied to all rows: ``list`` holds them, and ``iter`` doesn't."""
+    def iter_json(self, show_secrets: bool, make_array: _ArrayFactory) -> Iterator[tuple[str, Any]]:
+        """Yield the members of ``to_json``. With ``iter`` as ``make_array``, the rows are not held in memory."""
         yield "subject", self.subject
         yield "size", len(self.data)
-        yield "rows", _build_array(self.stream, show_secrets, array)
-        fault, rest = self.fault, self.rest
-        yield "fault", None if fault is None else {"path": fault.path, "offset": fault.offset, "reason": fault.reason}
+        yield "rows", _build_json_array(self.stream, show_secrets, make_array)
+        yield "fault", self._build_error_json()
+        yield "rest", self._build_rest_json(show_secrets)
+
+    def _build_error_json(self) -> dict[str, JsonValue] | None:
+        if self.fault is None:
+            return None
+        return {"path": self.fault.path, "offset": self.fault.offset, "reason": self.fault.reason}
+
+    def _build_rest_json(self, show_secrets: bool) -> dict[str, JsonValue] | None:
+        rest = self.rest
+        if not rest:
+            return None
         shown = rest if show_secrets else self.open_rest
-        remainder = {"offset": self.end, "length": len(rest), "raw": shown.hex(), "hidden": len(rest) - len(shown)}
-        yield "rest", remainder if rest else None
+        return {"offset": self.end, "length": len(rest), "raw": shown.hex(), "hidden": len(rest) - len(shown)}
 
     def __str__(self) -> str:
         from kafkaproto.explanation.text import plain_text
@@ -273,17 +312,19 @@ class Explanation(_ExplanationFields):
 
 
 def float_text(value: float) -> str:
-    """The float64 as in Kafka's JSON form, which has strings for NaN and the infinities."""
+    """Format a float64 as in Kafka's JSON form, which has the texts NaN, Infinity and -Infinity."""
     if math.isnan(value):
         return "NaN"
     return repr(value).replace("inf", "Infinity")
 
 
-def _build_array(rows: Sequence[Row], show_secrets: bool, array: _ArrayType) -> Iterable[dict[str, Any]]:
-    return array(row.build_json(show_secrets, array) for row in rows) if rows else []
+def _build_json_array(rows: Sequence[Row], show_secrets: bool, make_array: _ArrayFactory) -> Iterable[dict[str, Any]]:
+    if not rows:
+        return []
+    return make_array(row.build_json(show_secrets, make_array) for row in rows)
 
 
-def _json_value(value: Value) -> JsonValue:
+def _convert_to_json(value: Value) -> JsonValue:
     if isinstance(value, bytes):
         return base64.b64encode(value).decode("ascii")
     if isinstance(value, uuid.UUID):

@@ -1,7 +1,7 @@
 """Sequences of rows in bounded memory.
 
-A row takes a hundred times the memory of its bytes. So ``gather_rows`` keeps only short sequences. For a long one it
-keeps the function that produces the rows, and each iteration calls that again.
+A row takes a hundred times the memory of its bytes. So ``gather_rows`` keeps only short sequences. For a long sequence
+it keeps the function that produces the rows, and each iteration calls the function again.
 """
 
 from __future__ import annotations
@@ -17,25 +17,30 @@ if TYPE_CHECKING:
     from kafkaproto.explanation.rows import Row
 
 Producer = Callable[[], Iterable["Row"]]
-"""Produces the same rows at each call."""
+"""A function that produces the same rows at each call."""
 
 KEPT_BYTES = 32 * 2**20
 """The approximate memory that one sequence of rows may keep, including the rows nested in it.
 
-A stream is decoded three times for the text view. This limit spares a batch of up to 20,000 small records from that.
+A stream is decoded three times for the text view. This limit avoids that for a batch of up to 20,000 small records.
 """
 
 
 @dataclass(slots=True)
 class Summary:
-    """What is known about a sequence after one pass. Only ``secrets`` includes nested rows."""
+    """The totals of one pass over a sequence of rows."""
 
     length: int = 0
+    """The number of top-level rows."""
     end: int = 0
+    """The offset after the last row."""
     secrets: int = 0
+    """The number of hidden values, including those in nested rows."""
     has_hidden: bool = False
+    """Whether a top-level row is hidden."""
 
     def add(self, row: Row) -> None:
+        """Add the next row to the totals."""
         self.length += 1
         self.end = row.end
         if row.hidden or row.inside:
@@ -52,7 +57,9 @@ class RowStream(Sequence["Row"]):
         self._indexed: tuple[Row, ...] | None = None
 
     def __iter__(self) -> Iterator[Row]:
-        return self._iterate_and_summarize() if self._summary is None else iter(self._produce())
+        if self._summary is None:
+            return self._iterate_and_summarize()
+        return iter(self._produce())
 
     def _iterate_and_summarize(self) -> Iterator[Row]:
         summary = Summary()
@@ -63,7 +70,7 @@ class RowStream(Sequence["Row"]):
 
     @property
     def summary(self) -> Summary:
-        """This takes a pass, unless an iteration has already reached the end."""
+        """The summary of the rows. It takes a pass over them, unless an iteration has already reached the end."""
         if self._summary is None:
             self._summary = summarize_rows(self._produce())
         return self._summary
@@ -72,7 +79,10 @@ class RowStream(Sequence["Row"]):
         return self.summary.length
 
     def __bool__(self) -> bool:
-        return self._summary.length > 0 if self._summary else any(True for _ in self._produce())
+        if self._summary is not None:
+            return self._summary.length > 0
+        # The first row is enough, which avoids a full pass.
+        return any(True for _ in self._produce())
 
     @overload
     def __getitem__(self, index: int) -> Row: ...
@@ -89,7 +99,7 @@ class RowStream(Sequence["Row"]):
 
 
 def summarize_rows(rows: Iterable[Row]) -> Summary:
-    """The summary of any rows."""
+    """Return the summary of the rows. A stream's cached summary is reused."""
     if isinstance(rows, RowStream):
         return rows.summary
     summary = Summary()
@@ -99,20 +109,20 @@ def summarize_rows(rows: Iterable[Row]) -> Summary:
 
 
 def find_rows_end(rows: Sequence[Row]) -> int:
-    """The offset after the last row, in constant time once a stream has been iterated."""
+    """Return the offset after the last row, in constant time once a stream has been iterated."""
     if isinstance(rows, RowStream):
         return rows.summary.end
     return rows[-1].end if rows else 0
 
 
 def gather_rows(produce: Producer) -> Sequence[Row]:
-    """The rows as a tuple if they fit into ``KEPT_BYTES``, otherwise as a ``RowStream``."""
+    """Return the rows as a tuple if they fit into ``KEPT_BYTES``, and otherwise as a ``RowStream``."""
     rows, is_complete = _take_fitting_rows(iter(produce()))
     return tuple(rows) if is_complete else RowStream(produce)
 
 
 def _take_fitting_rows(source: Iterator[Row]) -> tuple[list[Row], bool]:
-    """The rows up to the first that exceeds ``KEPT_BYTES``, and whether none does."""
+    """Take rows until they exceed ``KEPT_BYTES``, and return them and whether all rows fit."""
     rows: list[Row] = []
     kept_bytes = 0
     for row in source:
@@ -124,21 +134,22 @@ def _take_fitting_rows(source: Iterator[Row]) -> tuple[list[Row], bool]:
 
 
 def gather_until_error(produce: Producer) -> tuple[Sequence[Row], DecodeError | None]:
-    """Like ``gather_rows``, for a producer that may raise ``DecodeError``: the rows before that, and the error."""
-    found: DecodeError | None = None
+    """Like ``gather_rows``, but return the rows before a ``DecodeError`` of the producer, and that error if any."""
+    decode_error: DecodeError | None = None
 
     def produce_until_error() -> Iterator[Row]:
-        nonlocal found
+        nonlocal decode_error
         try:
             yield from produce()
         except DecodeError as error:
             # The traceback would keep the producer's data alive.
-            found = error.with_traceback(None)
+            decode_error = error.with_traceback(None)
 
     source = produce_until_error()
     rows, is_complete = _take_fitting_rows(source)
     if is_complete:
-        return tuple(rows), found
+        return tuple(rows), decode_error
+
     # The error is known only at the end, so this pass continues instead of starting again.
     summary = summarize_rows(chain(rows, source))
-    return RowStream(produce_until_error, summary), found
+    return RowStream(produce_until_error, summary), decode_error

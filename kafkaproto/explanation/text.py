@@ -1,10 +1,11 @@
-"""Writes an explanation as lines of text. Each line has segments, which a terminal may show in colours.
+"""Renders an explanation as lines of text. Each line has segments, which a terminal may show in colours.
 
 Unprintable characters are escaped, so that the text can't control the terminal.
 """
 
 from __future__ import annotations
 
+import re
 import uuid
 from collections.abc import Iterator, Sequence
 from itertools import islice
@@ -23,8 +24,48 @@ TEXT_SHOWN = 40
 REST_SHOWN = 64
 """The number of bytes shown after the last row, unless the view is ``full``."""
 
-_DUMP_WIDTH = 16
 _INDENT = "  "
+_GAP = "  "
+"""The space between two columns, and between a value and its note."""
+
+_DUMP_BYTES_PER_LINE = 16
+_DUMP_LINE_WIDTH = 80
+"""In a narrower view, the hex dump has half as many bytes per line."""
+_UNPRINTABLE_BYTE = re.compile(rb"[^ -~]")
+
+# The columns of the table, as indexes into _Cells. The value and the note come last, and are not padded.
+_OFFSET_COLUMN = 0
+_LENGTH_COLUMN = 1
+_BYTES_COLUMN = 2
+_FIELD_COLUMN = 3
+_TYPE_COLUMN = 4
+_VALUE_COLUMN = 5
+_NOTE_COLUMN = 6
+
+_HEADINGS = ("offset", "length", "bytes", "field", "type", "value")
+_STYLES = ("place", "place", "bytes", "name", "type", "value")
+_PADDED_COLUMNS = (_OFFSET_COLUMN, _LENGTH_COLUMN, _BYTES_COLUMN, _FIELD_COLUMN, _TYPE_COLUMN)
+_RIGHT_ALIGNED_COLUMNS = (_OFFSET_COLUMN, _LENGTH_COLUMN)
+_OPTIONAL_COLUMNS = (_BYTES_COLUMN, _TYPE_COLUMN, _LENGTH_COLUMN)
+"""The columns that a narrow table omits, in the order in which they are dropped."""
+
+_SUFFICIENT_VALUE_WIDTH = 48
+"""No column is dropped to give values more than this width. Longer values wrap."""
+_MIN_VALUE_WIDTH = 16
+"""Values are never wrapped to fewer characters."""
+
+_PADDING_CHARACTERS = 2**26
+"""The limit for the total size of a column's padded cells.
+
+Without it, one long value among many rows would make the size of the output quadratic.
+"""
+_ALWAYS_PADDED_WIDTH = 128
+"""The width up to which a column is padded in a table of any length."""
+_MEASURED_AT_ONCE = 1024
+"""The number of rows whose cells are measured together, which is several times as fast as cell by cell."""
+
+_Cells = tuple[str, str, str, str, str, str, str]
+"""The text of a row under each heading, and its note."""
 
 
 class Segment(NamedTuple):
@@ -38,177 +79,188 @@ Line = list[Segment]
 
 
 def plain_text(explanation: Explanation, *, full: bool = False, show_secrets: bool = False) -> str:
-    """The view without colours. With ``full``, long values are not cut."""
-    shown = lines(explanation, full=full, show_secrets=show_secrets)
-    return "\n".join("".join(text for _, text in line).rstrip() for line in shown)
+    """Return the view without colours. With ``full``, long values are not truncated."""
+    view = lines(explanation, full=full, show_secrets=show_secrets)
+    return "\n".join(_join_segments(line).rstrip() for line in view)
 
 
 def lines(
     explanation: Explanation, *, full: bool = False, show_secrets: bool = False, width: int | None = None
 ) -> Iterator[Line]:
-    """The lines of the view: title, table of rows, error, and remaining bytes.
+    """Yield the lines of the view: title, table of rows, error, and remaining bytes.
 
-    If a table would be wider than ``width``, it has fewer columns, and its values are folded.
+    If the table would be wider than ``width``, it has fewer columns, and its values are wrapped.
     """
-    size = len(explanation.data)
-    yield [Segment("title", f"{explanation.subject}: {_count(size, 'byte')}")]
+    size = _format_count(len(explanation.data), "byte")
+    yield [Segment("title", f"{explanation.subject}: {size}")]
     if explanation.stream:
-        yield from _table(explanation.stream, full, show_secrets, width)
-    fault = explanation.fault
-    if fault is not None:
+        yield from _render_table(explanation.stream, full=full, show_secrets=show_secrets, width=width)
+
+    error = explanation.fault
+    if error is not None:
+        subject = error.path or "the message"
         yield []
-        yield [Segment("fault", f"broken at offset {fault.offset}: {fault.path or 'the message'}: {fault.reason}")]
-    rest = explanation.rest
-    if rest:
-        if fault is None:
-            yield []
-            what = f"after the body, from offset {explanation.end}"
-        else:
-            what = "remaining" if fault.offset == explanation.end else f"from offset {explanation.end} on"
-        yield [Segment("title", f"{what}: {_count(len(rest), 'byte')}")]
-        may_be_shown = rest if show_secrets else explanation.open_rest
-        yield from _dump(may_be_shown, explanation.end, full, width)
-        if len(may_be_shown) < len(rest):
-            yield [Segment("note", f"        {HIDDEN}: {_count(len(rest) - len(may_be_shown), 'byte')}")]
+        yield [Segment("fault", f"broken at offset {error.offset}: {subject}: {error.reason}")]
+
+    yield from _render_rest(explanation, full=full, show_secrets=show_secrets, width=width)
 
 
-def _all_rows(rows: Sequence[Row], depth: int = 0) -> Iterator[tuple[Row, int]]:
-    """The rows and those inside of them, each with its depth."""
-    for row in rows:
-        yield row, row.depth + depth
-        if row.inside:
-            yield from _all_rows(row.inside, row.depth + depth + 1)
+def _join_segments(line: Line) -> str:
+    return "".join(segment.text for segment in line)
 
 
-_HEADS = ("offset", "length", "bytes", "field", "type", "value")
-_STYLES = ("place", "place", "bytes", "name", "type", "value")
-_NUMBERS = frozenset({0, 1})
-"""Columns that are aligned to the right."""
-_LESS_IMPORTANT = (2, 4, 1)
-"""Columns that a narrow table hasn't, the first of them first."""
-_ENOUGH_ROOM = 48
-"""No column is dropped to give values more than this width. Longer ones wrap."""
-_LEAST_ROOM = 16
-"""Values are never folded to fewer characters."""
-_PADDING_CHARACTERS = 2**26
-"""A column is padded only so far that all its cells have this many characters. Otherwise one long value among many
-rows would make the output quadratic."""
-_ALWAYS_PADDED = 128
-"""The width up to which a column is padded in a table of any length."""
-_MEASURED_AT_ONCE = 1024
+def _render_table(rows: Sequence[Row], *, full: bool, show_secrets: bool, width: int | None) -> Iterator[Line]:
+    """Yield the heading and the lines of the table.
 
-_Cells = tuple[str, str, str, str, str, str, str]
-"""The text of a row under each head, and its note."""
+    A first pass over the rows measures the columns, so that the rows need not be held in memory.
+    """
+    column_widths, widest_value = _measure_columns(_iter_cells(rows, full=full, show_secrets=show_secrets))
+    columns = _select_columns(column_widths, widest_value, width)
+    value_indent = _sum_widths(column_widths, columns)
+    value_width = None if width is None else max(width - value_indent, _MIN_VALUE_WIDTH)
 
-
-def _table(rows: Sequence[Row], full: bool, show_secrets: bool, width: int | None) -> Iterator[Line]:
-    """One pass over the rows measures the columns, and a second one yields the lines."""
-    widths, widest_value = _measure(_iter_cells(rows, full, show_secrets))
-    columns = list(range(len(_HEADS) - 1))
-    value_room = min(widest_value, _ENOUGH_ROOM)
-    for column in _LESS_IMPORTANT:
-        if width is not None and sum(widths[column] + 2 for column in columns) + value_room > width:
-            columns.remove(column)
-    start = sum(widths[column] + 2 for column in columns)
-    room = None if width is None else max(width - start, _LEAST_ROOM)
-    formats = [(column, _STYLES[column], str.rjust if column in _NUMBERS else str.ljust) for column in columns]
+    formats = []
+    for column in columns:
+        align = str.rjust if column in _RIGHT_ALIGNED_COLUMNS else str.ljust
+        formats.append((column, _STYLES[column], align))
 
     def pad(cells: Sequence[str]) -> Line:
-        return [Segment(style, align(cells[column], widths[column]) + "  ") for column, style, align in formats]
+        return [Segment(style, align(cells[column], column_widths[column]) + _GAP) for column, style, align in formats]
 
-    yield [Segment("head", "".join(text for _, text in pad(_HEADS)) + _HEADS[-1])]
-    for cells in _iter_cells(rows, full, show_secrets):
-        line = pad(cells)
-        for more in _folded((("value", cells[-2]), ("note", cells[-1])), room):
-            yield line + more
-            line = [Segment("", " " * start)]
-
-
-def _iter_cells(rows: Sequence[Row], full: bool, show_secrets: bool) -> Iterator[_Cells]:
-    for row, depth in _all_rows(rows):
-        hidden = row.hidden and not show_secrets
-        yield (
-            str(row.offset),
-            str(len(row.raw)) if row.raw else "",
-            _raw(row, full, hidden),
-            _INDENT * depth + row.name,
-            row.type,
-            HIDDEN if hidden else _shown(row, full),
-            f"({row.note})" if row.note else "",
-        )
+    yield [Segment("head", _join_segments(pad(_HEADINGS)) + _HEADINGS[_VALUE_COLUMN])]
+    for cells in _iter_cells(rows, full=full, show_secrets=show_secrets):
+        line_start = pad(cells)
+        value_and_note = (("value", cells[_VALUE_COLUMN]), ("note", cells[_NOTE_COLUMN]))
+        for line_end in _wrap_segments(value_and_note, value_width):
+            yield line_start + line_end
+            line_start = [Segment("", " " * value_indent)]
 
 
-def _measure(table: Iterator[_Cells]) -> tuple[list[int], int]:
-    """The width of each padded column, and that of the widest value with its note."""
-    widths = [len(head) for head in _HEADS[:-1]]
-    widest_value = row_count = 0
-    # Lengths are compared in chunks, which is several times as fast as cell by cell.
-    lengths = (tuple(map(len, cells)) for cells in table)
-    while chunk := list(islice(lengths, _MEASURED_AT_ONCE)):
+def _select_columns(column_widths: Sequence[int], widest_value: int, width: int | None) -> list[int]:
+    """Return the padded columns that leave enough of ``width`` for the values."""
+    columns = list(_PADDED_COLUMNS)
+    if width is None:
+        return columns
+
+    value_width = min(widest_value, _SUFFICIENT_VALUE_WIDTH)
+    for column in _OPTIONAL_COLUMNS:
+        if _sum_widths(column_widths, columns) + value_width > width:
+            columns.remove(column)
+    return columns
+
+
+def _sum_widths(column_widths: Sequence[int], columns: Sequence[int]) -> int:
+    return sum(column_widths[column] + len(_GAP) for column in columns)
+
+
+def _flatten_rows(rows: Sequence[Row], base_depth: int = 0) -> Iterator[tuple[Row, int]]:
+    """Yield each row followed by its nested rows, each with its depth in the table."""
+    for row in rows:
+        depth = base_depth + row.depth
+        yield row, depth
+        if row.inside:
+            yield from _flatten_rows(row.inside, depth + 1)
+
+
+def _iter_cells(rows: Sequence[Row], *, full: bool, show_secrets: bool) -> Iterator[_Cells]:
+    for row, depth in _flatten_rows(rows):
+        if row.hidden and not show_secrets:
+            raw = f"{row.raw[: row.head].hex(' ')}|{HIDDEN}"
+            value = HIDDEN
+        else:
+            raw = _format_raw_bytes(row, full=full)
+            value = _format_row_value(row, full=full)
+
+        length = str(len(row.raw)) if row.raw else ""
+        name = _INDENT * depth + row.name
+        note = f"({row.note})" if row.note else ""
+        yield str(row.offset), length, raw, name, row.type, value, note
+
+
+def _measure_columns(table: Iterator[_Cells]) -> tuple[list[int], int]:
+    """Return the width of each padded column, and the width of the widest value with its note."""
+    widths = [len(_HEADINGS[column]) for column in _PADDED_COLUMNS]
+    widest_value = 0
+    row_count = 0
+    gap_width = len(_GAP)
+
+    cell_lengths = (tuple(map(len, cells)) for cells in table)
+    while chunk := list(islice(cell_lengths, _MEASURED_AT_ONCE)):
         row_count += len(chunk)
-        *columns, values, notes = zip(*chunk, strict=True)
-        widths = [max(width, *column) for width, column in zip(widths, columns, strict=True)]
-        with_notes = (value + note + (2 if value and note else 0) for value, note in zip(values, notes, strict=True))
-        widest_value = max(widest_value, *with_notes)
-    limit = max(_PADDING_CHARACTERS // row_count, _ALWAYS_PADDED)
-    return [min(width, limit) for width in widths], widest_value
+        *padded_lengths, value_lengths, note_lengths = zip(*chunk, strict=True)
+        widths = [max(width, *lengths) for width, lengths in zip(widths, padded_lengths, strict=True)]
+        for value_length, note_length in zip(value_lengths, note_lengths, strict=True):
+            length = value_length + note_length
+            if value_length and note_length:
+                length += gap_width
+            if length > widest_value:
+                widest_value = length
+
+    max_width = max(_PADDING_CHARACTERS // row_count, _ALWAYS_PADDED_WIDTH)
+    return [min(width, max_width) for width in widths], widest_value
 
 
-def _folded(segments: Sequence[tuple[str, str]], room: int | None) -> Iterator[Line]:
-    """The segments, separated by gaps and wrapped to the available width."""
+def _wrap_segments(segments: Sequence[tuple[str, str]], width: int | None) -> Iterator[Line]:
+    """Yield the pairs of style and text, separated by gaps and wrapped to ``width``, preferably at spaces."""
     line: Line = []
-    used = 0
-    for style, content in segments:
-        text = f"  {content}" if content and line else content
+    line_length = 0
+    for style, text in segments:
+        if text and line:
+            text = _GAP + text
+
         start = 0
-        while room is not None and used + len(text) - start > room:
-            limit = start + room - used
-            space = text.rfind(" ", start + 1, limit + 1)
-            cut = space if space > 0 else limit
-            yield [*line, Segment(style, text[start:cut])]
-            line, used, start = [], 0, cut
+        while width is not None and line_length + len(text) - start > width:
+            limit = start + width - line_length
+            last_space = text.rfind(" ", start + 1, limit + 1)
+            end = last_space if last_space > 0 else limit
+            yield [*line, Segment(style, text[start:end])]
+
+            line = []
+            line_length = 0
+            start = end
             while text[start : start + 1].isspace():
                 start += 1
+
         if start < len(text):
             line.append(Segment(style, text[start:]))
-            used += len(text) - start
+            line_length += len(text) - start
     yield line
 
 
-def _raw(row: Row, full: bool, hidden: bool) -> str:
-    """The row's bytes, with a bar between the length and the value."""
-    if hidden:
-        return f"{row.raw[: row.head].hex(' ')}|{HIDDEN}"
+def _format_raw_bytes(row: Row, *, full: bool) -> str:
+    """Format the row's bytes, with a bar between the length and the value."""
     shown = row.raw if full else row.raw[:RAW_SHOWN]
-    head, content = shown[: row.head].hex(" "), shown[row.head :].hex(" ")
-    text = f"{head}|{content}" if head and content else head or content
-    return text if len(shown) == len(row.raw) else f"{text} …"
+    head = shown[: row.head].hex(" ")
+    content = shown[row.head :].hex(" ")
+    separator = "|" if head and content else ""
+    ellipsis = " …" if len(shown) < len(row.raw) else ""
+    return f"{head}{separator}{content}{ellipsis}"
 
 
-def _shown(row: Row, full: bool) -> str:
+def _format_row_value(row: Row, *, full: bool) -> str:
     match row.kind, row.value:
         case Kind.FIELD, value:
             return value_text(value, full=full)
         case Kind.STRUCT, _:
             return ""
         case Kind.COUNT, int(count):
-            return _count(int(count), "element")
+            return _format_count(int(count), "element")
         case Kind.TAG, int(size):
-            return _count(int(size), "byte")
+            return _format_count(int(size), "byte")
         case Kind.RECORD, int(offset):
             return f"offset {offset}"
         case Kind.MESSAGE, int(version):
             return f"version {version}"
-        case Kind.COMPRESSED, bytes(packed):
-            return _count(len(packed), "byte")
-        case Kind.MARKER, present:
-            return "present" if present else "null"
+        case Kind.COMPRESSED, bytes(compressed):
+            return _format_count(len(compressed), "byte")
+        case Kind.MARKER, is_present:
+            return "present" if is_present else "null"
         case _, value:
             return value_text(value, full=full)
 
 
 def value_text(value: Value, *, full: bool = False) -> str:
-    """The value as text. Strings are in quotes, bytes in hexadecimal, and uuids as Kafka writes them."""
+    """Format a value. Strings are in quotes, bytes in hexadecimal, and UUIDs as Kafka writes them."""
     match value:
         case None:
             return "null"
@@ -217,13 +269,13 @@ def value_text(value: Value, *, full: bool = False) -> str:
         case float():
             return float_text(value)
         case str():
-            cut = value if full else value[:TEXT_SHOWN]
-            quoted = f'"{visible(cut)}"'
-            return quoted if len(cut) == len(value) else f"{quoted} … ({len(value)} characters)"
+            if full or len(value) <= TEXT_SHOWN:
+                return f'"{visible(value)}"'
+            return f'"{visible(value[:TEXT_SHOWN])}" … ({len(value)} characters)'
         case bytes():
-            cut_bytes = value if full else value[:RAW_SHOWN]
-            shown = cut_bytes.hex(" ") or "empty"
-            return shown if len(cut_bytes) == len(value) else f"{shown} … ({len(value)} bytes)"
+            if full or len(value) <= RAW_SHOWN:
+                return value.hex(" ") or "empty"
+            return f"{value[:RAW_SHOWN].hex(' ')} … ({len(value)} bytes)"
         case uuid.UUID():
             return uuid_to_text(value)
         case int():
@@ -231,29 +283,63 @@ def value_text(value: Value, *, full: bool = False) -> str:
 
 
 def visible(text: str) -> str:
-    """Escape the text, so that a terminal shows it as it is, and it can be put in quotes."""
+    """Escape quotes, backslashes and unprintable characters, so that the text is safe to show in quotes."""
     if text.isprintable() and '"' not in text and "\\" not in text:
         return text
-    return "".join(
-        f"\\{char}" if char in '"\\' else char if char.isprintable() else char.encode("unicode_escape").decode()
-        for char in text
-    )
+
+    escaped = []
+    for character in text:
+        if character in '"\\':
+            escaped.append(f"\\{character}")
+        elif character.isprintable():
+            escaped.append(character)
+        else:
+            escaped.append(character.encode("unicode_escape").decode())
+    return "".join(escaped)
 
 
-def _dump(data: bytes, offset: int, full: bool, width: int | None) -> Iterator[Line]:
+def _render_rest(explanation: Explanation, *, full: bool, show_secrets: bool, width: int | None) -> Iterator[Line]:
+    """Yield a title and a hex dump of the bytes that no row covers, if there are any."""
+    rest = explanation.rest
+    if not rest:
+        return
+
+    if explanation.fault is None:
+        yield []
+        title = f"after the body, from offset {explanation.end}"
+    elif explanation.fault.offset == explanation.end:
+        title = "remaining"
+    else:
+        title = f"from offset {explanation.end} on"
+    yield [Segment("title", f"{title}: {_format_count(len(rest), 'byte')}")]
+
+    shown = rest if show_secrets else explanation.open_rest
+    yield from _render_hex_dump(shown, explanation.end, full=full, width=width)
+    hidden_size = len(rest) - len(shown)
+    if hidden_size > 0:
+        yield [Segment("note", f"        {HIDDEN}: {_format_count(hidden_size, 'byte')}")]
+
+
+def _render_hex_dump(data: bytes, offset: int, *, full: bool, width: int | None) -> Iterator[Line]:
     shown = data if full else data[:REST_SHOWN]
-    in_a_row = _DUMP_WIDTH if width is None or width >= 5 * _DUMP_WIDTH else _DUMP_WIDTH // 2
-    for start in range(0, len(shown), in_a_row):
-        piece = shown[start : start + in_a_row]
-        text = "".join(chr(byte) if 0x20 <= byte < 0x7F else "." for byte in piece)
+    bytes_per_line = _DUMP_BYTES_PER_LINE
+    if width is not None and width < _DUMP_LINE_WIDTH:
+        bytes_per_line //= 2
+    hex_width = bytes_per_line * len("00 ")
+
+    for start in range(0, len(shown), bytes_per_line):
+        chunk = shown[start : start + bytes_per_line]
+        characters = _UNPRINTABLE_BYTE.sub(b".", chunk).decode("ascii")
         yield [
             Segment("place", f"{offset + start:6}  "),
-            Segment("bytes", piece.hex(" ").ljust(3 * in_a_row)),
-            Segment("value", f" {text}"),
+            Segment("bytes", chunk.hex(" ").ljust(hex_width)),
+            Segment("value", f" {characters}"),
         ]
     if len(shown) < len(data):
         yield [Segment("note", f"        … {len(data) - len(shown)} more")]
 
 
-def _count(number: int, what: str) -> str:
-    return f"{number} {what}" if number == 1 else f"{number} {what}s"
+def _format_count(count: int, noun: str) -> str:
+    if count == 1:
+        return f"{count} {noun}"
+    return f"{count} {noun}s"

@@ -1,4 +1,7 @@
-"""Reads a message with the constructs of the reference codec, and produces a row for each value as it is read."""
+"""Reads a message with the constructs of the reference codec, and produces a row for each value as it is read.
+
+Rows are built with positional arguments, which are faster than keywords, because a message may have millions of rows.
+"""
 
 from __future__ import annotations
 
@@ -18,79 +21,103 @@ from kafkaproto.reference.primitives import Fault, Input, Sized, attribute_path,
 from kafkaproto.reference.tag_section import Tag, TagHistory
 from kafkaproto.secrets import may_hold_secrets
 
-MEANINGS: Mapping[str, type[IntEnum]] = {"error_code": ErrorCode, "api_key": ApiKey, "request_api_key": ApiKey}
-"""Fields whose numbers have names."""
 
-_NAMES = {field: {int(member): member.name for member in members} for field, members in MEANINGS.items()}
-_CONTROL = re.compile(r"[\x00-\x1f\x7f]")
-_UINT32 = 0xFFFF_FFFF
+def _map_numbers_to_names(enum: type[IntEnum]) -> Mapping[Value, str]:
+    return {int(member): member.name for member in enum}
+
+
+MEANINGS: Mapping[str, type[IntEnum]] = {"error_code": ErrorCode, "api_key": ApiKey, "request_api_key": ApiKey}
+"""The fields whose numbers have names, each with its enum."""
+
+_NAMES_BY_FIELD = {field: _map_numbers_to_names(enum) for field, enum in MEANINGS.items()}
+_CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f]")
+_UINT32_MASK = 0xFFFF_FFFF
+_PRESENT_MARKER = b"\x01"
+"""The byte that Kafka writes before a nullable struct that is not null."""
+_NO_HEAD = 0
+"""The `Row.head` of a row whose value has no length before it."""
 
 
 def trace(
     layout: nodes.Layout, data: bytes, offset: int = 0, part: str = "", *, secrets: bool = False
 ) -> tuple[list[Row], DecodeError | None]:
-    """All rows of ``iter_rows``, and the error at which they end, if any."""
+    """Return all rows of ``iter_rows``, and the error at which they end, if any."""
     outline = build_outline(layout)
-    _, fault = find_end(outline, data, offset, part)
-    return list(iter_rows(outline, data, offset, part, secrets=secrets)), fault
+    _, error = find_end(outline, data, offset, part)
+    return list(iter_rows(outline, data, offset, part, secrets=secrets)), error
 
 
 def find_end(outline: Outline, data: bytes, offset: int = 0, part: str = "") -> tuple[int, DecodeError | None]:
-    """The offset after the message at ``offset``, or the error that decoding raises, with its offset."""
+    """Return the offset after the message at ``offset`` and ``None``, or the offset of a decode error and the error."""
     stream = Input(data, offset, keeps_elements=False)
     try:
         outline.construct.parse_stream(stream)
-    except Fault as fault:
-        location = attribute_path(fault.fault_path), fault.offset
-        error = DecodeError(fault.reason, location, message=outline.message)
-        return fault.offset, error.within(part) if part else error
+    except Fault as failure:
+        location = (attribute_path(failure.fault_path), failure.offset)
+        error = DecodeError(failure.reason, location, message=outline.message)
+        if part:
+            error = error.within(part)
+        return failure.offset, error
     return stream.tell(), None
 
 
 def iter_rows(
     outline: Outline, data: bytes, offset: int = 0, part: str = "", *, secrets: bool = False, depth: int = 0
 ) -> Iterator[Row]:
-    """The rows of the message at ``offset``, up to its end or to the error that ``find_end`` returns.
+    """Yield the rows of the message at ``offset``, up to its end or to the error that ``find_end`` returns.
 
-    ``part`` is what the message is in a frame, and all paths begin with it. With ``secrets``, the rest of the frame may
-    hold secrets. ``depth`` is that of the first row.
+    ``part`` is the message's role in a frame, such as ``header``, and all paths begin with it. Pass ``secrets=True`` if
+    the rest of the frame may hold secrets. ``depth`` is the depth of the first row.
     """
-    tracer = _Tracer(data, offset, secrets or may_hold_secrets(outline.message))
+    tracer = _Tracer(data, offset, may_hold_secrets=secrets or may_hold_secrets(outline.message))
     try:
-        yield from tracer.read_value(outline, part, part, depth) if part else tracer.read_members(outline, "", depth)
+        if part:
+            yield from tracer.read_value(outline, path=part, name=part, depth=depth)
+        else:
+            yield from tracer.read_members(outline, path="", depth=depth)
     except Fault:
+        # The caller gets the error from ``find_end``.
         return
 
 
 class _Tracer(Input):
-    """The bytes to parse. Its generators read only as far as they are iterated, and raise ``Fault``."""
+    """An input stream that turns the values which constructs read from it into rows.
 
-    def __init__(self, data: bytes, offset: int, secrets: bool) -> None:
+    Its generators read only as far as they are iterated, and raise ``Fault`` for invalid bytes.
+    """
+
+    def __init__(self, data: bytes, offset: int, *, may_hold_secrets: bool) -> None:
         super().__init__(data, offset, keeps_elements=False)
         self._data = data
-        self._may_hold_secrets = secrets
-        self._last_seen: tuple[Any, int] = (None, 0)
+        self._may_hold_secrets = may_hold_secrets
+        self._last_value: Value = None
+        self._last_head = _NO_HEAD
         self._remarks: list[str] = []
         self._scopes: list[dict[str, Value]] = []
-        """The values of the structs that are being read, outermost first. They decide which later ones are secret."""
+        """The field values of each struct being read, outermost first. They decide which later fields are secret."""
 
-    def seen(self, construct: Any, path: str, start: int, value: Any, head: int = 0) -> None:
-        self._last_seen = value, head
+    def seen(self, construct: object, path: str, start: int, value: Any, head: int = 0) -> None:
+        """Remember the value that a construct has read, and the size of its length."""
+        self._last_value = value
+        self._last_head = head
 
     def remark(self, start: int, text: str) -> None:
+        """Remember a construct's remark on an unusual value."""
         self._remarks.append(text)
 
     def read_value(self, outline: Outline, path: str, name: str, depth: int) -> Iterator[Row]:
+        """Yield the rows of one value of any type."""
         if outline.element is not None:
             return self._read_array(outline, outline.element, path, name, depth)
         if isinstance(outline.node, nodes.Struct):
             return self._read_struct(outline, path, name, depth)
         if isinstance(outline.node, nodes.NullableStruct):
             return self._read_nullable_struct(outline, path, name, depth)
-        return iter((self._read_field(outline, path, name, depth),))
+        row = self._read_field(outline, path, name, depth)
+        return iter((row,))
 
     def read_members(self, outline: Outline, path: str, depth: int) -> Iterator[Row]:
-        """The fields and the tag section of a struct."""
+        """Yield the rows of a struct's fields and of its tag section."""
         prefix = f"{path}." if path else ""
         self._scopes.append({})
         for attribute, member in outline.fields.items():
@@ -101,20 +128,22 @@ class _Tracer(Input):
 
     def _read_struct(self, outline: Outline, path: str, name: str, depth: int) -> Iterator[Row]:
         members = self.read_members(outline, path, depth + 1)
-        first = next(members, None)
-        # A struct has no bytes of its own, so it is shown only if a part of it is.
-        if first is not None:
-            yield Row(first.offset, b"", 0, path, name, depth, Kind.STRUCT, outline.type, None)
-            yield first
+        first_member = next(members, None)
+        # A struct has no bytes of its own, so it is shown only if one of its members is.
+        if first_member is not None:
+            yield Row(first_member.offset, b"", _NO_HEAD, path, name, depth, Kind.STRUCT, outline.type, None)
+            yield first_member
             yield from members
 
     def _read_nullable_struct(self, outline: Outline, path: str, name: str, depth: int) -> Iterator[Row]:
         start = self.tell()
         is_present = outline.construct.read_marker(self, path)
         raw = self._data[start : self.tell()]
-        # How null is written depends on the construct. A present struct always has the byte 1 before it.
-        note = _note_encoding(raw, b"\x01" if is_present else outline.construct.build(None))
-        yield Row(start, raw, 0, path, name, depth, Kind.MARKER, outline.type, is_present, note)
+        # How null is written depends on the construct.
+        canonical = _PRESENT_MARKER if is_present else outline.construct.build(None)
+        note = _describe_encoding(raw, canonical)
+        yield Row(start, raw, _NO_HEAD, path, name, depth, Kind.MARKER, outline.type, is_present, note)
+
         if is_present:
             yield from self.read_members(outline, path, depth + 1)
 
@@ -122,34 +151,47 @@ class _Tracer(Input):
         start = self.tell()
         count = outline.construct.read_count(self, path)
         raw = self._data[start : self.tell()]
-        note = _note_encoding(raw, outline.construct.length.encode(count))
-        yield Row(start, raw, 0, path, name, depth, Kind.COUNT, outline.type, count, note)
+        note = _describe_encoding(raw, canonical=outline.construct.length.encode(count))
+        yield Row(start, raw, _NO_HEAD, path, name, depth, Kind.COUNT, outline.type, count, note)
+
         for index in range(count or 0):
-            step = f"[{index}]"
-            yield from self.read_value(element, path + step, step, depth + 1)
+            element_name = f"[{index}]"
+            yield from self.read_value(element, path + element_name, element_name, depth + 1)
 
     def _read_field(self, outline: Outline, path: str, name: str, depth: int) -> Row:
         start = self.tell()
         construct = outline.construct
+        # The construct reports the value to ``seen``.
         parse_at(construct, self, path)
-        value, head = self._last_seen
+        value = self._last_value
+        head = self._last_head
         raw = self._data[start : self.tell()]
+
         if isinstance(construct, Sized):
-            note = _note_sized(construct, raw, head, value)
+            note = _describe_sized_encoding(construct, raw, head, value)
         elif isinstance(value, bool | float):
             # Only these have several encodings: any byte but 0 is true, and there are many NaNs.
-            note = _note_encoding(raw, construct.build(value))
+            note = _describe_encoding(raw, canonical=construct.build(value))
+        elif name in _NAMES_BY_FIELD:
+            note = _NAMES_BY_FIELD[name].get(value, "")
         else:
-            note = _NAMES[name].get(value, "") if name in _NAMES else ""
-        hidden = self._may_hold_secrets and self._hides(outline, name, value)
+            note = ""
+
+        hidden = False
+        if self._may_hold_secrets:
+            is_array_element = name.startswith("[")
+            if not is_array_element:
+                self._scopes[-1][name] = value
+            hidden = self._is_secret(outline, value)
         return Row(start, raw, head, path, name, depth, Kind.FIELD, outline.type, value, note, hidden)
 
     def _read_tag_section(self, outline: Outline, path: str, depth: int) -> Iterator[Row]:
         start = self.tell()
         count = outline.tag_section.read_count(self, path)
         raw = self._data[start : self.tell()]
-        note = _note_encoding(raw, write_varint(count))
-        yield Row(start, raw, 0, path, "tagged fields", depth, Kind.TAG_COUNT, "unsigned varint", count, note)
+        note = _describe_encoding(raw, canonical=write_varint(count))
+        yield Row(start, raw, _NO_HEAD, path, "tagged fields", depth, Kind.TAG_COUNT, "unsigned varint", count, note)
+
         history = TagHistory()
         for _ in range(count):
             yield from self._read_tagged_field(outline, history, path, depth)
@@ -158,52 +200,54 @@ class _Tracer(Input):
         start = self.tell()
         self._remarks = []
         tag = outline.tag_section.read_tag(self, history, path)
-        value_start = self.tell()
-        head = self._data[start:value_start]
+        head = self._data[start : self.tell()]
         name = f"tag {tag.number}"
-        canonical = write_varint(tag.number & _UINT32) + write_varint(tag.size & _UINT32)
-        encoding_note = _note_encoding(head, canonical)
+        canonical = write_varint(tag.number & _UINT32_MASK) + write_varint(tag.size & _UINT32_MASK)
+        encoding_note = _describe_encoding(head, canonical)
+
         if tag.number not in outline.tag_section.fields:
             content = outline.tag_section.read_value(self, history, tag, start, path)
+            raw = head + content
             note = _join_notes(encoding_note, *self._remarks)
-            yield Row(
-                start, head + content, len(head), path, name, depth, Kind.UNKNOWN_TAG, "unknown", content, note,
-                self._may_hold_secrets,
-            )  # fmt: skip
+            # An unknown tag may be a secret field of another version.
+            hidden = self._may_hold_secrets
+            yield Row(start, raw, len(head), path, name, depth, Kind.UNKNOWN_TAG, "unknown", content, note, hidden)
             return
+
         attribute, _ = outline.tag_section.fields[tag.number]
         field_path = f"{path}.{attribute}" if path else attribute
-        later_remarks = self._look_ahead(outline, history, tag, start)
-        note = _join_notes(encoding_note, *self._remarks, *later_remarks)
-        yield Row(start, head, 0, field_path, name, depth, Kind.TAG, "tag and size", tag.size, note)
+        value_remarks = self._peek_remarks(outline, history, tag, start)
+        note = _join_notes(encoding_note, *self._remarks, *value_remarks)
+        yield Row(start, head, _NO_HEAD, field_path, name, depth, Kind.TAG, "tag and size", tag.size, note)
         yield from self.read_value(outline.tagged_fields[attribute], field_path, attribute, depth)
 
-    def _look_ahead(self, outline: Outline, history: TagHistory, tag: Tag, start: int) -> list[str]:
-        """The remarks that the row of a tag needs, but that are known only after its value."""
-        ahead = _RemarkCollector(self._data, self.tell(), start)
+    def _peek_remarks(self, outline: Outline, history: TagHistory, tag: Tag, tag_start: int) -> list[str]:
+        """Read a tag's value in advance, and return the remarks on the tag that are known only after its value."""
+        collector = _RemarkCollector(self._data, self.tell(), tag_start)
         try:
-            outline.tag_section.read_value(ahead, history, tag, start, "")
+            outline.tag_section.read_value(collector, history, tag, tag_start, "")
         except Fault:
-            return []  # the rows of the value end at the same error
-        return ahead.remarks
+            # The rows of the value end at the same error.
+            return []
+        return collector.remarks
 
-    def _hides(self, outline: Outline, name: str, value: Value) -> bool:
-        """Whether the value is a secret. It is remembered, since fields after it may be secret because of it."""
-        if not name.startswith("["):
-            self._scopes[-1][name] = value
+    def _is_secret(self, outline: Outline, value: Value) -> bool:
         if value is not None and outline.secret is not None and outline.secret.hides(self._find_nearest):
             return True
         # A string with a bad length may include later fields, and so secrets. It then usually has control characters,
         # unlike any name.
-        return isinstance(value, str) and _CONTROL.search(value) is not None
+        return isinstance(value, str) and _CONTROL_CHARACTER.search(value) is not None
 
     def _find_nearest(self, name: str) -> Value:
-        """The value of this field in the innermost struct that has one."""
-        return next((scope[name] for scope in reversed(self._scopes) if name in scope), None)
+        """Return the value of this field in the innermost struct that has the field, or ``None``."""
+        for scope in reversed(self._scopes):
+            if name in scope:
+                return scope[name]
+        return None
 
 
 class _RemarkCollector(Input):
-    """Keeps the remarks about the tag at ``tag_start``, and not those about tags nested in its value."""
+    """An input stream that keeps the remarks on the tag at ``tag_start``, but not those on tags in its value."""
 
     def __init__(self, data: bytes, offset: int, tag_start: int) -> None:
         super().__init__(data, offset, keeps_elements=False)
@@ -215,18 +259,23 @@ class _RemarkCollector(Input):
             self.remarks.append(text)
 
 
-def _note_sized(construct: Sized, raw: bytes, head: int, value: Value) -> str:
+def _describe_sized_encoding(construct: Sized, raw: bytes, head: int, value: Value) -> str:
+    """Return a note if Kafka would write the length or the text of a string or bytes field with other bytes."""
     if value is None:
-        return _note_encoding(raw, construct.length.encode(None))
-    note = _note_encoding(raw[:head], construct.length.encode(len(raw) - head), "the length is ")
+        return _describe_encoding(raw, canonical=construct.length.encode(None))
+
+    canonical_length = construct.length.encode(len(raw) - head)
+    note = _describe_encoding(raw[:head], canonical_length, prefix="the length is ")
     if isinstance(value, str) and construct.write(value) != raw[head:]:
         return _join_notes(note, "not UTF-8: what is malformed reads as U+FFFD")
     return note
 
 
-def _note_encoding(raw: bytes, canonical: bytes, what: str = "") -> str:
-    """A note if Kafka would write the same value with other bytes."""
-    return "" if raw == canonical else f"{what}written back as {canonical.hex(' ')}"
+def _describe_encoding(raw: bytes, canonical: bytes, prefix: str = "") -> str:
+    """Return a note if Kafka would write the same value with other bytes, and otherwise an empty string."""
+    if raw == canonical:
+        return ""
+    return f"{prefix}written back as {canonical.hex(' ')}"
 
 
 def _join_notes(*notes: str) -> str:

@@ -7,76 +7,91 @@ from collections.abc import Iterator
 
 from kafkaproto.layout import nodes
 
-_INDEX = re.compile(r"\[\d+\]")
+_ARRAY_INDEX = re.compile(r"\[\d+\]")
 
 
 def type_name(node: nodes.Node) -> str:
-    """The name of the type, such as ``int32``, ``compact nullable string`` or ``compact []Topic``."""
+    """Return the name of the node's type, such as ``int32``, ``compact nullable string`` or ``compact []Topic``."""
     match node:
         case nodes.Fixed():
             return node.scalar.value
         case nodes.Text():
-            return _prefixed(node, "string")
+            return _add_modifiers(node, "string")
+        case nodes.Blob(records=True):
+            return _add_modifiers(node, "records")
         case nodes.Blob():
-            return _prefixed(node, "records" if node.records else "bytes")
+            return _add_modifiers(node, "bytes")
         case nodes.Array():
-            return _prefixed(node, f"[]{type_name(node.element)}")
+            return _add_modifiers(node, f"[]{type_name(node.element)}")
         case nodes.NullableStruct():
             return f"nullable {node.struct.name}"
         case nodes.Struct():
             return node.name
 
 
-def _prefixed(node: nodes.Text | nodes.Blob | nodes.Array, name: str) -> str:
-    return "compact " * node.compact + "nullable " * node.nullable + name
+def _add_modifiers(node: nodes.Text | nodes.Blob | nodes.Array, name: str) -> str:
+    if node.nullable:
+        name = f"nullable {name}"
+    if node.compact:
+        name = f"compact {name}"
+    return name
 
 
 def fields_of(layout: nodes.Layout) -> Iterator[tuple[str, nodes.Field, int | None]]:
-    """The path, the field, and the tag of each field. The tag is ``None`` outside of tag sections.
+    """Yield the path, the field and the tag of each field, parents first. The tag is ``None`` for an untagged field.
 
-    In a path, ``[]`` stands for the elements of an array.
+    In a path, ``[]`` denotes the elements of an array.
     """
-    return _fields(layout.root, "")
+    return _walk_fields(layout.root, path="")
 
 
-def _fields(node: nodes.Node, path: str) -> Iterator[tuple[str, nodes.Field, int | None]]:
-    struct = node.struct if isinstance(node, nodes.NullableStruct) else node
-    if isinstance(struct, nodes.Array):
-        yield from _fields(struct.element, f"{path}[]")
-    if isinstance(struct, nodes.Struct):
-        tagged = () if struct.tags is None else struct.tags.fields
-        for field, tag in (
-            *((field, None) for field in struct.fields),
-            *((tagged_field.field, tagged_field.tag) for tagged_field in tagged),
-        ):
-            below = f"{path}.{field.attribute}" if path else field.attribute
-            yield below, field, tag
-            yield from _fields(field.node, below)
+def _walk_fields(node: nodes.Node, path: str) -> Iterator[tuple[str, nodes.Field, int | None]]:
+    if isinstance(node, nodes.Array):
+        yield from _walk_fields(node.element, f"{path}[]")
+    elif isinstance(node, nodes.NullableStruct):
+        yield from _walk_fields(node.struct, path)
+    elif isinstance(node, nodes.Struct):
+        for field, tag in _iter_members(node):
+            field_path = f"{path}.{field.attribute}" if path else field.attribute
+            yield field_path, field, tag
+            yield from _walk_fields(field.node, field_path)
+
+
+def _iter_members(struct: nodes.Struct) -> Iterator[tuple[nodes.Field, int | None]]:
+    """Yield the struct's own fields, each with its tag or ``None``."""
+    for field in struct.fields:
+        yield field, None
+    if struct.tags is not None:
+        for tagged in struct.tags.fields:
+            yield tagged.field, tagged.tag
 
 
 class TypeTable:
-    """The types in a layout by their paths. An element of an array may have any index."""
+    """Looks up the types in a layout by path. In a path, an element of an array may have any index."""
 
     def __init__(self, layout: nodes.Layout) -> None:
-        self._nodes: dict[str, nodes.Node] = {"": layout.root}
+        nodes_by_path: dict[str, nodes.Node] = {"": layout.root}
         for path, field, _ in fields_of(layout):
-            self._nodes[path] = field.node
+            nodes_by_path[path] = field.node
             if isinstance(field.node, nodes.Array):
-                self._nodes[f"{path}[]"] = field.node.element
+                nodes_by_path[f"{path}[]"] = field.node.element
 
-        self._structs = {path: _struct_name(node) for path, node in self._nodes.items()}
-        # The names are made only once, since there may be as many rows as bytes.
-        self._types = {path: type_name(node) for path, node in self._nodes.items()}
+        # The names are computed only once, since there may be as many rows as bytes.
+        self._struct_names = {path: _get_struct_name(node) for path, node in nodes_by_path.items()}
+        self._type_names = {path: type_name(node) for path, node in nodes_by_path.items()}
 
     def type_at(self, path: str) -> str:
-        """The type of the field with this path, as ``type_name`` writes it."""
-        return self._types[_INDEX.sub("[]", path)]
+        """Return the type of the field with this path, as ``type_name`` writes it."""
+        return self._type_names[_ARRAY_INDEX.sub("[]", path)]
 
     def struct_at(self, path: str) -> str:
-        """The name of the struct with this path. Empty if there is none."""
-        return self._structs.get(_INDEX.sub("[]", path), "")
+        """Return the name of the struct with this path, or an empty string if the path does not lead to a struct."""
+        return self._struct_names.get(_ARRAY_INDEX.sub("[]", path), "")
 
 
-def _struct_name(node: nodes.Node) -> str:
-    struct = node.struct if isinstance(node, nodes.NullableStruct) else node
-    return struct.name if isinstance(struct, nodes.Struct) else ""
+def _get_struct_name(node: nodes.Node) -> str:
+    if isinstance(node, nodes.NullableStruct):
+        return node.struct.name
+    if isinstance(node, nodes.Struct):
+        return node.name
+    return ""
