@@ -1,7 +1,7 @@
-"""kafkaproto: a codec for the Kafka protocol, made from Kafka's message definitions.
+"""A codec for the Kafka protocol, compiled from Kafka's message definitions.
 
-These functions use the bundled Kafka 4.4.0 definitions. For others, create a ``SchemaSet`` from a directory, a jar or
-overlays; it has the same functions as methods.
+The functions of this module use the bundled Kafka 4.4.0 definitions. To use other definitions, create a ``SchemaSet``
+from a directory, a jar or overlays; it has the same functions as methods.
 
 Messages are typed objects from ``kafkaproto.messages``. The messages of an overlay know their own definitions, so they
 work with every function that takes a class or an object.
@@ -13,7 +13,7 @@ work with every function that takes a class or an object.
     >>> kafkaproto.decode(UnregisterControllerRequest, 0, bytes.fromhex("0000270600"))
     UnregisterControllerRequest(controller_id=9990)
 
-Importing this module loads only its alias table. Each part is imported when it is first used.
+Importing this module loads only its alias table. Each exported name is imported when it is first used.
 """
 
 from __future__ import annotations
@@ -52,22 +52,36 @@ if _typing.TYPE_CHECKING:
     from kafkaproto.protocol.frames import Response as Response
     from kafkaproto.sets import SchemaSet as SchemaSet
 
-_HOMES = {
-    "kafkaproto.bundled": (
-        "decode", "decode_prefix", "decode_request", "decode_response", "encode", "encode_request",
-        "encode_response", "explain", "explain_request", "explain_response", "from_json", "to_json",
-    ),
-    "kafkaproto.errors": (
-        "DecodeError", "EncodeError", "JsonFormError", "KafkaProtoError", "SchemaError", "UnknownMessageError",
-        "UnsupportedVersionError",
-    ),
-    "kafkaproto.explanation.rows": ("Explanation",),
-    "kafkaproto.messages.base": ("Message", "Struct", "UnknownTag"),
-    "kafkaproto.native": ("backend",),
-    "kafkaproto.protocol.frames": ("Request", "Response"),
-    "kafkaproto.sets": ("SchemaSet",),
-}  # fmt: skip
-_HOME = {name: module for module, names in _HOMES.items() for name in names}
+# The module that defines each exported name.
+_HOME = {
+    "DecodeError": "kafkaproto.errors",
+    "EncodeError": "kafkaproto.errors",
+    "Explanation": "kafkaproto.explanation.rows",
+    "JsonFormError": "kafkaproto.errors",
+    "KafkaProtoError": "kafkaproto.errors",
+    "Message": "kafkaproto.messages.base",
+    "Request": "kafkaproto.protocol.frames",
+    "Response": "kafkaproto.protocol.frames",
+    "SchemaError": "kafkaproto.errors",
+    "SchemaSet": "kafkaproto.sets",
+    "Struct": "kafkaproto.messages.base",
+    "UnknownMessageError": "kafkaproto.errors",
+    "UnknownTag": "kafkaproto.messages.base",
+    "UnsupportedVersionError": "kafkaproto.errors",
+    "backend": "kafkaproto.native",
+    "decode": "kafkaproto.bundled",
+    "decode_prefix": "kafkaproto.bundled",
+    "decode_request": "kafkaproto.bundled",
+    "decode_response": "kafkaproto.bundled",
+    "encode": "kafkaproto.bundled",
+    "encode_request": "kafkaproto.bundled",
+    "encode_response": "kafkaproto.bundled",
+    "explain": "kafkaproto.bundled",
+    "explain_request": "kafkaproto.bundled",
+    "explain_response": "kafkaproto.bundled",
+    "from_json": "kafkaproto.bundled",
+    "to_json": "kafkaproto.bundled",
+}
 
 # Type checkers can't compute this list from the table.
 __all__ = [
@@ -104,12 +118,12 @@ __all__ = [
 if not _typing.TYPE_CHECKING:
 
     def __getattr__(name: str) -> object:
-        module = _HOME.get(name)
-        if module is None:
+        module_name = _HOME.get(name)
+        if module_name is None:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        found = getattr(_importlib.import_module(module), name)
-        globals()[name] = found
-        return found
+        value = getattr(_importlib.import_module(module_name), name)
+        globals()[name] = value
+        return value
 
     def __dir__() -> list[str]:
         return sorted({*globals(), *_HOME})

@@ -1,13 +1,13 @@
-"""The codec for one version of a message. It reads and writes in the fastest way there is.
+"""The codec for one version of a message, which uses the fastest implementation that accepts the input.
 
-There are three ways, each of them made from the layout of the version:
+There are three implementations, each built from the layout of the version:
 
 * The C codec, if available. It rejects unusual values and invalid bytes.
-* Compiled Python. It does the same, but takes several times as long, and also accepts some unusual values.
+* Compiled Python. It takes several times as long, and also accepts some unusual values.
 * The reference codec, which is slow, but locates and describes errors.
 
-What one rejects goes to the next. Invalid bytes raise ``DecodeError`` at once, and the reference codec finds the reason
-on demand. Each implementation is imported and built at its first use.
+A value that one implementation rejects is passed to the next. Invalid bytes raise ``DecodeError`` at once, and the
+reference codec finds the reason on demand. Each implementation is imported and built at its first use.
 """
 
 from __future__ import annotations
@@ -29,26 +29,28 @@ if TYPE_CHECKING:
 H = TypeVar("H")
 
 Read = Callable[[bytes, int], tuple[Message, int]]
-"""Gets bytes and an offset. Returns the message there and the offset after it, or raises one of ``REFUSALS``."""
+"""Takes bytes and an offset, and returns the message there and the offset after it, or raises one of ``REFUSALS``."""
 
 Write = Callable[[Message], bytes]
 
 REFUSALS = (Refused, struct.error, IndexError)
-"""The errors of fast readers for bytes that they reject."""
+"""The errors that the fast readers raise for bytes that they reject."""
+
+API_KEY_AND_VERSION = slice(4, 8)
+"""The position of the API key and version in a request frame."""
 
 
 class Codec:
     """Decodes and encodes one version of one message."""
 
     def __init__(self, layout: Layout, message: type[Message]) -> None:
-        self.layout, self.message = layout, message
+        self.layout = layout
+        self.message = message
 
     @property
     def classes(self) -> Mapping[str, type[Struct]]:
-        """The class of each struct."""
+        """The class of each struct, by name."""
         return {**self.message.STRUCTS, self.layout.root.name: self.message}
-
-    # -- The three ways
 
     @cached_property
     def native(self) -> _native.Program | None:
@@ -75,31 +77,29 @@ class Codec:
 
     @cached_property
     def reference(self) -> ReferenceCodec:
-        """The reference codec. It needs the library construct."""
+        """The reference codec, which imports the construct library."""
         from kafkaproto.reference.codec import ReferenceCodec
 
         return ReferenceCodec(self.layout, self.message)
 
-    # -- The fastest of them
-
     @cached_property
     def read(self) -> Read:
-        """Reads a message. It takes only ``bytes``, and not for instance a ``bytearray``."""
+        """The fastest reader. It accepts only ``bytes``, and not for instance a ``bytearray``."""
         return self.native.decode if self.native else self.compiled_read
 
     @cached_property
     def write(self) -> Write:
-        """Writes a message. It may raise any error for unusual values, which ``encode_unusual`` then writes."""
+        """The fastest writer. It may raise any error for unusual values, which ``encode_unusual`` then writes."""
         return self.native.encode if self.native else self.compiled_write
 
     @cached_property
     def to_json(self) -> Callable[[Message], dict[str, Any]]:
-        """Converts a message to its JSON form. May raise any error for unusual values, which ``JsonForm`` handles."""
+        """The fastest converter to JSON form. It may raise any error for unusual values, which ``JsonForm`` handles."""
         return self.native.to_json if self.native else self._compile_json(to_json=True)
 
     @cached_property
     def from_json(self) -> Callable[[object], Message]:
-        """The reverse of ``to_json``."""
+        """The fastest converter from JSON form. Like ``to_json``, it may raise any error for unusual values."""
         return self.native.from_json if self.native else self._compile_json(to_json=False)
 
     def _compile_json(self, *, to_json: bool) -> Callable[[Any], Any]:
@@ -108,17 +108,17 @@ class Codec:
         return json_converter(self.layout, self.classes, to_json=to_json)
 
     def decode(self, data: bytes, offset: int = 0) -> tuple[Message, int]:
-        """The message that begins at ``offset``, and the offset after it. Raises ``DecodeError``."""
+        """Return the message that begins at ``offset``, and the offset after it. Raises ``DecodeError``."""
         try:
             return self.read(data, offset)
         except REFUSALS:
             raise self.refusal(data, offset) from None
 
     def refusal(self, data: bytes, offset: int) -> DecodeError:
-        """The error for bytes that ``read`` rejected."""
-        return DecodeError(partial(self._explain, data, offset), message=self.layout.message)
+        """Return the error for bytes that ``read`` rejected. Its reason is computed on demand."""
+        return DecodeError(partial(self._diagnose, data, offset), message=self.layout.message)
 
-    def _explain(self, data: bytes, offset: int) -> tuple[str, Location]:
+    def _diagnose(self, data: bytes, offset: int) -> tuple[str, Location]:
         try:
             self.reference.decode(data, offset)
         except DecodeError as error:
@@ -126,10 +126,10 @@ class Codec:
         return "rejected only by the fast decoder, which is a bug in kafkaproto", ("", offset)
 
     def encode(self, message: Message) -> bytes:
-        """The message's bytes. Raises ``EncodeError`` or ``UnsupportedVersionError`` if this version can't have it."""
+        """Encode the message. Raises ``EncodeError`` or ``UnsupportedVersionError`` if it doesn't fit this version."""
         try:
             return self.write(message)
-        except Exception:
+        except Exception:  # an unusual value may cause any error
             return self.encode_unusual(message)
 
     def encode_unusual(self, message: Message) -> bytes:
@@ -137,30 +137,33 @@ class Codec:
         if self.native:
             try:
                 return self.compiled_write(message)
-            except Exception:  # compiled Python may raise any error
+            except Exception:  # compiled Python may raise any error, and the reference codec has the descriptive one
                 pass
         return self.reference.encode(message)
 
 
 def frame_reader(header: Codec, body: Codec, holder: type[H]) -> Callable[[bytes], H]:
-    """A function that reads frames with this header and body into a ``holder``. It may raise one of ``REFUSALS``."""
-    layouts = header.layout, body.layout, (header.classes, body.classes)
+    """Return a function that reads a frame with this header and body into an instance of ``holder``.
+
+    The function may raise one of ``REFUSALS``.
+    """
+    classes = (header.classes, body.classes)
     if backend == "native":
         from kafkaproto.native import program
 
-        return program.frame_reader(*layouts, holder).decode_frame
+        return program.frame_reader(header.layout, body.layout, classes, holder).decode_frame
     from kafkaproto.compiler import functions
 
-    return functions.frame_reader(*layouts, holder) or _refuse
+    return functions.frame_reader(header.layout, body.layout, classes, holder) or _reject
 
 
 def any_request_reader(
     readers: dict[bytes, Callable[[bytes], H]], otherwise: Callable[[bytes], H]
 ) -> Callable[[bytes], H]:
-    """A function that reads the frame of any request.
+    """Return a function that reads the frame of any request.
 
-    ``readers`` has what ``frame_reader`` returned, by the API key and version as they are in a frame. More may come
-    later. A frame that none of them takes goes to ``otherwise``.
+    ``readers`` maps the four bytes of a frame's API key and version to a function from ``frame_reader``. The caller
+    may add readers later. A frame that has no reader, or that its reader rejects, is passed to ``otherwise``.
     """
     if backend == "native":
         from kafkaproto.native import _native
@@ -170,7 +173,7 @@ def any_request_reader(
     def decode(frame: bytes) -> H:
         if type(frame) is bytes:
             try:
-                return readers[frame[4:8]](frame)
+                return readers[frame[API_KEY_AND_VERSION]](frame)
             except (KeyError, *REFUSALS):
                 pass
         return otherwise(frame)
@@ -179,23 +182,27 @@ def any_request_reader(
 
 
 def frame_writer(header: Codec, body: Codec, values: Mapping[str, str]) -> Callable[..., bytes]:
-    """A function that writes whole frames. If it can't write one, it may raise any error.
+    """Return a function that writes a whole frame. The function may raise any error if it can't write the frame.
 
-    ``values`` has an expression for each attribute of the header. If the expression is a name, this is one more
+    ``values`` has an expression for each attribute of the header. An expression that is a name becomes another
     argument of the function, after the message.
     """
     root = header.layout.root
-    if [field.attribute for field in root.fields] != list(values) or (root.tags and root.tags.fields):
-        return _refuse  # a header with other fields, which the caller encodes separately
-    layouts = header.layout, body.layout, (header.classes, body.classes)
+    has_expected_fields = [field.attribute for field in root.fields] == list(values)
+    has_tagged_fields = root.tags is not None and bool(root.tags.fields)
+    if not has_expected_fields or has_tagged_fields:
+        # The caller encodes such a header separately.
+        return _reject
+
+    classes = (header.classes, body.classes)
     if backend == "native":
         from kafkaproto.native import program
 
-        return program.frame_writer(*layouts, values).encode_frame
+        return program.frame_writer(header.layout, body.layout, classes, values).encode_frame
     from kafkaproto.compiler import functions
 
-    return functions.frame_writer(*layouts, values) or _refuse
+    return functions.frame_writer(header.layout, body.layout, classes, values) or _reject
 
 
-def _refuse(*_: object) -> NoReturn:
+def _reject(*_: object) -> NoReturn:
     raise Refused

@@ -12,11 +12,18 @@ from typing import Final
 METADATA_TOPIC: Final = "__cluster_metadata"
 METADATA_TOPIC_ID: Final = uuid.UUID(int=1)
 METADATA_PARTITION: Final = f"{METADATA_TOPIC}-0"
-"""The directory of the topic's only partition."""
+"""The name of the directory of the metadata topic's only partition."""
+
+# Names of node configs.
+PROCESS_ROLES = "process.roles"
+STATIC_VOTERS = "controller.quorum.voters"
+QUORUM_BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
+LISTENER_PREFIX = "listener.name."
+"""The prefix of a config that applies to one listener."""
 
 
 class SecurityProtocol(IntEnum):
-    """How clients connect to a listener."""
+    """The security protocol of a listener."""
 
     PLAINTEXT = 0
     SSL = 1
@@ -32,9 +39,6 @@ class UpgradeType(IntEnum):
     UNSAFE_DOWNGRADE = 3
 
 
-# -- configs
-
-
 class ConfigResourceType(IntEnum):
     """The type of a config resource."""
 
@@ -46,7 +50,7 @@ class ConfigResourceType(IntEnum):
 
 
 class ConfigOperation(IntEnum):
-    """An IncrementalAlterConfigs operation. The last two apply to lists."""
+    """An IncrementalAlterConfigs operation. APPEND and SUBTRACT apply to lists."""
 
     SET = 0
     DELETE = 1
@@ -55,7 +59,7 @@ class ConfigOperation(IntEnum):
 
 
 class ConfigSource(IntEnum):
-    """Where the value of a config comes from. Any other number is read as UNKNOWN."""
+    """The source of a config's value. Any other number is read as UNKNOWN."""
 
     UNKNOWN = 0
     DYNAMIC_TOPIC_CONFIG = 1
@@ -72,11 +76,8 @@ class ConfigSource(IntEnum):
         return cls.UNKNOWN
 
 
-# -- ACLs; ANY and MATCH are for filters
-
-
 class AclResourceType(IntEnum):
-    """The resource type of an ACL."""
+    """The resource type of an ACL. ANY is only for filters."""
 
     UNKNOWN = 0
     ANY = 1
@@ -89,7 +90,7 @@ class AclResourceType(IntEnum):
 
 
 class PatternType(IntEnum):
-    """How an ACL names resources."""
+    """The way in which an ACL matches resource names. ANY and MATCH are only for filters."""
 
     UNKNOWN = 0
     ANY = 1
@@ -99,7 +100,7 @@ class PatternType(IntEnum):
 
 
 class AclOperation(IntEnum):
-    """The operation of an ACL. TWO_PHASE_COMMIT exists since Kafka 4.1."""
+    """The operation of an ACL. ANY is only for filters. TWO_PHASE_COMMIT exists since Kafka 4.1."""
 
     UNKNOWN = 0
     ANY = 1
@@ -120,16 +121,9 @@ class AclOperation(IntEnum):
 
 
 class AclPermission(IntEnum):
-    """Whether an ACL allows or denies."""
+    """Whether an ACL allows or denies its operation. ANY is only for filters."""
 
     UNKNOWN = 0
     ANY = 1
     DENY = 2
     ALLOW = 3
-
-
-PROCESS_ROLES = "process.roles"
-STATIC_VOTERS = "controller.quorum.voters"
-QUORUM_BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
-LISTENER_PREFIX = "listener.name."
-"""The start of a config that applies to one listener."""

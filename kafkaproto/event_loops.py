@@ -1,6 +1,6 @@
 """Detects the event loop of the current thread, so that an error can name the API that suits it.
 
-No library is imported: one that the program has not imported cannot be running.
+This module imports neither trio nor asyncio: a library that the program has not imported cannot be running.
 """
 
 from __future__ import annotations
@@ -11,8 +11,9 @@ from typing import Literal
 
 
 def find_running_loop() -> Literal["trio", "asyncio"] | None:
-    """The library that runs the calling code, or ``None`` in synchronous code."""
+    """Return the name of the library that runs the calling code, or ``None`` in synchronous code."""
     # trio comes first, because it can run as a guest in an asyncio loop.
+    # KeyError means that the library is not imported, and RuntimeError that it is not running.
     with suppress(KeyError, RuntimeError):
         sys.modules["trio"].lowlevel.current_task()
         return "trio"
@@ -20,7 +21,7 @@ def find_running_loop() -> Literal["trio", "asyncio"] | None:
 
 
 def is_asyncio_running() -> bool:
-    """Whether this thread has a running asyncio loop, even if trio runs inside it."""
+    """Return whether this thread has a running asyncio loop, even if trio runs inside it."""
     with suppress(KeyError, RuntimeError):
         sys.modules["asyncio"].get_running_loop()
         return True
@@ -28,6 +29,9 @@ def is_asyncio_running() -> bool:
 
 
 def require_trio(name: str, remedy: str) -> None:
-    """Raise RuntimeError unless trio runs the calling code. trio's own errors do not say what to use instead."""
+    """Raise ``RuntimeError`` unless trio runs the calling code.
+
+    Unlike trio's own errors, the message names ``remedy`` as the alternative to the API ``name`` under asyncio.
+    """
     if find_running_loop() != "trio":
         raise RuntimeError(f"{name} requires trio; with asyncio, use {remedy}")

@@ -1,4 +1,4 @@
-"""``MessageCodec``: finds messages in a set of definitions, and turns them into bytes, into JSON and back.
+"""``MessageCodec``: finds messages in a set of definitions, and converts them to and from bytes and JSON.
 
 The argument ``which`` of many methods is a message's class or its name.
 """
@@ -27,27 +27,26 @@ M = TypeVar("M", bound=Message)
 # The schema is enough as the key, since each schema has one class.
 @cache
 def codec_of(schema: MessageSchema, version: int) -> Codec:
+    """Return the cached codec for this version of the message."""
     return Codec(resolve(schema, version), class_of(schema))
 
 
 @cache
-def _json_form(schema: MessageSchema, version: int) -> JsonForm:
+def _load_json_form(schema: MessageSchema, version: int) -> JsonForm:
     from kafkaproto.jsonform import JsonForm
 
     return JsonForm(resolve(schema, version), class_of(schema))
 
 
 class MessageCodec:
-    """The messages of some definitions, by their names and API keys. ``SchemaSet`` adds whole frames."""
+    """Finds messages by name or API key, and encodes and decodes them. ``SchemaSet`` adds whole frames."""
 
     def __init__(self, definitions: Definitions) -> None:
         self.definitions = definitions
-        # The functions that read and write, by the arguments that each call has, so that they are found quickly.
+        # These caches are keyed by the caller's own arguments, so that a repeated call needs only one lookup.
         self._readers: dict[tuple[type[Message] | str, int], Read] = {}
         self._writers: dict[tuple[type[Message], int], Write] = {}
-        self._responses: dict[int, type[Message]] = {}
-
-    # -- Finding messages
+        self._response_classes: dict[int, type[Message]] = {}
 
     @property
     def names(self) -> list[str]:
@@ -55,37 +54,39 @@ class MessageCodec:
         return sorted(self.definitions)
 
     def schema(self, name: str) -> MessageSchema:
-        """The definition of the message with this name. Raises ``UnknownMessageError``."""
+        """Return the definition of the message with this name. Raises ``UnknownMessageError``."""
         try:
             return self.definitions[name]
         except KeyError:
-            raise UnknownMessageError(f"message {name}", self._hint(name)) from None
+            raise UnknownMessageError(f"message {name}", self._build_hint(name)) from None
 
     def message(self, name: str) -> type[Message]:
-        """The class of the message with this name. Raises ``UnknownMessageError``."""
+        """Return the class of the message with this name. Raises ``UnknownMessageError``."""
         return class_of(self.schema(name))
 
     def request(self, api_key: int) -> type[Message]:
-        """The class of the request with this API key. Raises ``UnknownMessageError``."""
+        """Return the class of the request with this API key. Raises ``UnknownMessageError``."""
         return class_of(self.definitions.by_key(MessageKind.REQUEST, api_key))
 
     def response(self, api_key: int) -> type[Message]:
-        """The class of the response with this API key. Raises ``UnknownMessageError``."""
-        found = self._responses.get(api_key)
-        if found is None:
-            found = self._responses[api_key] = class_of(self.definitions.by_key(MessageKind.RESPONSE, api_key))
-        return found
+        """Return the class of the response with this API key. Raises ``UnknownMessageError``."""
+        response_class = self._response_classes.get(api_key)
+        if response_class is None:
+            response_class = class_of(self.definitions.by_key(MessageKind.RESPONSE, api_key))
+            self._response_classes[api_key] = response_class
+        return response_class
 
     def record(self, api_key: int) -> type[Message]:
-        """The class of the cluster metadata record with this key. Raises ``UnknownMessageError``."""
+        """Return the class of the cluster metadata record with this key. Raises ``UnknownMessageError``."""
         return class_of(self.definitions.by_key(MessageKind.METADATA, api_key))
 
-    def _hint(self, name: str) -> str:
+    def _build_hint(self, name: str) -> str:
+        """Return advice for an unknown name: the overlay that has the message, a similar name, or an empty string."""
         import difflib
 
         from kafkaproto.schema.bundled_index import MESSAGES, OVERLAYS
 
-        # A similar name is another message, so the exact one in an overlay comes first.
+        # A similar name belongs to another message, so an exact match in an overlay is the better hint.
         for full_name in (name, f"{name}Request", f"{name}Record"):
             if full_name in MESSAGES or full_name in self.definitions:
                 break
@@ -93,13 +94,16 @@ class MessageCodec:
                 if full_name in messages:
                     subject = "it" if full_name == name else full_name
                     return f"{subject} is in an overlay: use --overlay {overlay}, or SchemaSet.bundled({overlay!r})"
-        close = difflib.get_close_matches(name, self.definitions, 1)
-        return f"{close[0]} is meant?" if close else ""
 
-    def _schema_of(self, which: type[Message] | str) -> MessageSchema:
-        return self.schema(which) if isinstance(which, str) else which.schema()
+        similar_names = difflib.get_close_matches(name, self.definitions, n=1)
+        if not similar_names:
+            return ""
+        return f"{similar_names[0]} is meant?"
 
-    # -- Bytes
+    def _resolve_schema(self, class_or_name: type[Message] | str) -> MessageSchema:
+        if isinstance(class_or_name, str):
+            return self.schema(class_or_name)
+        return class_or_name.schema()
 
     @overload
     def decode(self, which: type[M], version: int, data: bytes) -> M: ...
@@ -112,13 +116,13 @@ class MessageCodec:
         ``UnsupportedVersionError`` if the message doesn't have this version, and ``UnknownMessageError`` if the set has
         no message with this name.
         """
-        read = self._readers.get((which, version)) or self._reader(which, version)
+        read = self._readers.get((which, version)) or self._cache_reader(which, version)
         if type(data) is not bytes:
             data = bytes(data)
         try:
             message, end = read(data, 0)
         except REFUSALS:
-            raise codec_of(self._schema_of(which), version).refusal(data, 0) from None
+            raise codec_of(self._resolve_schema(which), version).refusal(data, offset=0) from None
         if end != len(data):
             raise DecodeError(f"{len(data) - end} bytes left over", ("", end), message=type(message).__name__)
         return message
@@ -130,11 +134,11 @@ class MessageCodec:
     def decode_prefix(
         self, which: type[Message] | str, version: int, data: bytes, offset: int = 0
     ) -> tuple[Message, int]:
-        """Decode the message that begins at ``offset``. Returns it, and how many bytes it has.
+        """Decode the message that begins at ``offset``, and return it and its size in bytes.
 
-        More bytes may follow it. Otherwise this raises the same errors as ``decode``.
+        More bytes may follow the message. Otherwise this raises the same errors as ``decode``.
         """
-        read = self._readers.get((which, version)) or self._reader(which, version)
+        read = self._readers.get((which, version)) or self._cache_reader(which, version)
         if offset < 0:
             raise ValueError(f"an offset of {offset}")
         if type(data) is not bytes:
@@ -142,15 +146,16 @@ class MessageCodec:
         try:
             message, end = read(data, offset)
         except REFUSALS:
-            raise codec_of(self._schema_of(which), version).refusal(data, offset) from None
+            raise codec_of(self._resolve_schema(which), version).refusal(data, offset) from None
         return message, end - offset
 
-    def _reader(self, which: type[Message] | str, version: int) -> Read:
-        read = self._readers[which, version] = codec_of(self._schema_of(which), version).read
+    def _cache_reader(self, class_or_name: type[Message] | str, version: int) -> Read:
+        read = codec_of(self._resolve_schema(class_or_name), version).read
+        self._readers[class_or_name, version] = read
         return read
 
     def program(self, which: type[Message], version: int) -> _native.Program | None:
-        """The C codec for this version of the message, if available, for decoding whole batches."""
+        """Return the C codec for this version of the message, if available, for decoding whole batches."""
         return codec_of(which.schema(), version).native
 
     def encode(self, message: Message, version: int) -> bytes:
@@ -160,25 +165,24 @@ class MessageCodec:
         long, or unknown tags are not ascending. Raises ``UnsupportedVersionError`` if the message doesn't have this
         version, or if a field is set that the version lacks.
         """
-        write = self._writers.get((type(message), version)) or self._writer(message, version)
+        write = self._writers.get((type(message), version)) or self._cache_writer(message, version)
         try:
             return write(message)
-        except Exception:
+        except Exception:  # an unusual value may cause any error
             return codec_of(message.schema(), version).encode_unusual(message)
 
-    def _writer(self, message: Message, version: int) -> Write:
-        write = self._writers[type(message), version] = codec_of(message.schema(), version).write
+    def _cache_writer(self, message: Message, version: int) -> Write:
+        write = codec_of(message.schema(), version).write
+        self._writers[type(message), version] = write
         return write
 
-    # -- JSON
-
     def to_json(self, message: Message, version: int) -> dict[str, JsonValue]:
-        """The message in Kafka's JSON form, for ``json.dumps``. Raises the same errors as ``encode``."""
+        """Return the message in Kafka's JSON form, for ``json.dumps``. Raises the same errors as ``encode``."""
         try:
             return codec_of(message.schema(), version).to_json(message)
-        except Exception:  # an unusual value may cause any error
+        except Exception:  # an unusual value may cause any error; JsonForm converts it, or raises a descriptive error
             pass
-        return _json_form(message.schema(), version).to_json(message)
+        return _load_json_form(message.schema(), version).to_json(message)
 
     @overload
     def from_json(self, which: type[M], version: int, value: object) -> M: ...
@@ -187,12 +191,10 @@ class MessageCodec:
     def from_json(self, which: type[Message] | str, version: int, value: object) -> Message:
         """Read a message from Kafka's JSON form, as ``json.loads`` returns it. Raises ``JsonFormError``."""
         try:
-            return codec_of(self._schema_of(which), version).from_json(value)
-        except Exception:  # as in to_json
+            return codec_of(self._resolve_schema(which), version).from_json(value)
+        except Exception:  # an unusual value may cause any error; JsonForm converts it, or raises a descriptive error
             pass
-        return _json_form(self._schema_of(which), version).from_json(value)
-
-    # -- The annotated view
+        return _load_json_form(self._resolve_schema(which), version).from_json(value)
 
     def explain(self, which: type[Message] | str, version: int, data: bytes) -> Explanation:
         """Explain each byte of ``data``, and the location and cause of any error.
@@ -202,4 +204,4 @@ class MessageCodec:
         """
         from kafkaproto.explanation.frames import explain_message
 
-        return explain_message(self._schema_of(which), version, bytes(data))
+        return explain_message(self._resolve_schema(which), version, bytes(data))

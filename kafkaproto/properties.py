@@ -9,19 +9,19 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-_END = r"(?:\r\n?|\n)"
-_CONTINUED = rf"\\{_END}[ \t\f]*+"
-_BLANKS = rf"(?:[ \t\f]|{_CONTINUED})*+"
-_LINE = re.compile(
+_LINE_END = r"(?:\r\n?|\n)"
+_CONTINUATION = rf"\\{_LINE_END}[ \t\f]*+"
+_BLANKS = rf"(?:[ \t\f]|{_CONTINUATION})*+"
+_LOGICAL_LINE = re.compile(
     rf"""
     [ \t\f]*+
-    (?: [#!] [^\r\n]*+
-    |   (?P<key> (?: [^\\=:\ \t\f\r\n] | {_CONTINUED} | \\[^\r\n] )*+ )
-        {_BLANKS} (?P<sign> [=:]? ) {_BLANKS}
-        (?P<value> (?: [^\\\r\n] | {_CONTINUED} | \\[^\r\n] )*+ )
+    (?: [#!] [^\r\n]*+  # a comment
+    |   (?P<key> (?: [^\\=:\ \t\f\r\n] | {_CONTINUATION} | \\[^\r\n] )*+ )
+        {_BLANKS} (?P<separator> [=:]? ) {_BLANKS}
+        (?P<value> (?: [^\\\r\n] | {_CONTINUATION} | \\[^\r\n] )*+ )
     )
-    \\?  # at the end of the file, where nothing continues it
-    (?: {_END} | \Z )
+    \\?  # a backslash at the end of the file, which has no line to continue
+    (?: {_LINE_END} | \Z )
     """,
     re.VERBOSE,
 )
@@ -36,7 +36,7 @@ class Entry(NamedTuple):
 
 
 class EscapeError(ValueError):
-    """A ``\\u`` has no four hexadecimal digits. The text has no part of the value, which may be a secret."""
+    """A ``\\u`` escape lacks its four hexadecimal digits. The message omits the value, which may be a secret."""
 
     def __init__(self, line: int) -> None:
         super().__init__("has a \\u without four hexadecimal digits after it")
@@ -44,16 +44,22 @@ class EscapeError(ValueError):
 
 
 def entries(text: str) -> Iterator[Entry]:
-    """The entries of a file, in their order. Raises ``EscapeError``."""
+    """Yield the entries of a file in order. Raises ``EscapeError`` for an invalid Unicode escape."""
     line = 1
-    for found in _LINE.finditer(text):
-        key, value = (re.sub(_CONTINUED, "", found[part] or "") for part in ("key", "value"))
-        if key or value or found["sign"]:
-            yield Entry(_unescaped(key, line), _unescaped(value, line), line)
-        line += len(re.findall(_END, found[0]))
+    for match in _LOGICAL_LINE.finditer(text):
+        # The groups are None for a comment, and empty for a blank line.
+        key = _join_continuations(match["key"] or "")
+        value = _join_continuations(match["value"] or "")
+        if key or value or match["separator"]:
+            yield Entry(_unescape(key, line), _unescape(value, line), line)
+        line += len(re.findall(_LINE_END, match[0]))
 
 
-def _unescaped(text: str, line: int) -> str:
+def _join_continuations(text: str) -> str:
+    return re.sub(_CONTINUATION, "", text)
+
+
+def _unescape(text: str, line: int) -> str:
     if "\\" not in text:
         return text
     import javaproperties
@@ -62,6 +68,5 @@ def _unescaped(text: str, line: int) -> str:
         return javaproperties.unescape(text)
     except javaproperties.InvalidUEscapeError:
         pass
-    # This is raised outside of the handler, because the library's error has a part of the value. It must not become the
-    # context of this one.
+    # The library's error quotes a part of the value. Raising outside the handler keeps it out of the error's context.
     raise EscapeError(line)

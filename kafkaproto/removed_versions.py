@@ -26,12 +26,12 @@ DIRECTORY = f"removed-in-{RELEASE}"
 
 @cache
 def removed_schemas() -> SchemaSet:
-    """The definitions of Kafka 3.9, reduced to the removed versions."""
+    """Return the definitions of Kafka 3.9, reduced to the removed versions."""
     return SchemaSet.from_path(data_directory() / DIRECTORY)
 
 
 def api_versions(schemas: SchemaSet, api_key: int) -> Versions:
-    """The versions of an API in a set; empty for an unknown API."""
+    """Return the versions of an API in a set, or no versions for an unknown API."""
     try:
         return schemas.definitions.by_key(MessageKind.REQUEST, api_key).valid_versions
     except UnknownMessageError:
@@ -40,7 +40,7 @@ def api_versions(schemas: SchemaSet, api_key: int) -> Versions:
 
 @lru_cache(maxsize=1024)
 def is_removed(api_key: int | None, version: int | None) -> bool:
-    """Whether Kafka 3.9 accepts this version and 4.0 does not."""
+    """Return whether Kafka 3.9 accepts this version of the API and Kafka 4.0 does not."""
     if api_key is None or version in api_versions(SchemaSet.bundled(), api_key):
         return False
     return version in api_versions(removed_schemas(), api_key)
@@ -48,29 +48,36 @@ def is_removed(api_key: int | None, version: int | None) -> bool:
 
 @lru_cache(maxsize=1024)
 def schemas_for(schemas: SchemaSet, api_key: int | None, version: int | None) -> SchemaSet:
-    """The set that reads this version of an API: ``schemas``, unless it lacks a removed version."""
+    """Return the set that reads this version of an API: `removed_schemas` for a removed version, else ``schemas``.
+
+    A set that still has the removed version, such as that of an older release, reads it itself.
+    """
     if api_key is not None and is_removed(api_key, version) and version not in api_versions(schemas, api_key):
         return removed_schemas()
     return schemas
 
 
 def explain_request(schemas: SchemaSet, frame: bytes) -> Explanation:
-    """Like ``SchemaSet.explain_request``, but also reads and labels removed versions."""
+    """Explain a frame like ``SchemaSet.explain_request``, but also read and label removed versions."""
     try:
-        key, version = peek(frame)
+        api_key, version = peek(frame)
     except DecodeError:
+        # The explanation shows the error.
         return schemas.explain_request(frame)
-    return add_label(schemas_for(schemas, key, version).explain_request(frame), key, version)
+    explanation = schemas_for(schemas, api_key, version).explain_request(frame)
+    return add_label(explanation, api_key, version)
 
 
 def explain_response(schemas: SchemaSet, frame: bytes, api_key: int, version: int) -> Explanation:
-    """Like ``SchemaSet.explain_response``, but also reads and labels removed versions."""
-    return add_label(schemas_for(schemas, api_key, version).explain_response(frame, api_key, version), api_key, version)
+    """Explain a frame like ``SchemaSet.explain_response``, but also read and label removed versions."""
+    explanation = schemas_for(schemas, api_key, version).explain_response(frame, api_key, version)
+    return add_label(explanation, api_key, version)
 
 
 def add_label(explanation: Explanation, api_key: int | None, version: int) -> Explanation:
-    """Mark the title if the version was removed."""
+    """Return the explanation with `LABEL` in its title if the version was removed, and otherwise unchanged."""
     if not is_removed(api_key, version):
         return explanation
     subject = f"{explanation.subject} (API version {LABEL})"
+    # Without the stream, ``replace`` would read ``rows``, which loads all rows into memory.
     return replace(explanation, subject=subject, rows=explanation.stream)

@@ -2,7 +2,7 @@
 
 These are secrets:
 
-* the values of configs that are sensitive, or that Kafka's own definitions of configs don't have
+* the values of configs that are sensitive, or that Kafka's config definitions don't list
 * credentials and tokens
 * bytes that hold other messages, which may contain secrets
 
@@ -20,101 +20,99 @@ from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID, ConfigResour
 from kafkaproto.schema.config_facts import PARTS, config_facts, listener_suffix
 
 HIDDEN: Final = "[hidden]"
-"""This is shown in place of a secret. Kafka shows the same text in place of passwords."""
-
-
-# -- Secrets by the names of configs
+"""The text that is shown in place of a secret. Kafka shows the same text in place of passwords."""
 
 
 def is_open(name: object, resource_type: object = None) -> bool:
-    """Whether the value of this config may be shown.
+    """Return whether the value of this config may be shown.
 
-    Without a resource type, it must be a broker or topic config that isn't sensitive. A broker config may have a
-    listener prefix, as in ``listener.name.<listener>.<config>``.
+    Without a resource type, the config must be a broker or topic config that isn't sensitive. A broker config may have
+    a listener prefix, as in ``listener.name.<listener>.<config>``.
     """
     if not isinstance(name, str):
         return False
     if resource_type is None:
-        return _is_open("broker", name) or _is_open("topic", name)
-    part = PARTS.get(resource_type) if isinstance(resource_type, int) else None
-    return part is not None and _is_open(part, name)
+        return _is_open_in_part("broker", name) or _is_open_in_part("topic", name)
+    if not isinstance(resource_type, int):
+        return False
+    part = PARTS.get(resource_type)
+    return part is not None and _is_open_in_part(part, name)
 
 
-def _is_open(part: str, name: str) -> bool:
-    facts = config_facts(part)
-    fact = facts.get(name) or (facts.get(listener_suffix(name)) if part == "broker" else None)
-    return fact is not None and not fact["sensitive"]
+def _is_open_in_part(part: str, name: str) -> bool:
+    """Return whether a part of the config definitions, such as ``broker``, has this config and it isn't sensitive."""
+    definitions = config_facts(part)
+    definition = definitions.get(name)
+    if definition is None and part == "broker":
+        definition = definitions.get(listener_suffix(name))
+    return definition is not None and not definition["sensitive"]
 
 
 def shown(name: str, value: str | None, resource_type: int | None = None) -> str:
-    """The text to show for the value: the value itself, ``[hidden]``, or ``null`` if there is none."""
+    """Return the text to show for a config's value: the value itself, ``[hidden]``, or ``null`` if there is none."""
     if value is None:
         return "null"
     return value if is_open(name, resource_type) else HIDDEN
 
 
-# -- Secrets by the fields of messages
-
-
 class Secret(NamedTuple):
-    """A field that is hidden, unless ``may_show`` allows it for the values of the fields ``told_by``.
-
-    The fields ``told_by`` are in the same struct or in one around it. Their bytes come before the secret's own. So if
-    the bytes break off, either these values are known or the field is hidden.
-
-    Several fields may have the same struct as their type. With ``within``, the secret is only in the struct of the
-    field with that name.
-    """
+    """A field of a message that is hidden, unless the values of other fields show that it is harmless."""
 
     message: str
     struct: str
     field: str
     told_by: tuple[str, ...] = ()
+    """The fields whose values decide whether this field may be shown.
+
+    They are in the same struct or in an enclosing one, and their bytes precede the secret. So in a truncated message,
+    either their values are known or the field is hidden.
+    """
     may_show: Callable[..., bool] = lambda: False
+    """A predicate that takes the values of the ``told_by`` fields. By default, the field is always hidden."""
     within: str = ""
+    """If several fields have this struct as their type, the only one of them in which the field is a secret."""
 
     def hides(self, find: Callable[[str], object]) -> bool:
-        """Whether the field is hidden.
+        """Return whether the field is hidden.
 
-        ``find`` returns the value of a field from the nearest struct that has it, or ``None`` if none has.
+        ``find`` returns the value of a field from the nearest struct that has it, or ``None`` if no struct has it.
         """
         return not self.may_show(*map(find, self.told_by))
 
 
-def _broker_config(name: object) -> bool:
+def _is_open_broker_config(name: object) -> bool:
     return is_open(name, ConfigResourceType.BROKER)
 
 
-def _topic_config(name: object) -> bool:
+def _is_open_topic_config(name: object) -> bool:
     return is_open(name, ConfigResourceType.TOPIC)
 
 
-def _config_of_resource(name: object, resource_type: object) -> bool:
-    return is_open(name, resource_type)
+def _is_ordinary_topic(topic: object, topic_id: object) -> bool:
+    """Return whether the topic is certainly not the metadata log. Fetch has either the topic's name or its id."""
+    has_other_name = topic not in (None, "", METADATA_TOPIC)
+    return has_other_name or topic_id not in (None, UUID(int=0), METADATA_TOPIC_ID)
 
 
-def _other_topic(topic: object, topic_id: object) -> bool:
-    """Whether it is certain that the topic isn't the metadata log. Fetch has either its name or its id."""
-    return topic not in (None, "", METADATA_TOPIC) or topic_id not in (None, UUID(int=0), METADATA_TOPIC_ID)
-
-
-_NAME, _OF_RESOURCE = ("name",), ("name", "resource_type")
+_NAME = ("name",)
+_KEY = ("key",)
+_NAME_AND_TYPE = ("name", "resource_type")
 
 SECRETS: Final = (
     # Values of configs. The synonyms of a topic's config are the config itself and configs of brokers.
-    Secret("AlterConfigsRequest", "AlterableConfig", "value", _OF_RESOURCE, _config_of_resource),
-    Secret("BrokerRegistrationRequest", "StaticConfig", "value", _NAME, _broker_config),
-    Secret("ConfigRecord", "ConfigRecord", "value", _OF_RESOURCE, _config_of_resource),
-    Secret("CreateTopicsRequest", "CreatableTopicConfig", "value", _NAME, _topic_config),
-    Secret("CreateTopicsResponse", "CreatableTopicConfigs", "value", _NAME, _topic_config),
-    Secret("DescribeConfigsResponse", "DescribeConfigsResourceResult", "value", _OF_RESOURCE, _config_of_resource),
+    Secret("AlterConfigsRequest", "AlterableConfig", "value", _NAME_AND_TYPE, is_open),
+    Secret("BrokerRegistrationRequest", "StaticConfig", "value", _NAME, _is_open_broker_config),
+    Secret("ConfigRecord", "ConfigRecord", "value", _NAME_AND_TYPE, is_open),
+    Secret("CreateTopicsRequest", "CreatableTopicConfig", "value", _NAME, _is_open_topic_config),
+    Secret("CreateTopicsResponse", "CreatableTopicConfigs", "value", _NAME, _is_open_topic_config),
+    Secret("DescribeConfigsResponse", "DescribeConfigsResourceResult", "value", _NAME_AND_TYPE, is_open),
     Secret("DescribeConfigsResponse", "DescribeConfigsSynonym", "value", _NAME, is_open),
-    Secret("IncrementalAlterConfigsRequest", "AlterableConfig", "value", _OF_RESOURCE, _config_of_resource),
-    Secret("RegisterBrokerRecord", "BrokerStaticConfig", "value", _NAME, _broker_config),
-    Secret("StreamsGroupDescribeResponse", "KeyValue", "value", ("key",), _topic_config, "topic_configs"),
-    Secret("StreamsGroupHeartbeatRequest", "KeyValue", "value", ("key",), _topic_config, "topic_configs"),
-    Secret("StreamsGroupTopologyValue", "TopicConfig", "value", ("key",), _topic_config),
-    # There are no definitions for these configs of groups.
+    Secret("IncrementalAlterConfigsRequest", "AlterableConfig", "value", _NAME_AND_TYPE, is_open),
+    Secret("RegisterBrokerRecord", "BrokerStaticConfig", "value", _NAME, _is_open_broker_config),
+    Secret("StreamsGroupDescribeResponse", "KeyValue", "value", _KEY, _is_open_topic_config, within="topic_configs"),
+    Secret("StreamsGroupHeartbeatRequest", "KeyValue", "value", _KEY, _is_open_topic_config, within="topic_configs"),
+    Secret("StreamsGroupTopologyValue", "TopicConfig", "value", _KEY, _is_open_topic_config),
+    # These configs of groups have no definitions, so they are always hidden.
     Secret("StreamsGroupMetadataValue", "LastAssignmentConfig", "value"),
     # Credentials and tokens.
     Secret("AlterUserScramCredentialsRequest", "ScramCredentialUpsertion", "salt"),
@@ -131,39 +129,43 @@ SECRETS: Final = (
     # Bytes that hold whole requests, responses or metadata records.
     Secret("EnvelopeRequest", "EnvelopeRequest", "request_data"),
     Secret("EnvelopeResponse", "EnvelopeResponse", "response_data"),
-    Secret("FetchResponse", "PartitionData", "records", ("topic", "topic_id"), _other_topic),
+    Secret("FetchResponse", "PartitionData", "records", ("topic", "topic_id"), _is_ordinary_topic),
     Secret("FetchSnapshotResponse", "PartitionSnapshot", "unaligned_records"),
 )
-"""The secret fields of all definitions. What users write into topics, groups and metrics doesn't count as secret."""
+"""The secret fields of all definitions. The data that users write into topics, groups and metrics is not secret."""
 
-_BY_FIELD: Mapping[tuple[str, str, str], Secret] = {
+_BY_MESSAGE_STRUCT_AND_FIELD: Mapping[tuple[str, str, str], Secret] = {
     (secret.message, secret.struct, secret.field): secret for secret in SECRETS
 }
-_BY_STRUCT: Mapping[tuple[str, str], Secret] = {(secret.struct, secret.field): secret for secret in SECRETS}
-_MESSAGES = frozenset(secret.message for secret in SECRETS)
-_HOLDERS = _MESSAGES | {secret.struct for secret in SECRETS}
+_BY_STRUCT_AND_FIELD: Mapping[tuple[str, str], Secret] = {(secret.struct, secret.field): secret for secret in SECRETS}
+_MESSAGES_WITH_SECRETS = frozenset(secret.message for secret in SECRETS)
+_STRUCTS_WITH_SECRETS = _MESSAGES_WITH_SECRETS | {secret.struct for secret in SECRETS}
 
 
 def secret_of(message: str, struct: str, field: str, within: str) -> Secret | None:
-    """The field's kind of secret, if any. ``within`` names the parent field, and is empty at the top level."""
-    found = _BY_FIELD.get((message, struct, field))
-    return None if found is None or found.within not in ("", within) else found
+    """Return the field's entry in `SECRETS`, if any. ``within`` names the parent field, and is empty at the top."""
+    secret = _BY_MESSAGE_STRUCT_AND_FIELD.get((message, struct, field))
+    if secret is None:
+        return None
+    if secret.within and secret.within != within:
+        return None
+    return secret
 
 
 def hides_alone(struct: str, field: str, find: Callable[[str], object]) -> bool:
-    """Whether a field is hidden, if it isn't known in which message the struct is."""
-    found = _BY_STRUCT.get((struct, field))
-    return found is not None and found.hides(find)
+    """Return whether a field is hidden in a struct whose message is unknown. ``find`` is as in `Secret.hides`."""
+    secret = _BY_STRUCT_AND_FIELD.get((struct, field))
+    return secret is not None and secret.hides(find)
 
 
 def may_hold_secrets(message: str) -> bool:
-    """Whether the message's undecodable bytes, after an error or in unknown tagged fields, may hold a secret.
+    """Return whether the message's undecodable bytes, after an error or in unknown tagged fields, may hold a secret.
 
-    This depends only on the message's name, since what one version can't read may be a secret field of another.
+    This depends only on the message's name, since bytes that one version can't read may be a secret field of another.
     """
-    return message in _MESSAGES
+    return message in _MESSAGES_WITH_SECRETS
 
 
 def may_be_in(struct: str) -> bool:
-    """Whether the unknown tagged fields of a struct may hold a secret, if it isn't known in which message it is."""
-    return struct in _HOLDERS
+    """Return whether a secret may be in the unknown tagged fields of a struct whose message is unknown."""
+    return struct in _STRUCTS_WITH_SECRETS

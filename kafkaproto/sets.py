@@ -1,17 +1,18 @@
 """``SchemaSet``: a set of message definitions, with methods that read, write and explain its messages.
 
-``SchemaSet.bundled()`` has the definitions of Kafka 4.4.0. Others are made with overlays, or from a directory or a jar.
-The argument ``which`` of many methods is a message's class or its name.
+``SchemaSet.bundled()`` has the definitions of Kafka 4.4.0. Other sets are created with overlays, or from a directory or
+a jar. The argument ``which`` of many methods is a message's class or its name.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from functools import cache
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol, cast, overload
 
-from kafkaproto.codec import REFUSALS, any_request_reader, frame_reader, frame_writer
+from kafkaproto.codec import API_KEY_AND_VERSION, REFUSALS, Codec, any_request_reader, frame_reader, frame_writer
 from kafkaproto.errors import DecodeError, EncodeError, UnknownMessageError
 from kafkaproto.message_codec import M, MessageCodec, codec_of
 from kafkaproto.messages import RequestHeader, ResponseHeader
@@ -26,6 +27,9 @@ from kafkaproto.schema.sources import path_entries
 if TYPE_CHECKING:
     from kafkaproto.explanation.rows import Explanation
 
+_API_KEY_OFFSET = frames.LENGTH_BYTES
+_API_VERSION_OFFSET = _API_KEY_OFFSET + 2
+
 
 class _RequestDecoder(Protocol):
     def __call__(self, frame: bytes) -> Request: ...
@@ -34,14 +38,14 @@ class _RequestDecoder(Protocol):
 class SchemaSet(MessageCodec):
     """Finds messages by their names and API keys, and converts them and their frames to and from bytes and JSON.
 
-    A set never changes, so make one and share it.
+    A set never changes, so create it once and share it.
     """
 
     decode_request: _RequestDecoder
     """Decode a request from its whole frame, which begins with the length.
 
-    As in Kafka, trailing bytes are allowed; they are counted. Any other problem, such as an unknown API key or version,
-    raises ``DecodeError``.
+    As in Kafka, trailing bytes are allowed; ``Request.trailing`` counts them. Any other problem, such as an unknown API
+    key or version, raises ``DecodeError``.
     """
 
     def __init__(self, definitions: Definitions) -> None:
@@ -49,122 +53,138 @@ class SchemaSet(MessageCodec):
         self._request_readers: dict[bytes, Callable[[bytes], Request]] = {}
         self._response_readers: dict[tuple[int | type[Message], int], Callable[[bytes], Response]] = {}
         self._frame_writers: dict[tuple[type[Message], int], Callable[..., bytes]] = {}
-        self.decode_request = cast("_RequestDecoder", any_request_reader(self._request_readers, self._unusual_request))
-
-    # -- Making a set
+        # This is an attribute instead of a method, so that a call can reach the C codec without running Python code.
+        decode_request = any_request_reader(self._request_readers, otherwise=self._decode_unusual_request)
+        self.decode_request = cast("_RequestDecoder", decode_request)
 
     @classmethod
     def bundled(cls, *overlays: str) -> SchemaSet:
-        """The definitions of Kafka 4.4.0, with these overlays. There are ``decommission`` and ``static-configs``.
+        """Return the definitions of Kafka 4.4.0, with any of the overlays ``decommission`` and ``static-configs``.
 
-        The same overlays give the same object. Raises ``SchemaError`` if there is no such overlay.
+        The same overlays give the same object. Raises ``SchemaError`` for an unknown overlay.
         """
-        return _bundled(*overlays)
+        return _load_bundled_set(*overlays)
 
     @classmethod
     def from_path(cls, *paths: str | Path, overlays: Iterable[str | Path] = ()) -> SchemaSet:
-        """Make one set from the definitions in directories, in jars, or in directories of jars.
+        """Create one set from the definitions in directories, in jars, or in directories of jars.
 
         ``overlays`` are bundled names, directories or jars, whose definitions declare what they replace. Raises
         ``SchemaError`` for invalid or conflicting definitions.
         """
-        definitions = Definitions(entry for path in paths for entry in path_entries(Path(path)))
-        made = cls(definitions)
+        entries = chain.from_iterable(path_entries(Path(path)) for path in paths)
+        schemas = cls(Definitions(entries))
         for overlay in overlays:
-            made = made.overlaid(overlay)
-        return made
+            schemas = schemas.overlaid(overlay)
+        return schemas
 
     def overlaid(self, overlay: str | Path) -> SchemaSet:
-        """A new set that has this overlay too, which is the name of a bundled one, or a directory or jar."""
+        """Return a new set with one more overlay: the name of a bundled overlay, a directory or a jar."""
         return SchemaSet(self.definitions.overlaid(overlay_entries(overlay)))
 
-    # -- Reading frames
-
     def request_header_version(self, api_key: int, version: int) -> int:
-        """The version of the request's header, also for versions that the request doesn't have.
+        """Return the version of the request's header, also for versions that the request doesn't have.
 
         Raises ``UnknownMessageError`` if there is no such request, or if its API was removed.
         """
-        return frames.request_header_version(self._with_versions(MessageKind.REQUEST, api_key), version)
+        return frames.request_header_version(self._find_supported(MessageKind.REQUEST, api_key), version)
 
     def response_header_version(self, api_key: int, version: int) -> int:
-        """The version of the response's header, also for versions that the response doesn't have.
+        """Return the version of the response's header, also for versions that the response doesn't have.
 
         Raises ``UnknownMessageError`` if there is no such response, or if its API was removed.
         """
-        return frames.response_header_version(self._with_versions(MessageKind.RESPONSE, api_key), version)
+        return frames.response_header_version(self._find_supported(MessageKind.RESPONSE, api_key), version)
 
-    def _with_versions(self, kind: MessageKind, api_key: int) -> MessageSchema:
+    def _find_supported(self, kind: MessageKind, api_key: int) -> MessageSchema:
+        """Return the definition with this API key. Raises ``UnknownMessageError`` unless it has a version."""
         schema = self.definitions.by_key(kind, api_key)
         if not schema.valid_versions:
             raise UnknownMessageError(f"{kind.value} with API key {api_key}", f"{schema.name} has no versions left")
         return schema
 
     def decode_request_header(self, frame: bytes, header_version: int) -> tuple[RequestHeader, int]:
-        """The header of a request frame, and the offset of the body in the frame. Raises ``DecodeError``."""
-        return self._header(RequestHeader, frame, header_version)
+        """Return the header of a request frame, and the offset of the body in the frame. Raises ``DecodeError``."""
+        return self._decode_header(RequestHeader, frame, header_version)
 
-    def _header_class(self, header: type[M], version: int) -> type[M]:
-        return cast("type[M]", class_of(frames.header_schema(self.definitions, header, version)))
+    def _find_header_class(self, bundled_class: type[M], version: int) -> type[M]:
+        """Return this set's own class for a header, which may differ from the bundled class."""
+        return cast("type[M]", class_of(frames.header_schema(self.definitions, bundled_class, version)))
 
-    def _header(self, header: type[M], frame: bytes, version: int) -> tuple[M, int]:
+    def _find_header_codec(self, schema: MessageSchema, version: int) -> Codec:
+        header_schema, header_version = frames.header_of(self.definitions, schema, version)
+        return codec_of(header_schema, header_version)
+
+    def _decode_header(self, bundled_class: type[M], frame: bytes, version: int) -> tuple[M, int]:
+        """Return the header of a frame, and the offset of the body."""
+        header_class = self._find_header_class(bundled_class, version)
         try:
-            found, consumed = self.decode_prefix(
-                self._header_class(header, version), version, frame, frames.LENGTH_BYTES
-            )
+            header, size = self.decode_prefix(header_class, version, frame, frames.LENGTH_BYTES)
         except DecodeError as error:
             raise error.within("header") from None
-        return found, frames.LENGTH_BYTES + consumed
+        return header, frames.LENGTH_BYTES + size
 
-    def _unusual_request(self, frame: bytes) -> Request:
-        """Decode the first request of a kind, or one that its reader rejects, or that isn't in ``bytes``."""
+    def _decode_body(self, schema: MessageSchema, version: int, frame: bytes, offset: int) -> tuple[Message, int]:
+        """Return the body of a frame, and the number of trailing bytes."""
+        try:
+            body, size = self.decode_prefix(class_of(schema), version, frame, offset)
+        except DecodeError as error:
+            raise error.within("body") from None
+        return body, len(frame) - offset - size
+
+    def _decode_unusual_request(self, frame: bytes) -> Request:
+        """Decode a request that has no cached reader yet, that its reader rejects, or whose type isn't ``bytes``."""
         frame = bytes(frame)
-        if frame[4:8] in self._request_readers:
-            return self._request_in_parts(frame)
-        return self.request_decoder(frame)(frame)
+        if frame[API_KEY_AND_VERSION] in self._request_readers:
+            return self._decode_request_in_parts(frame)
+        decode = self.request_decoder(frame)
+        return decode(frame)
 
     def request_decoder(self, frame: bytes) -> Callable[[bytes], Request]:
-        """A function that decodes every request with the API key and version of this frame.
+        """Return a function that decodes every request with the API key and version of this frame.
 
-        Faster than ``decode_request``, with the same errors. The caller checks each frame's API key and version.
+        The function is faster than ``decode_request``, and raises the same errors. The caller must check each frame's
+        API key and version.
         """
-        read, read_in_parts = self._request_reader(frame), self._request_in_parts
+        read = self._cache_request_reader(frame)
+        decode_in_parts = self._decode_request_in_parts
 
         def decode(frame: bytes) -> Request:
             try:
                 return read(frame)
             except REFUSALS:
-                return read_in_parts(frame)
+                return decode_in_parts(frame)
 
         return decode
 
-    def _request_reader(self, frame: bytes) -> Callable[[bytes], Request]:
-        schema, version = self._request_of(frame)
-        header = codec_of(*frames.header_of(self.definitions, schema, version))
-        read = self._request_readers[frame[4:8]] = frame_reader(header, codec_of(schema, version), Request)
+    def _cache_request_reader(self, frame: bytes) -> Callable[[bytes], Request]:
+        schema, version = self._identify_request(frame)
+        read = frame_reader(self._find_header_codec(schema, version), codec_of(schema, version), Request)
+        self._request_readers[frame[API_KEY_AND_VERSION]] = read
         return read
 
-    def _request_of(self, frame: bytes) -> tuple[MessageSchema, int]:
-        """The request and version that the frame's header names. Raises ``DecodeError`` if the set lacks them."""
+    def _identify_request(self, frame: bytes) -> tuple[MessageSchema, int]:
+        """Return the request and version that the frame's header names. Raises ``DecodeError`` if they are unknown."""
         frames.check_length(frame)
-        key, version = frames.peek(frame)
+        api_key, version = frames.peek(frame)
         try:
-            schema = self.definitions.by_key(MessageKind.REQUEST, key)
+            schema = self.definitions.by_key(MessageKind.REQUEST, api_key)
         except UnknownMessageError:
-            at = ("header.request_api_key", frames.LENGTH_BYTES)
-            raise DecodeError(f"no request has the API key {key}", at) from None
+            reason = f"no request has the API key {api_key}"
+            raise DecodeError(reason, ("header.request_api_key", _API_KEY_OFFSET)) from None
+
         if version not in schema.valid_versions:
             reason = f"{schema.name} has the versions {schema.valid_versions}, not {version}"
-            raise DecodeError(reason, ("header.request_api_version", frames.LENGTH_BYTES + 2))
+            raise DecodeError(reason, ("header.request_api_version", _API_VERSION_OFFSET))
         return schema, version
 
-    def _request_in_parts(self, frame: bytes) -> Request:
+    def _decode_request_in_parts(self, frame: bytes) -> Request:
         """Decode the header, then the body. The reader for whole frames rejects some rare but valid requests too."""
-        schema, version = self._request_of(frame)
+        schema, version = self._identify_request(frame)
         header_version = frames.request_header_version(schema, version)
-        header, start = self.decode_request_header(frame, header_version)
-        body, consumed = self._body(class_of(schema), version, frame, start)
-        return Request(header, header_version, body, len(frame) - start - consumed)
+        header, body_offset = self.decode_request_header(frame, header_version)
+        body, trailing = self._decode_body(schema, version, frame, body_offset)
+        return Request(header, header_version, body, trailing)
 
     @overload
     def decode_response(self, frame: bytes, api_key: type[M], version: int) -> Response[M]: ...
@@ -180,48 +200,43 @@ class SchemaSet(MessageCodec):
         """
         if type(frame) is not bytes:
             frame = bytes(frame)
-        read = self._response_readers.get((api_key, version)) or self._response_reader(frame, api_key, version)
+        read = self._response_readers.get((api_key, version)) or self._cache_response_reader(frame, api_key, version)
         try:
             return read(frame)
         except REFUSALS:
-            return self._response_in_parts(frame, api_key, version)
+            return self._decode_response_in_parts(frame, api_key, version)
 
-    def _find_response(self, which: int | type[Message]) -> MessageSchema:
-        if not isinstance(which, type):
-            return self.definitions.by_key(MessageKind.RESPONSE, which)
-        schema = which.schema()
+    def _find_response(self, key_or_class: int | type[Message]) -> MessageSchema:
+        if not isinstance(key_or_class, type):
+            return self.definitions.by_key(MessageKind.RESPONSE, key_or_class)
+        schema = key_or_class.schema()
         if schema.kind is not MessageKind.RESPONSE:
             raise UnknownMessageError(f"response {schema.name}", f"it is a message of type {schema.kind.value}")
         return schema
 
-    def _response_reader(self, frame: bytes, api_key: int | type[Message], version: int) -> Callable[[bytes], Response]:
+    def _cache_response_reader(
+        self, frame: bytes, key_or_class: int | type[Message], version: int
+    ) -> Callable[[bytes], Response]:
         frames.check_length(frame)
-        schema = self._find_response(api_key)
-        header = codec_of(*frames.header_of(self.definitions, schema, version))
-        read = self._response_readers[api_key, version] = frame_reader(header, codec_of(schema, version), Response)
+        schema = self._find_response(key_or_class)
+        read = frame_reader(self._find_header_codec(schema, version), codec_of(schema, version), Response)
+        self._response_readers[key_or_class, version] = read
         return read
 
-    def _response_in_parts(self, frame: bytes, api_key: int | type[Message], version: int) -> Response:
+    def _decode_response_in_parts(self, frame: bytes, key_or_class: int | type[Message], version: int) -> Response:
+        """Decode the header, then the body, of a response that the reader for whole frames rejected."""
         frames.check_length(frame)
-        schema = self._find_response(api_key)
+        schema = self._find_response(key_or_class)
         header_version = frames.response_header_version(schema, version)
-        header, start = self._header(ResponseHeader, frame, header_version)
-        body, consumed = self._body(class_of(schema), version, frame, start)
-        return Response(header, header_version, body, len(frame) - start - consumed)
-
-    def _body(self, message: type[Message], version: int, frame: bytes, start: int) -> tuple[Message, int]:
-        try:
-            return self.decode_prefix(message, version, frame, start)
-        except DecodeError as error:
-            raise error.within("body") from None
-
-    # -- The annotated view
+        header, body_offset = self._decode_header(ResponseHeader, frame, header_version)
+        body, trailing = self._decode_body(schema, version, frame, body_offset)
+        return Response(header, header_version, body, trailing)
 
     def explain_request(self, frame: bytes) -> Explanation:
-        """Explain the whole frame of a request. This raises no errors."""
+        """Explain the whole frame of a request. Invalid bytes raise no error."""
         from kafkaproto.explanation.frames import explain_request
 
-        return explain_request(bytes(frame), self._request_of, self.definitions)
+        return explain_request(bytes(frame), self._identify_request, self.definitions)
 
     def explain_response(self, frame: bytes, api_key: int | type[Message], version: int) -> Explanation:
         """Explain the whole frame of a response. The arguments are those of ``decode_response``."""
@@ -230,8 +245,6 @@ class SchemaSet(MessageCodec):
         schema = self._find_response(api_key)
         return explain_response(bytes(frame), schema, version, self.definitions)
 
-    # -- Writing frames
-
     def encode_request(
         self, message: Message, version: int, *, correlation_id: int = 0, client_id: str | None = None
     ) -> bytes:
@@ -239,23 +252,27 @@ class SchemaSet(MessageCodec):
 
         Raises the same errors as ``encode``, and ``EncodeError`` if the message is not a request.
         """
-        write = self._frame_writers.get((type(message), version)) or self._request_writer(message, version)
+        write = self._frame_writers.get((type(message), version)) or self._cache_request_writer(message, version)
         try:
             return write(message, correlation_id, client_id)
-        except Exception:  # an unusual value may cause any error; `encode` writes it, or raises the right one
-            return self._request_from_parts(message, version, correlation_id, client_id)
+        except Exception:  # an unusual value may cause any error; `encode` writes it, or raises a descriptive error
+            return self._encode_request_in_parts(message, version, correlation_id, client_id)
 
-    def _request_writer(self, message: Message, version: int) -> Callable[..., bytes]:
-        schema = _of_kind(message, MessageKind.REQUEST)
-        header = codec_of(*frames.header_of(self.definitions, schema, version))
-        values = frames.request_header_values(schema, version)
-        write = self._frame_writers[type(message), version] = frame_writer(header, codec_of(schema, version), values)
+    def _cache_request_writer(self, message: Message, version: int) -> Callable[..., bytes]:
+        schema = _require_kind(message, MessageKind.REQUEST)
+        header_codec = self._find_header_codec(schema, version)
+        header_values = frames.request_header_values(schema, version)
+        write = frame_writer(header_codec, codec_of(schema, version), header_values)
+        self._frame_writers[type(message), version] = write
         return write
 
-    def _request_from_parts(self, message: Message, version: int, correlation_id: int, client_id: str | None) -> bytes:
-        schema = _of_kind(message, MessageKind.REQUEST)
+    def _encode_request_in_parts(
+        self, message: Message, version: int, correlation_id: int, client_id: str | None
+    ) -> bytes:
+        schema = _require_kind(message, MessageKind.REQUEST)
         header_version = frames.request_header_version(schema, version)
-        header = self._header_class(RequestHeader, header_version)(
+        header_class = self._find_header_class(RequestHeader, header_version)
+        header = header_class(
             request_api_key=schema.api_key or 0,
             request_api_version=version,
             correlation_id=correlation_id,
@@ -269,31 +286,34 @@ class SchemaSet(MessageCodec):
 
         Raises the same errors as ``encode``, and ``EncodeError`` if the message is not a response.
         """
-        write = self._frame_writers.get((type(message), version)) or self._response_writer(message, version)
+        write = self._frame_writers.get((type(message), version)) or self._cache_response_writer(message, version)
         try:
             return write(message, correlation_id)
-        except Exception:  # as for requests
-            return self._response_from_parts(message, version, correlation_id)
+        except Exception:  # an unusual value may cause any error; `encode` writes it, or raises a descriptive error
+            return self._encode_response_in_parts(message, version, correlation_id)
 
-    def _response_writer(self, message: Message, version: int) -> Callable[..., bytes]:
-        schema = _of_kind(message, MessageKind.RESPONSE)
-        header = codec_of(*frames.header_of(self.definitions, schema, version))
-        values = frames.response_header_values()
-        write = self._frame_writers[type(message), version] = frame_writer(header, codec_of(schema, version), values)
+    def _cache_response_writer(self, message: Message, version: int) -> Callable[..., bytes]:
+        schema = _require_kind(message, MessageKind.RESPONSE)
+        header_codec = self._find_header_codec(schema, version)
+        write = frame_writer(header_codec, codec_of(schema, version), frames.response_header_values())
+        self._frame_writers[type(message), version] = write
         return write
 
-    def _response_from_parts(self, message: Message, version: int, correlation_id: int) -> bytes:
-        header_version = frames.response_header_version(_of_kind(message, MessageKind.RESPONSE), version)
-        header = self._header_class(ResponseHeader, header_version)(correlation_id=correlation_id)
+    def _encode_response_in_parts(self, message: Message, version: int, correlation_id: int) -> bytes:
+        schema = _require_kind(message, MessageKind.RESPONSE)
+        header_version = frames.response_header_version(schema, version)
+        header_class = self._find_header_class(ResponseHeader, header_version)
+        header = header_class(correlation_id=correlation_id)
         return frames.with_length(self.encode(header, header_version) + self.encode(message, version))
 
 
 @cache
-def _bundled(*overlays: str) -> SchemaSet:
+def _load_bundled_set(*overlays: str) -> SchemaSet:
     return SchemaSet(bundled_definitions(*overlays))
 
 
-def _of_kind(message: Message, kind: MessageKind) -> MessageSchema:
+def _require_kind(message: Message, kind: MessageKind) -> MessageSchema:
+    """Return the message's definition. Raises ``EncodeError`` if the message is of another kind."""
     schema = message.schema()
     if schema.kind is not kind:
         raise EncodeError(f"a message of type {schema.kind.value}, expected a {kind.value}", message=schema.name)

@@ -1,4 +1,4 @@
-"""The reader of users' text files: properties, TOML, JSON, PEM and hex dumps.
+"""Reads the text files that users supply: properties, TOML, JSON, PEM and hex dumps.
 
 A byte order mark (BOM), UTF-16 and CRLF line endings give the same text as the clean file. Errors never quote the
 content, which may be secret, and the caller adds the file name.
@@ -19,7 +19,10 @@ MAX_FILE_BYTES = 16 * 1024 * 1024
 """Maximum size of a configuration file or key store."""
 
 MAX_NESTING = 100
-"""Maximum depth of JSON and TOML. The deepest message that a definition can describe needs 65."""
+"""Maximum depth of JSON and TOML. The deepest message that a definition can describe needs 65 levels."""
+
+_READ_CHUNK_BYTES = 2**16
+_UTF16_SAMPLE_BYTES = 8
 
 _BOMS = {
     codecs.BOM_UTF8: "UTF-8",
@@ -35,22 +38,34 @@ class TextFileError(KafkaProtoError, ValueError):
 
 
 def detect_encoding(data: bytes) -> str | None:
-    """The encoding that a BOM declares, or UTF-16 if the data start with ASCII text in it; otherwise ``None``."""
+    """Return the encoding that a BOM declares, UTF-16 if the data start with ASCII text in it, or else ``None``."""
     for bom, encoding in _BOMS.items():
         if data.startswith(bom):
             return encoding
-    even, odd = data[0:8:2], data[1:8:2]
-    for low, high, encoding in ((even, odd, "UTF-16-LE"), (odd, even, "UTF-16-BE")):
-        if len(odd) > 1 and not any(high) and all(byte >= 32 or byte in b"\t\n\r" for byte in low):
-            return encoding
+
+    even_bytes = data[0:_UTF16_SAMPLE_BYTES:2]
+    odd_bytes = data[1:_UTF16_SAMPLE_BYTES:2]
+    # A single character is too little evidence.
+    if len(odd_bytes) <= 1:
+        return None
+    if _looks_like_utf16(low_bytes=even_bytes, high_bytes=odd_bytes):
+        return "UTF-16-LE"
+    if _looks_like_utf16(low_bytes=odd_bytes, high_bytes=even_bytes):
+        return "UTF-16-BE"
     return None
+
+
+def _looks_like_utf16(low_bytes: bytes, high_bytes: bytes) -> bool:
+    """Return whether all high bytes are zero, and no low byte is a control character other than white space."""
+    return not any(high_bytes) and all(byte >= ord(" ") or byte in b"\t\n\r" for byte in low_bytes)
 
 
 def decode_text(data: bytes, default: str = "UTF-8") -> str:
     """Decode with the detected encoding or else ``default``, and normalize line endings. Raises ``TextFileError``."""
     encoding = detect_encoding(data) or default
     try:
-        return data.decode(encoding).lstrip("\ufeff").replace("\r\n", "\n").replace("\r", "\n")
+        text = data.decode(encoding).lstrip("\ufeff")
+        return text.replace("\r\n", "\n").replace("\r", "\n")
     except UnicodeDecodeError as error:
         line = data.count(b"\n", 0, error.start) + 1
     # Raised outside the handler, because the context would hold the content.
@@ -58,19 +73,19 @@ def decode_text(data: bytes, default: str = "UTF-8") -> str:
 
 
 def read_up_to(file: IO[bytes], limit: int) -> bytes:
-    """Like ``file.read(limit)``, but without allocating ``limit`` bytes in advance."""
+    """Read like ``file.read(limit)``, but without allocating ``limit`` bytes in advance."""
     data = io.BytesIO()
-    while chunk := file.read(min(2**16, limit - data.tell())):
+    while chunk := file.read(min(_READ_CHUNK_BYTES, limit - data.tell())):
         data.write(chunk)
     return data.getvalue()
 
 
 def read_small_file(path: str | PathLike[str]) -> bytes:
-    """The content of a file or pipe. Raises ``OSError``, or ``TextFileError`` above ``MAX_FILE_BYTES``."""
+    """Return the content of a file or pipe. Raises ``OSError``, or ``TextFileError`` above ``MAX_FILE_BYTES``."""
     with Path(path).open("rb") as file:
         data = read_up_to(file, MAX_FILE_BYTES + 1)
     if len(data) > MAX_FILE_BYTES:
-        raise TextFileError(f"larger than {MAX_FILE_BYTES >> 20} MiB, the limit for a configuration file")
+        raise TextFileError(f"larger than {MAX_FILE_BYTES // 2**20} MiB, the limit for a configuration file")
     return data
 
 
@@ -83,39 +98,61 @@ def read_text_file(path: str | PathLike[str], default: str = "UTF-8") -> str:
 
 
 def parse_json(text: str) -> Any:
-    """Raises ``TextFileError`` for invalid or too deeply nested JSON."""
+    """Parse JSON. Raises ``TextFileError`` if it is invalid or too deeply nested."""
     import json
 
-    return _parse(json.loads, text, "JSON")
+    return _parse_with_depth_limit(json.loads, text, "JSON")
 
 
 def parse_toml(text: str) -> dict[str, Any]:
-    """Raises ``TextFileError`` for invalid or too deeply nested TOML."""
-    import re
+    """Parse TOML. Raises ``TextFileError`` if it is invalid or too deeply nested."""
     import tomllib
 
-    # tomllib needs quadratic time and memory for a dotted key.
-    part = r"""[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+\."""
-    if re.search(rf"(?m)(?:^|[\[{{,])(?:{part}){{{MAX_NESTING}}}", text):
-        raise _too_deep("TOML")
-    return dict(_parse(tomllib.loads, text, "TOML"))
+    # This is checked before parsing, because tomllib needs quadratic time and memory for a dotted key.
+    if _has_overlong_dotted_key(text):
+        raise _make_nesting_error("TOML")
+    return dict(_parse_with_depth_limit(tomllib.loads, text, "TOML"))
 
 
-def _parse(loads: Callable[[str], Any], text: str, language: str) -> Any:
+def _has_overlong_dotted_key(toml: str) -> bool:
+    """Return whether a key has at least `MAX_NESTING` dots."""
+    import re
+
+    key_start = r"(?:^|[\[{,])"
+    bare_or_quoted_key = r"""(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')"""
+    dotted_part = rf"[ \t]*+{bare_or_quoted_key}[ \t]*+\."
+    return re.search(rf"{key_start}(?:{dotted_part}){{{MAX_NESTING}}}", toml, re.MULTILINE) is not None
+
+
+def _parse_with_depth_limit(loads: Callable[[str], Any], text: str, language: str) -> Any:
     try:
         value = loads(text)
     except RecursionError:
-        raise _too_deep(language) from None
+        raise _make_nesting_error(language) from None
     except ValueError as error:
         raise TextFileError(f"invalid {language}: {error}") from None
-    level = [[value]]
-    for _ in range(MAX_NESTING + 1):
-        containers = (item for items in level for item in items if isinstance(item, dict | list))
-        level = [[*item.values()] if isinstance(item, dict) else item for item in containers]
-        if not level:
-            return value
-    raise _too_deep(language)
+
+    if _is_nested_too_deeply(value):
+        raise _make_nesting_error(language)
+    return value
 
 
-def _too_deep(language: str) -> TextFileError:
+def _is_nested_too_deeply(root: object) -> bool:
+    """Return whether more than `MAX_NESTING` containers are nested. The check goes level by level, not recursively."""
+    containers = [root] if isinstance(root, dict | list) else []
+    depth = 0
+    while containers:
+        depth += 1
+        if depth > MAX_NESTING:
+            return True
+
+        nested_containers = []
+        for container in containers:
+            values = container.values() if isinstance(container, dict) else container
+            nested_containers += [value for value in values if isinstance(value, dict | list)]
+        containers = nested_containers
+    return False
+
+
+def _make_nesting_error(language: str) -> TextFileError:
     return TextFileError(f"{language} nested more than {MAX_NESTING} levels deep")

@@ -1,4 +1,4 @@
-"""Reads, writes and makes uuids as Kafka does."""
+"""Parses, formats and generates UUIDs as Kafka does."""
 
 from __future__ import annotations
 
@@ -9,29 +9,34 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     import random
 
-_DASH = 62
+_UUID_BYTES = 16
+
+_DASH_BITS = 0b111110
 """The six bits that URL-safe base64 writes as a dash."""
 
 
 def uuid_to_text(value: uuid.UUID) -> str:
-    """Kafka's text of a uuid: 22 characters of unpadded URL-safe base64."""
+    """Return Kafka's text form of a UUID: 22 characters of unpadded URL-safe base64."""
     return base64.urlsafe_b64encode(value.bytes).rstrip(b"=").decode("ascii")
 
 
 def uuid_from_text(text: str) -> uuid.UUID:
-    """Read a uuid from Kafka's text form. Raises ``ValueError`` if the text is not in this form."""
+    """Parse a UUID in Kafka's text form. Raises ``ValueError`` if the text is not in this form."""
+    padding = "=" * (-len(text) % 4)
     try:
-        data = base64.b64decode(text + "=" * (-len(text) % 4), altchars=b"-_", validate=True)
+        data = base64.b64decode(text + padding, altchars=b"-_", validate=True)
     except ValueError:
+        # Invalid base64 gets the same error as an incorrect length.
         data = b""
-    if len(data) != 16:
+    if len(data) != _UUID_BYTES:
         raise ValueError(f"{text!r} is not a UUID of 22 base64 characters")
     return uuid.UUID(bytes=data)
 
 
 def random_uuid(source: random.Random) -> uuid.UUID:
-    """A version 4 UUID. As in Kafka, it never starts with a dash, which tools would parse as an option."""
+    """Return a version 4 UUID. As in Kafka, its text never starts with a dash, which tools would parse as an option."""
     while True:
-        made = uuid.UUID(int=source.getrandbits(128), version=4)
-        if made.bytes[0] >> 2 != _DASH:
-            return made
+        candidate = uuid.UUID(int=source.getrandbits(128), version=4)
+        first_six_bits = candidate.bytes[0] >> 2
+        if first_six_bits != _DASH_BITS:
+            return candidate
