@@ -1,4 +1,4 @@
-"""The codec in compiled Python. It writes functions for one version of a message, and compiles them at its first use.
+"""The codec in compiled Python: generates functions for one version of a message, and compiles them on first use.
 
 These functions are fast, but only detect errors. The reference codec locates and describes them on demand.
 

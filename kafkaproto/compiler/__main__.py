@@ -28,7 +28,8 @@ def main(arguments: list[str] | None = None) -> int:
         classes = {**message.STRUCTS, message.__name__: message}
         sys.stdout.write(source_of(resolve(message.schema(), options.version), classes))
     except KeyError:
-        print(f"no message {options.name}{' in ' + options.overlay if options.overlay else ''}", file=sys.stderr)
+        location = f" in {options.overlay}" if options.overlay else ""
+        print(f"no message {options.name}{location}", file=sys.stderr)
         return 1
     except KafkaProtoError as error:
         print(error, file=sys.stderr)

@@ -1,10 +1,9 @@
-"""Writes the source of ``decode(data, o)``, which returns a message and the offset after it.
+"""Generates the source of ``decode(data, o)``, which returns a message and the offset after it.
 
-Fields of fixed size are gathered in a *run*, which is read in one call. A run ends when the next value has a length of
-its own.
+Consecutive fields of fixed size are gathered in a *run*, which is unpacked in one call. A run ends at the next value
+that has its own length.
 
-The offset of a run is written as ``o`` plus a distance, which is a constant. So most fields don't have to change the
-variable ``o``.
+The generated code addresses a run as ``o`` plus a constant distance, so most fields need not change the variable ``o``.
 """
 
 from __future__ import annotations
@@ -14,22 +13,34 @@ from contextlib import contextmanager
 from typing import NamedTuple
 
 from kafkaproto.compiler import decoder_arrays, decoder_tags, runtime
-from kafkaproto.compiler.source import CODES, Source, literal, plus, size_of
+from kafkaproto.compiler.source import (
+    CODES,
+    Source,
+    encode_format_as_name,
+    format_targets,
+    literal,
+    plus,
+    size_of,
+)
 from kafkaproto.layout import nodes
 from kafkaproto.messages.base import Struct as MessageStruct
 
 Classes = Mapping[str, type[MessageStruct]]
-"""The class of each struct of a layout, and that of the message itself, by their names."""
+"""The class of a message and of each struct in its layout, by name."""
 
 Store = Callable[[str], str]
-"""Gets an expression, and returns the statement that stores its value."""
+"""Receives an expression, and returns the statement that stores its value."""
+
+_INT32_SIGN_BIT = 1 << 31
 
 
-class _Lead(NamedTuple):
-    """A string whose length is known. It is read together with the following run."""
+class _PendingText(NamedTuple):
+    """A string whose length has been read. Its bytes are unpacked together with the following run."""
 
     length: str
+    """The local variable with the encoded length."""
     shift: int
+    """What the encoding adds to the length: 1 in a compact string, and otherwise 0."""
     nullable: bool
     store: Store
     name: str
@@ -47,23 +58,26 @@ def write_reader(source: Source, layout: nodes.Layout, classes: Classes) -> None
 
 
 class Reader:
-    """Writes the body of one function that reads from ``data`` at ``o``."""
+    """Generates the body of one function that reads from ``data`` at ``o``.
+
+    Where a method "reads" a value, it emits the lines that read it. Its string arguments and results are pieces of the
+    generated source.
+    """
 
     def __init__(self, source: Source, classes: Classes) -> None:
-        self.source, self.classes = source, classes
+        self.source = source
+        self.classes = classes
         self.run: list[tuple[str, str]] = []
         """The formats of the fields to read at ``here``, each with the variable or attribute that gets the value."""
         self.distance = 0
         """The number of bytes between ``o`` and the start of the run."""
-        self._lead: _Lead | None = None
-        self._then: list[Callable[[], None]] = []
+        self._pending_text: _PendingText | None = None
+        self._after_run: list[Callable[[], None]] = []
         self._prologue: dict[str, None] = {}
 
     def other(self, source: Source) -> Reader:
-        """A reader for another function, with the same classes."""
+        """Return a reader for another function, with the same classes."""
         return Reader(source, self.classes)
-
-    # -- Offsets
 
     @property
     def here(self) -> str:
@@ -88,7 +102,7 @@ class Reader:
         self._prologue[line] = None
 
     def size(self) -> str:
-        """The name of the local variable with the size of the data."""
+        """Return the name of the local variable with the size of the data."""
         self.needs("size = len(data)")
         return "size"
 
@@ -103,27 +117,32 @@ class Reader:
             self.source.line(f"o += {self.distance}")
             self.distance = 0
 
-    # -- The run
-
     def then(self, action: Callable[[], None]) -> None:
         """Call ``action`` after the run is read. It may write more lines."""
-        self._then.append(action)
+        self._after_run.append(action)
 
     def flush(self) -> None:
-        """Read the run, and the text before it."""
-        run, lead, then = self.run, self._lead, self._then
-        self.run, self._lead, self._then = [], None, []
-        form, targets = "".join(code for code, _ in run), [target for _, target in run]
-        if lead is not None:
-            self._read_lead(lead, form, targets)
+        """Read the run and the pending string before it, then call the actions that waited for them."""
+        run = self.run
+        pending_text = self._pending_text
+        actions = self._after_run
+        self.run = []
+        self._pending_text = None
+        self._after_run = []
+
+        run_format = "".join(code for code, _ in run)
+        targets = [target for _, target in run]
+        if pending_text is not None:
+            self._read_text_and_run(pending_text, run_format, targets)
         elif run:
-            self._read_run(form, targets)
-            self.distance += size_of(form)
-        for action in then:
+            self._read_run(run_format, targets)
+            self.distance += size_of(run_format)
+        for action in actions:
             action()
 
-    def _read_run(self, form: str, targets: list[str]) -> None:
-        match form:
+    def _read_run(self, run_format: str, targets: list[str]) -> None:
+        # Indexing is faster than unpacking a single byte.
+        match run_format:
             case "":
                 return
             case "B":
@@ -131,32 +150,34 @@ class Reader:
             case "?":
                 self.source.line(f"{targets[0]} = data[{self.here}] != 0")
             case _:
-                self.source.line(f"{_tuple(targets)} = {self.source.reader(form)}(data, {self.here})")
+                self.source.line(f"{format_targets(targets)} = {self.source.reader(run_format)}(data, {self.here})")
 
-    def _read_lead(self, lead: _Lead, form: str, targets: list[str]) -> None:
-        source, behind = self.source, self.distance + size_of(form)
-        name = f"TEXT{'_COMPACT' if lead.shift else ''}{'_' if form else ''}{form.replace('?', 'o')}"
-        table = source.once(name, lambda: runtime.TextThen(lead.shift, form))
-        raw = source.fresh(f"raw_{lead.name}")
+    def _read_text_and_run(self, text: _PendingText, run_format: str, targets: list[str]) -> None:
+        """Unpack a string and the run after it in one call, which a table provides for each length of the string."""
+        source = self.source
+        distance_after_run = self.distance + size_of(run_format)
+        table_name = "TEXT_COMPACT" if text.shift else "TEXT"
+        if run_format:
+            table_name += f"_{encode_format_as_name(run_format)}"
+        table = source.once(table_name, lambda: runtime.TextThen(text.shift, run_format))
+        raw = source.fresh(f"raw_{text.name}")
 
         def read() -> None:
-            source.line(f"{_tuple([raw, *targets])} = {table}[{lead.length}](data, {self.here})")
-            source.line(f"o += {plus(lead.length, behind - lead.shift)}")
-            source.line(lead.store(f'{raw}.decode("utf-8", MALFORMED)'))
+            source.line(f"{format_targets([raw, *targets])} = {table}[{text.length}](data, {self.here})")
+            source.line(f"o += {plus(text.length, distance_after_run - text.shift)}")
+            source.line(text.store(f'{raw}.decode("utf-8", MALFORMED)'))
 
-        if not lead.nullable:
-            read()
-        else:
-            with source.block(_unless_null(lead.length, lead.shift)):
+        if text.nullable:
+            with source.block(_format_null_check(text.length, text.shift)):
                 read()
             with source.block("else:"):
-                source.line(lead.store("None"))
-                self._read_run(form, targets)
-                if behind:
-                    source.line(f"o += {behind}")
+                source.line(text.store("None"))
+                self._read_run(run_format, targets)
+                if distance_after_run:
+                    source.line(f"o += {distance_after_run}")
+        else:
+            read()
         self.distance = 0
-
-    # -- Structs
 
     def struct(self, node: nodes.Struct, target: str, *, late_tags: bool = False) -> list[str]:
         """Create the object and read its fields. Returns the variables that hold its string and array lengths.
@@ -167,7 +188,10 @@ class Reader:
         source = self.source
         source.line(f"{target} = new({self.class_name(node.name)})")
         self.fill(node, target)
-        lengths = [length for field in node.fields if (length := self.field(field, target))]
+        lengths = []
+        for field in node.fields:
+            if length := self.field(field, target):
+                lengths.append(length)
         if node.tags is not None:
             count = source.fresh("tags")
             self.run.append(("B", count))
@@ -175,24 +199,28 @@ class Reader:
                 self.then(lambda: self.refuse_if(count))
             else:
                 self.flush()
-                decoder_tags.tag_section(self, node.name, node.tags, target, count)
+                decoder_tags.tag_section(self, node.name, node.tags, target=target, count=count)
         return lengths
 
     def fill(self, node: nodes.Struct, target: str) -> None:
-        """Set the defaults of all fields of a new object that may be missing in the bytes."""
+        """Set the defaults of the fields that the bytes may lack: those of other versions, and tagged ones."""
         line = self.source.line
         line(f"{target}.unknown_tagged_fields = ()")
         for absent in node.absent:
-            line(f"{target}.{absent.attribute} = {self._default(absent.default, absent.struct, absent.attribute)}")
-        for tagged in node.tags.fields if node.tags else ():
+            default = self._format_default(absent.default, absent.struct, absent.attribute)
+            line(f"{target}.{absent.attribute} = {default}")
+        if node.tags is None:
+            return
+        for tagged in node.tags.fields:
             field = tagged.field
-            default = self._default(field.default, _struct_name(field.node), field.attribute)
+            default = self._format_default(field.default, nodes.find_struct_name(field.node), field.attribute)
             line(f"{target}.{field.attribute} = {default}")
 
     def class_name(self, name: str) -> str:
+        """Return the name of the global that holds a struct's class."""
         return self.source.use(self.classes[name])
 
-    def _default(self, default: nodes.Default, struct: str, name: str) -> str:
+    def _format_default(self, default: nodes.Default, struct: str, name: str) -> str:
         if default is nodes.Blank.EMPTY_ARRAY:
             return "[]"
         if default is nodes.Blank.NEW_STRUCT:
@@ -206,15 +234,16 @@ class Reader:
 
     def field(self, field: nodes.Field, target: str) -> str:
         """Read one field into an attribute of ``target``. Returns the local variable with its length, if it has one."""
-        node, name = field.node, field.attribute
-        place = f"{target}.{name}"
+        node = field.node
+        name = field.attribute
+        destination = f"{target}.{name}"
 
         def store(expression: str) -> str:
-            return f"{place} = {expression}"
+            return f"{destination} = {expression}"
 
         match node:
             case nodes.Fixed():
-                self._fixed(node, place, name)
+                self._read_fixed(node, destination, name)
             case nodes.Text():
                 return self.text(node, store, name)
             case nodes.Blob():
@@ -222,54 +251,57 @@ class Reader:
             case nodes.Array():
                 return decoder_arrays.array(self, node, store, name)
             case nodes.NullableStruct():
-                self._nullable_struct(node, store, name)
+                self._read_nullable_struct(node, store, name)
             case nodes.Struct():
                 inner = self.source.fresh(name)
                 self.struct(node, inner)
                 self.source.line(store(inner))
         return ""
 
-    def _fixed(self, node: nodes.Fixed, place: str, name: str) -> None:
+    def _read_fixed(self, node: nodes.Fixed, destination: str, name: str) -> None:
         if node.scalar is nodes.Scalar.UUID:
             raw = self.source.fresh(f"raw_{name}")
             self.run.append((CODES[node.scalar], raw))
-            self.then(lambda: self.source.line(f"{place} = {self.uuid(raw)}"))
+            self.then(lambda: self.source.line(f"{destination} = {self.uuid(raw)}"))
         else:
-            self.run.append((CODES[node.scalar], place))
+            self.run.append((CODES[node.scalar], destination))
 
     def uuid(self, raw: str) -> str:
-        """The expression that makes a uuid from the sixteen bytes in a local variable."""
+        """Return the expression that builds a UUID from the sixteen bytes in a local variable."""
         return f"{self.source.use(runtime.uuid_of)}({raw})"
-
-    # -- Values with a length
 
     def length(self, compact: bool, plain: str, name: str, *, of: Callable[..., object]) -> str:
         """Read a length, and return its local variable.
 
-        A compact length is length + 1 there, and 0 for null. Any other length is negative for null.
+        A compact length is length + 1 in that variable, and 0 for null. The function ``of`` reads it if it has several
+        bytes. Any other length has the format ``plain``, and is negative for null.
         """
         length = self.source.fresh(f"n_{name}")
-        self.run.append(("B" if compact else plain, length))
+        length_format = "B" if compact else plain
+        self.run.append((length_format, length))
         self.flush()
         if compact:
             self.widen(length, of)
         return length
 
     def widen(self, first: str, of: Callable[..., object]) -> None:
-        """Read the remaining bytes of a varint with the function ``of``."""
+        """Read the remaining bytes of a varint with the function ``of``, if its byte in ``first`` is not the last."""
         with self.source.block(f"if {first} > 127:"):
             self.source.line(f"{first}, o = {self.source.use(of)}(data, o, {self.distance}, {first})")
 
     def text(self, node: nodes.Text, store: Store, name: str) -> str:
         """Read a string. Returns the local variable with its length."""
-        length = self.length(node.compact, "h", name, of=runtime.long_length)
-        self._lead = _Lead(length, int(node.compact), node.nullable, store, name)
+        length = self.length(node.compact, plain="h", name=name, of=runtime.long_length)
+        self._pending_text = _PendingText(
+            length, shift=int(node.compact), nullable=node.nullable, store=store, name=name
+        )
         return length
 
     def blob(self, node: nodes.Blob, store: Store, name: str) -> None:
-        """Read bytes."""
-        source, shift = self.source, int(node.compact)
-        length = self.length(node.compact, "i", name, of=runtime.long_length)
+        """Read a bytes field."""
+        source = self.source
+        shift = int(node.compact)
+        length = self.length(node.compact, plain="i", name=name, of=runtime.long_length)
         end = source.fresh(f"end_{name}")
         start = self.here
 
@@ -279,32 +311,38 @@ class Reader:
             source.line(store(f"data[{start}:{end}]"))
             source.line(f"o = {end}")
 
-        self.null_or(length, shift, node.nullable, store, read)
+        self.null_or(length, shift, nullable=node.nullable, store=store, read=read)
 
     def null_or(self, length: str, shift: int, nullable: bool, store: Store, read: Callable[[], None]) -> None:
-        """Call ``read`` for a value that isn't null. Store null as ``None``, or reject it unless it is ``nullable``."""
+        """Call ``read`` for a value that is not null. Store null as ``None`` if ``nullable``, or else reject it."""
         if nullable:
-            with self.source.block(_unless_null(length, shift)):
+            with self.source.block(_format_null_check(length, shift)):
                 read()
             with self.source.block("else:"):
                 self.source.line(store("None"))
                 self.move()
         else:
-            self.refuse_if(f"not {length}" if shift else f"{length} < 0")
+            is_null = f"not {length}" if shift else f"{length} < 0"
+            self.refuse_if(is_null)
             read()
         self.distance = 0
 
-    def _nullable_struct(self, node: nodes.NullableStruct, store: Store, name: str) -> None:
+    def _read_nullable_struct(self, node: nodes.NullableStruct, store: Store, name: str) -> None:
         source = self.source
         marker = source.fresh(f"has_{name}")
-        self.run.append(("B" if node.tagged else "b", marker))
-        self.flush()
         if node.tagged:
+            # In a tagged field the marker is an unsigned varint, which Kafka keeps in a signed int.
+            self.run.append(("B", marker))
+            self.flush()
             self.widen(marker, runtime.varint)
+            is_present = f"0 < {marker} < {_INT32_SIGN_BIT}"
+        else:
+            self.run.append(("b", marker))
+            self.flush()
+            is_present = f"{marker} >= 0"
         self.move()
         inner = source.fresh(name)
-        # In a tagged field the marker is an unsigned varint, which Kafka keeps in a signed int.
-        with source.block(f"if 0 < {marker} < {1 << 31}:" if node.tagged else f"if {marker} >= 0:"):
+        with source.block(f"if {is_present}:"):
             self.struct(node.struct, inner)
             self.settle()
             source.line(store(inner))
@@ -312,14 +350,6 @@ class Reader:
             source.line(store("None"))
 
 
-def _tuple(targets: list[str]) -> str:
-    return f"{targets[0]}," if len(targets) == 1 else ", ".join(targets)
-
-
-def _unless_null(length: str, shift: int) -> str:
+def _format_null_check(length: str, shift: int) -> str:
+    """Return the head of a block that runs unless the encoded length means null."""
     return f"if {length}:" if shift else f"if {length} >= 0:"
-
-
-def _struct_name(node: nodes.Node) -> str:
-    inner = node.struct if isinstance(node, nodes.NullableStruct) else node
-    return inner.name if isinstance(inner, nodes.Struct) else ""

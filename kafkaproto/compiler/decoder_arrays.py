@@ -1,6 +1,6 @@
-"""Writes the source that reads arrays.
+"""Generates the source that reads arrays.
 
-Numbers are read in one call. Of structs, several are read together if possible. All others are read one by one.
+Numbers are unpacked in one call, and structs several at a time where possible. Other elements are read one by one.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from kafkaproto.compiler import decoder_runs, runtime
-from kafkaproto.compiler.source import CODES, plus, singular
+from kafkaproto.compiler.source import CODES, encode_format_as_name, plus, singular
 from kafkaproto.layout import nodes
 
 if TYPE_CHECKING:
@@ -19,15 +19,16 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
     """Read an array. Returns the local variable with its length."""
     element = node.element
     if isinstance(element, nodes.Fixed) and element.scalar is not nodes.Scalar.UUID:
-        return _numbers(reader, node, element.scalar, store, name)
-    source, shift = reader.source, int(node.compact)
-    length = reader.length(node.compact, "i", name, of=runtime.long_count)
+        return _read_numbers(reader, node, element.scalar, store=store, name=name)
+    source = reader.source
+    shift = int(node.compact)
+    length = reader.length(node.compact, plain="i", name=name, of=runtime.long_count)
     count = plus(length, -shift)
     # A one-byte compact count needs no check: an invalid one fails at the end of the data. `long_count` checks larger
     # ones.
     if not node.compact:
-        left = plus(f"{reader.size()} - o", -reader.distance)
-        reader.refuse_if(f"{count} > {left} or {length} > {nodes.MAX_ELEMENTS + shift}")
+        remaining_bytes = plus(f"{reader.size()} - o", -reader.distance)
+        reader.refuse_if(f"{count} > {remaining_bytes} or {length} > {nodes.MAX_ELEMENTS + shift}")
     reader.move()
 
     def read() -> None:
@@ -36,7 +37,7 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
             source.line(f"{items} = []")
             source.line(store(items))
             with source.block(f"for _ in range({count}):"):
-                _element(reader, element, items)
+                _read_element(reader, element, items)
                 reader.settle()
         elif decoder_runs.is_fixed(element):
             decoder_runs.fixed_items(reader, element, count, items, store)
@@ -45,31 +46,37 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
         else:
             decoder_runs.plain_items(reader, element, count, items, store)
 
-    reader.null_or(length, shift, node.nullable, store, read)
+    reader.null_or(length, shift, nullable=node.nullable, store=store, read=read)
     return length
 
 
-def _numbers(reader: Reader, node: nodes.Array, scalar: nodes.Scalar, store: Store, name: str) -> str:
-    source, shift, code = reader.source, int(node.compact), CODES[scalar]
-    length = reader.length(node.compact, "i", name, of=runtime.long_length)
-    global_name = f"NUMBERS{'_COMPACT' if shift else ''}_{code.replace('?', 'o')}"
-    table = source.once(global_name, lambda: runtime.Numbers(shift, code))
+def _read_numbers(reader: Reader, node: nodes.Array, scalar: nodes.Scalar, store: Store, name: str) -> str:
+    """Read an array of numbers in one call, which a table provides for each length."""
+    source = reader.source
+    shift = int(node.compact)
+    code = CODES[scalar]
+    length = reader.length(node.compact, plain="i", name=name, of=runtime.long_length)
+    table_prefix = "NUMBERS_COMPACT" if node.compact else "NUMBERS"
+    table = source.once(f"{table_prefix}_{encode_format_as_name(code)}", lambda: runtime.Numbers(shift, code))
 
     def read() -> None:
         # A starred target would take three times as long as this list.
         source.line(store(f"[*{table}[{length}](data, {reader.here})]"))
-        times = f"{scalar.size} * {length}" if scalar.size > 1 else length
-        source.line(f"o += {plus(times, reader.distance - shift * scalar.size)}")
+        byte_count = f"{scalar.size} * {length}" if scalar.size > 1 else length
+        source.line(f"o += {plus(byte_count, reader.distance - shift * scalar.size)}")
 
     if node.nullable:
-        reader.null_or(length, shift, True, store, read)
+        reader.null_or(length, shift, nullable=True, store=store, read=read)
     else:
-        read()  # the table refuses null
+        # Null needs no check, since the table rejects its length.
+        read()
         reader.distance = 0
     return length
 
 
-def _element(reader: Reader, element: nodes.Fixed | nodes.Text | nodes.Blob, items: str) -> None:
+def _read_element(reader: Reader, element: nodes.Fixed | nodes.Text | nodes.Blob, items: str) -> None:
+    """Read one string, bytes value or UUID, and append it to the list in the variable ``items``."""
+
     def store(expression: str) -> str:
         return f"{items}.append({expression})"
 

@@ -1,8 +1,8 @@
-"""Writes the source that reads arrays of structs. Two kinds of items can be read many at a time:
+"""Generates the source that reads arrays of structs, many items at a time where that is possible.
 
 * Items of fixed size are read by one ``iter_unpack``, if none of them has tagged fields.
-* Other items have lengths in them, which are often the same from one item to the next. As long as they are, the items
-  are read together (``runtime.Shape``).
+* Other items contain lengths, which are often the same from one item to the next. Consecutive items with the same
+  lengths are read together (``runtime.Shape``).
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from kafkaproto.compiler import runtime
-from kafkaproto.compiler.source import CODES, Source, singular, size_of
+from kafkaproto.compiler.source import CODES, Source, format_targets, singular, size_of
 from kafkaproto.layout import nodes
 
 if TYPE_CHECKING:
     from kafkaproto.compiler.decoder import Reader, Store
 
-_LEAST_RUN = 3
-"""Fewer items are read one by one, since that is faster then."""
+_MIN_RUN_LENGTH = 3
+"""Fewer items with the same shape are read one by one, which is faster then."""
 
-_PATIENCE = 4
-"""A shape is given up if more than this many times in a row too few items had it."""
+_MAX_MISSES = 4
+"""A shape is dropped after more than this many consecutive attempts that found too few items with it."""
 
 
 def is_fixed(node: nodes.Struct) -> bool:
@@ -34,8 +34,8 @@ def is_fixed(node: nodes.Struct) -> bool:
 
 def is_regular(node: nodes.Struct) -> bool:
     """Whether the size of an item depends only on the lengths of arrays of numbers. Most such lengths have one byte."""
-    varying = [field.node for field in node.fields if not isinstance(field.node, nodes.Fixed)]
-    return node.tags is not None and bool(varying) and all(map(_has_short_length, varying))
+    variable_nodes = [field.node for field in node.fields if not isinstance(field.node, nodes.Fixed)]
+    return node.tags is not None and bool(variable_nodes) and all(map(_has_short_length, variable_nodes))
 
 
 def _has_short_length(node: nodes.Node) -> bool:
@@ -49,15 +49,15 @@ def _has_short_length(node: nodes.Node) -> bool:
 
 
 def plain_items(reader: Reader, node: nodes.Struct, count: str, items: str, store: Store) -> None:
-    """Read the items one by one."""
+    """Read the items one by one into the variable ``items``. ``count`` is the expression for their number."""
     source = reader.source
     source.line(f"{items} = []")
     source.line(store(items))
     with source.block(f"for _ in range({count}):"):
-        _item(reader, node, items)
+        _read_item(reader, node, items)
 
 
-def _item(reader: Reader, node: nodes.Struct, items: str) -> list[str]:
+def _read_item(reader: Reader, node: nodes.Struct, items: str) -> list[str]:
     """Read one item. Returns the local variables with the lengths in it."""
     item = reader.source.fresh(singular(items))
     lengths = reader.struct(node, item)
@@ -69,113 +69,148 @@ def _item(reader: Reader, node: nodes.Struct, items: str) -> list[str]:
 def fixed_items(reader: Reader, node: nodes.Struct, count: str, items: str, store: Store) -> None:
     """Read all items by one ``iter_unpack``, or one by one if any item has tagged fields."""
     source = reader.source
-    form = "".join(CODES[field.node.scalar] for field in node.fields if isinstance(field.node, nodes.Fixed))
-    size = size_of(form) + (node.tags is not None)
-    number, chunk = source.fresh(f"count_{items}"), source.fresh(f"chunk_{items}")
+    item_format = "".join(CODES[field.node.scalar] for field in node.fields if isinstance(field.node, nodes.Fixed))
+    if node.tags is not None:
+        # A pad byte skips the number of tagged fields.
+        item_format += "x"
+    size = size_of(item_format)
+    number = source.fresh(f"count_{items}")
+    chunk = source.fresh(f"chunk_{items}")
     source.line(f"{number} = {count}")
     source.line(f"{chunk} = data[o:o + {size} * {number}]")
-    if node.tags is None:
-        reader.refuse_if(f"len({chunk}) != {size} * {number}")
-        _objects(reader, node, form, (number, chunk, items))
+
+    def read_chunk() -> None:
+        _unpack_items(reader, node, item_format, count=number, chunk=chunk, items=items)
         source.line(store(items))
         source.line(f"o += len({chunk})")
+
+    if node.tags is None:
+        reader.refuse_if(f"len({chunk}) != {size} * {number}")
+        read_chunk()
         return
     # No item has tagged fields if the last byte of each, the number of its tagged fields, is zero. If there are as many
     # zeros as items, there are also enough bytes for all items.
     with source.block(f"if {chunk}[{size - 1}::{size}].count(0) == {number}:"):
-        _objects(reader, node, form + "x", (number, chunk, items))
-        source.line(store(items))
-        source.line(f"o += len({chunk})")
+        read_chunk()
     with source.block("else:"):
-        plain_items(reader, node, number, items, store)
+        plain_items(reader, node, count=number, items=items, store=store)
 
 
 def regular_items(reader: Reader, node: nodes.Struct, count: str, items: str, store: Store) -> None:
-    """Read items with the same lengths in them together, and all others one by one."""
+    """Read consecutive items with the same lengths together, and all others one by one."""
     source = reader.source
-    name = source.fresh(f"shapes_{items}").upper()
-    shapes = source.once(name, lambda: runtime.Shapes(partial(_shape, reader, node)))
-    left, shape, last, lengths, misses, found, end = (
-        source.fresh(f"{what}_{items}") for what in ("left", "shape", "last", "lengths", "misses", "found", "end")
-    )
+    table_name = source.fresh(f"shapes_{items}").upper()
+    shapes = source.once(table_name, lambda: runtime.Shapes(partial(_compile_shape, reader, node)))
+    remaining = source.fresh(f"left_{items}")
+    shape = source.fresh(f"shape_{items}")
+    previous_lengths = source.fresh(f"last_{items}")
+    lengths = source.fresh(f"lengths_{items}")
+    misses = source.fresh(f"misses_{items}")
+    run_length = source.fresh(f"found_{items}")
+    end = source.fresh(f"end_{items}")
+
     # These are kept from one array to the next, since the arrays within an array are mostly alike.
-    reader.needs(f"{shape} = {last} = None")
+    reader.needs(f"{shape} = {previous_lengths} = None")
     reader.needs(f"{misses} = 0")
     source.line(f"{items} = []")
     source.line(store(items))
-    source.line(f"{left} = {count}")
-    with source.block(f"while {left} > 0:"):
-        with source.block(f"if {shape} is not None and {left} >= {_LEAST_RUN}:"):
-            source.line(f"{found} = {shape}.count(data, o, {left})")
-            with source.block(f"if {found} >= {_LEAST_RUN}:"):
-                source.line(f"{end} = o + {found} * {shape}.size")
-                source.line(f"{items} += {shape}.read(data[o:{end}], {found})")
+    source.line(f"{remaining} = {count}")
+    with source.block(f"while {remaining} > 0:"):
+        # Try the current shape on as many of the next items as possible.
+        with source.block(f"if {shape} is not None and {remaining} >= {_MIN_RUN_LENGTH}:"):
+            source.line(f"{run_length} = {shape}.count(data, o, {remaining})")
+            with source.block(f"if {run_length} >= {_MIN_RUN_LENGTH}:"):
+                source.line(f"{end} = o + {run_length} * {shape}.size")
+                source.line(f"{items} += {shape}.read(data[o:{end}], {run_length})")
                 source.line(f"o = {end}")
-                source.line(f"{left} -= {found}")
+                source.line(f"{remaining} -= {run_length}")
                 source.line(f"{misses} = 0")
                 source.line("continue")
             source.line(f"{misses} += 1")
-            with source.block(f"if {misses} > {_PATIENCE}:"):
+            with source.block(f"if {misses} > {_MAX_MISSES}:"):
                 source.line(f"{shape} = None")
-        source.line(f"{lengths} = ({', '.join(_item(reader, node, items))},)")
-        source.line(f"{left} -= 1")
-        with source.block(f"if {lengths} == {last}:"):
+
+        # Otherwise read a single item. Two consecutive items with the same lengths select the next shape.
+        length_variables = _read_item(reader, node, items)
+        source.line(f"{lengths} = ({', '.join(length_variables)},)")
+        source.line(f"{remaining} -= 1")
+        with source.block(f"if {lengths} == {previous_lengths}:"):
             source.line(f"{shape} = {shapes}[{lengths}]")
             source.line(f"{misses} = 0")
-        source.line(f"{last} = {lengths}")
+        source.line(f"{previous_lengths} = {lengths}")
 
 
-def _shape(reader: Reader, node: nodes.Struct, lengths: tuple[int, ...]) -> runtime.Shape:
-    """The shape of items with these lengths in them. Each length is one byte, which is the count + 1."""
-    source, form = Source(), ""
+def _compile_shape(reader: Reader, node: nodes.Struct, lengths: tuple[int, ...]) -> runtime.Shape:
+    """Compile the reader for items that contain these lengths. Each length is one byte, which is the count + 1."""
+    item_format = ""
+    # The offsets of the bytes that identify the shape, with their expected values.
     marks: list[tuple[int, tuple[bytes, ...]]] = []
-    values: dict[str, list[str]] = {}
-    given = iter(lengths)
+    array_variables: dict[str, list[str]] = {}
+    remaining_lengths = iter(lengths)
     for field in node.fields:
         if isinstance(field.node, nodes.Array):
             assert isinstance(field.node.element, nodes.Fixed)
-            length = next(given)
-            marks.append((size_of(form), runtime.repeated(length)))
-            form += f"x{length - 1}{CODES[field.node.element.scalar]}"
-            values[field.attribute] = [f"{singular(field.attribute)}_{number}" for number in range(1, length)]
+            length = next(remaining_lengths)
+            marks.append((size_of(item_format), runtime.repeated(length)))
+            item_format += f"x{length - 1}{CODES[field.node.element.scalar]}"
+            element_name = singular(field.attribute)
+            array_variables[field.attribute] = [f"{element_name}_{number}" for number in range(1, length)]
         elif isinstance(field.node, nodes.Fixed):
-            form += CODES[field.node.scalar]
-    marks.append((size_of(form), runtime.repeated(0)))
-    form += "x"
+            item_format += CODES[field.node.scalar]
+    # The item ends with its number of tagged fields, which must be zero.
+    marks.append((size_of(item_format), runtime.repeated(0)))
+    item_format += "x"
+
+    source = Source()
     with source.function("read(chunk, count)"):
-        _objects(reader.other(source), node, form, ("count", "chunk", "items"), values)
+        _unpack_items(
+            reader.other(source),
+            node,
+            item_format,
+            count="count",
+            chunk="chunk",
+            items="items",
+            array_variables=array_variables,
+        )
         source.line("return items")
-    return runtime.Shape(size_of(form), tuple(marks), source.compiled(f"items of {node.name}")["read"])
+    read = source.compiled(f"items of {node.name}")["read"]
+    return runtime.Shape(size_of(item_format), tuple(marks), read)
 
 
-def _objects(
+def _unpack_items(
     reader: Reader,
     node: nodes.Struct,
-    form: str,
-    names: tuple[str, str, str],
-    values: Mapping[str, Sequence[str]] = MappingProxyType({}),
+    item_format: str,
+    *,
+    count: str,
+    chunk: str,
+    items: str,
+    array_variables: Mapping[str, Sequence[str]] = MappingProxyType({}),
 ) -> None:
-    """Make the objects of all items in a chunk. ``values`` has the local variables for the numbers of each array."""
+    """Build the objects of all ``count`` items in the variable ``chunk``, as a list in the variable ``items``.
+
+    ``array_variables`` has, for each array field, one local variable per element.
+    """
     source = reader.source
-    count, chunk, items = names
     item = source.fresh(singular(items))
     targets: list[str] = []
-    then: list[str] = []
+    conversions: list[str] = []
     for field in node.fields:
-        place = f"{item}.{field.attribute}"
+        destination = f"{item}.{field.attribute}"
         if isinstance(field.node, nodes.Array):
-            numbers = values[field.attribute]
-            targets += numbers
-            then.append(f"{place} = [{', '.join(numbers)}]")
+            elements = array_variables[field.attribute]
+            targets += elements
+            conversions.append(f"{destination} = [{', '.join(elements)}]")
         elif field.node == nodes.Fixed(nodes.Scalar.UUID):
             raw = source.fresh(f"raw_{field.attribute}")
             targets.append(raw)
-            then.append(f"{place} = {source.use(runtime.uuid_of)}({raw})")
+            conversions.append(f"{destination} = {reader.uuid(raw)}")
         else:
-            targets.append(place)
+            targets.append(destination)
+
     source.line(f"{items} = [*map(new, {source.use(repeat)}({reader.class_name(node.name)}, {count}))]")
-    each = f"{source.each(form)}({chunk})"
-    with source.block(f"for {item}, ({', '.join(targets)}{',' * (len(targets) == 1)}) in zip({items}, {each}):"):
+    unpacked_values = f"{source.each(item_format)}({chunk})"
+    with source.block(f"for {item}, ({format_targets(targets)}) in zip({items}, {unpacked_values}):"):
         reader.fill(node, item)
-        for line in then:
+        for line in conversions:
             source.line(line)

@@ -1,6 +1,6 @@
-"""Writes the source that reads tag sections.
+"""Generates the source that reads tag sections.
 
-If any version of the struct defines tags, a function is written for its section. For all others, ``runtime`` has one.
+If any version of the struct defines tags, its section gets a generated function. All others use one in ``runtime``.
 """
 
 from __future__ import annotations
@@ -23,17 +23,18 @@ def tag_section(reader: Reader, struct: str, section: nodes.TagSection, target: 
             call = f"{source.use(runtime.unknown_tags)}(data, o, {reader.distance}, {count})"
             source.line(f"{target}.unknown_tagged_fields, o = {call}")
         else:
-            name = _function(reader, struct, section)
+            name = _define_section_reader(reader, struct, section)
             source.line(f"o = {name}(data, o, {reader.distance}, {count}, {target})")
 
 
-def _function(reader: Reader, struct: str, section: nodes.TagSection) -> str:
-    """The name of the function that reads this section into an object, generated on first use."""
+def _define_section_reader(reader: Reader, struct: str, section: nodes.TagSection) -> str:
+    """Return the name of the function that reads this section into an object, which is generated on first use."""
     if len(section.fields) + len(section.elsewhere) > MOST_TAGS:
         raise TooDeep
     source = reader.source
     name = f"tags_of_{struct}"
     number = 1
+    # Two structs of one name may have different sections.
     while source.sections.get(name, section) != section:
         number += 1
         name = f"tags_of_{struct}_{number}"
@@ -42,13 +43,19 @@ def _function(reader: Reader, struct: str, section: nodes.TagSection) -> str:
         with source.function(f"{name}(data, o, d, count, item)"):
             inner = reader.other(source)
             with inner.measured():
-                _body(inner, section)
+                _write_section_body(inner, section)
     return name
 
 
-def _body(reader: Reader, section: nodes.TagSection) -> None:
+def _write_section_body(reader: Reader, section: nodes.TagSection) -> None:
     source = reader.source
-    item, count, tag, length, unknown = (source.fresh(name) for name in ("item", "count", "tag", "length", "unknown"))
+    # The first two are parameters of the function, as is ``d``, the distance of the section from ``o``.
+    item = source.fresh("item")
+    count = source.fresh("count")
+    tag = source.fresh("tag")
+    length = source.fresh("length")
+    unknown = source.fresh("unknown")
+
     with source.block(f"if {count} > 127:"):
         source.line(f"{count}, o = {source.use(runtime.long_tag_count)}(data, o, d, {count})")
     source.line("o += d")
@@ -61,8 +68,9 @@ def _body(reader: Reader, section: nodes.TagSection) -> None:
                 reader.field(tagged.field, item)
                 reader.settle()
             branch = "elif"
-        for elsewhere in sorted(section.elsewhere):
-            with source.block(f"{branch} {tag} == {elsewhere}:"):
+        # Kafka rejects a tag that only other versions of the struct define.
+        for foreign_tag in sorted(section.elsewhere):
+            with source.block(f"{branch} {tag} == {foreign_tag}:"):
                 source.line("raise Refused")
             branch = "elif"
         with source.block("else:"):

@@ -1,7 +1,7 @@
-"""Writes the source of ``encode(message)``, which returns the bytes of a message.
+"""Generates the source of ``encode(message)``, which returns the bytes of a message.
 
-Values are gathered in a *segment*, which is packed by one call of ``pack``. It may have values of fixed size, and also
-some with a length. For these there is a table, which keeps a ``Struct`` for each length.
+Values are gathered in a *segment*, which is packed by one call of ``pack``. It may have values of fixed size, and some
+with a length, for which a table keeps a ``Struct`` per length. The bytes of several segments are joined as *pieces*.
 
 The function rejects a value without the exact expected type. The reference codec then encodes it or reports the error.
 """
@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from kafkaproto.compiler import encoder_arrays, encoder_tags, runtime
 from kafkaproto.compiler.decoder import Classes
-from kafkaproto.compiler.source import CODES, Source, literal, plus, size_of
+from kafkaproto.compiler.source import CODES, Source, encode_format_as_name, literal, plus, size_of
 from kafkaproto.layout import nodes
 
 FRAME_LENGTH = "frame_length"
@@ -25,13 +25,18 @@ Place = Callable[[nodes.Field], str]
 
 
 class Part(NamedTuple):
-    """A part of a segment. It has values of fixed size, or a length and the value with this length."""
+    """A part of a segment: values of fixed size, or a length and the value with that length."""
 
     code: str
+    """The ``struct`` format of the values, or of the length."""
     values: tuple[str, ...] = ()
+    """The expressions for the values."""
     length: str = ""
+    """The local variable with the encoded length, if the part has one."""
     shift: int = 0
+    """What the encoding adds to the length: 1 in a compact one, and otherwise 0."""
     element: str = ""
+    """The ``struct`` format of one element of the value, which is ``s`` for a string."""
 
 
 def write_writer(source: Source, layout: nodes.Layout, classes: Classes) -> None:
@@ -45,16 +50,22 @@ def write_writer(source: Source, layout: nodes.Layout, classes: Classes) -> None
 
 
 class Writer:
-    """Writes the body of one function that returns bytes."""
+    """Generates the body of one function that returns bytes.
+
+    Where a method "writes" a value, it emits the lines that write it. Its string arguments and results are pieces of
+    the generated source.
+    """
 
     def __init__(self, source: Source, classes: Classes) -> None:
-        self.source, self.classes = source, classes
+        self.source = source
+        self.classes = classes
         self.segment: list[Part] = []
-        self._parts, self._pieces = "", 0
-        self.result, self.framed = "", False
-        """Set by ``joined``: the expression for all bytes, and whether it includes the length of a frame."""
-
-    # -- Pieces of the bytes
+        self._pieces_variable = ""
+        self._piece_count = 0
+        self.result = ""
+        """The expression for all bytes, which `joined` sets."""
+        self.framed = False
+        """Whether ``result`` includes the length of a frame."""
 
     @contextmanager
     def joined(self) -> Iterator[None]:
@@ -62,48 +73,61 @@ class Writer:
 
         If they are a single segment, this is the call that packs it. Otherwise the pieces are joined.
         """
-        source, outer = self.source, (self.segment, self._parts, self._pieces)
-        self.segment, self._parts, self._pieces = [], source.fresh("parts"), 0
+        source = self.source
+        outer_state = (self.segment, self._pieces_variable, self._piece_count)
+        self.segment = []
+        self._pieces_variable = source.fresh("parts")
+        self._piece_count = 0
         lines = source.lines
-        start = len(lines)
-        source.line(f"{self._parts} = []")
-        source.line(f"add_{self._parts} = {self._parts}.append")
-        yield
-        if self._pieces:
-            self.flush()
-            self.result, self.framed = f'b"".join({self._parts})', False
-        else:
-            del lines[start : start + 2]
-            self.framed = self._frame()
-            self.result = self.packed() or 'b""'
-        self.segment, self._parts, self._pieces = outer
+        setup_start = len(lines)
+        source.line(f"{self._pieces_variable} = []")
+        source.line(f"add_{self._pieces_variable} = {self._pieces_variable}.append")
+        setup_end = len(lines)
 
-    def _frame(self) -> bool:
-        """Put the frame's length into its only segment, if the lengths of its strings determine its size."""
-        if not _starts_frame(self.segment) or any(part.shift or part.element not in ("", "s") for part in self.segment):
+        yield
+
+        if self._piece_count:
+            self.flush()
+            self.result = f'b"".join({self._pieces_variable})'
+            self.framed = False
+        else:
+            del lines[setup_start:setup_end]
+            self.framed = self._fill_frame_length()
+            self.result = self.packed() or 'b""'
+        self.segment, self._pieces_variable, self._piece_count = outer_state
+
+    def _fill_frame_length(self) -> bool:
+        """Put the frame's length into its only segment, if the lengths of its strings determine its size.
+
+        Returns whether that was possible.
+        """
+        has_varint_or_array = any(part.shift or part.element not in ("", "s") for part in self.segment)
+        if not _starts_frame(self.segment) or has_varint_or_array:
             return False
-        size = sum(size_of(part.code) for part in self.segment[1:])
-        texts = [f" + len({part.values[0]})" for part in self.segment if part.element == "s"]
-        self.segment[0] = Part("i", (f"{size}{''.join(texts)}",))
+        fixed_size = sum(size_of(part.code) for part in self.segment[1:])
+        string_sizes = [f"len({part.values[0]})" for part in self.segment if part.element == "s"]
+        frame_length = " + ".join([str(fixed_size), *string_sizes])
+        self.segment[0] = Part("i", values=(frame_length,))
         return True
 
     def piece(self, expression: str) -> None:
-        """Add some bytes to those so far."""
-        self.source.line(f"add_{self._parts}({expression})")
-        self._pieces += 1
+        """Append the bytes of an expression to the output."""
+        self.source.line(f"add_{self._pieces_variable}({expression})")
+        self._piece_count += 1
 
     def pieces(self, expression: str) -> None:
-        """Add a list of bytes to those so far."""
-        self.source.line(f"{self._parts} += {expression}")
-        self._pieces += 1
+        """Append a list of bytes to the output."""
+        self.source.line(f"{self._pieces_variable} += {expression}")
+        self._piece_count += 1
 
     def fixed(self, code: str, *values: str) -> None:
         """Add values of fixed size to the segment."""
         self.segment.append(Part(code, values))
 
     def sized(self, code: str, length: tuple[str, int], element: str, value: str) -> None:
-        """Add a length and the value that it belongs to. ``length`` is its local variable, and what was added to it."""
-        self.segment.append(Part(code, (value,), *length, element))
+        """Add a length and its value to the segment. ``length`` has its local variable and its shift."""
+        variable, shift = length
+        self.segment.append(Part(code, values=(value,), length=variable, shift=shift, element=element))
 
     def flush(self) -> None:
         """Write the segment as a piece of its own, and begin a new one."""
@@ -111,38 +135,44 @@ class Writer:
             self.piece(self.packed())
 
     def packed(self) -> str:
-        """The expression for the segment's bytes. After this call the segment is empty."""
-        segment, self.segment = self.segment, []
+        """Return the expression for the segment's bytes, and begin a new segment."""
+        segment = self.segment
+        self.segment = []
+        # A frame length that is still a placeholder is prepended by the caller.
         if _starts_frame(segment):
             del segment[0]
+
         lengths = [part.length for part in segment if part.length]
         values: list[str] = []
         for part in segment:
-            values += [part.length] * bool(part.length) + list(part.values)
-        if not lengths:
-            form = "".join(part.code for part in segment)
-            if values:
-                return f"{self.source.packer(form)}({', '.join(values)})"
-            return repr(bytes(size_of(form))) if form else ""
-        name = "PACKS_" + "".join(
-            f"_{part.code}{part.shift}{part.element}_" if part.length else part.code for part in segment
-        ).replace("?", "o").strip("_")
-        table = self.source.once(name, lambda: runtime.Packs(_packs_parts(segment)))
-        return f"{table}[{', '.join(lengths)}]({', '.join(values)})"
+            if part.length:
+                values.append(part.length)
+            values += part.values
+        arguments = ", ".join(values)
+
+        if lengths:
+            table = self.source.once(_name_packs_table(segment), lambda: runtime.Packs(_describe_parts(segment)))
+            return f"{table}[{', '.join(lengths)}]({arguments})"
+        segment_format = "".join(part.code for part in segment)
+        if values:
+            return f"{self.source.packer(segment_format)}({arguments})"
+        if segment_format:
+            # The segment has only pad bytes, which are zero.
+            return repr(bytes(size_of(segment_format)))
+        return ""
 
     def lengths(self) -> tuple[int, bool]:
-        """How many lengths the segment has, and whether one of them is that of a text."""
-        held = [part for part in self.segment if part.length]
-        return len(held), any(part.element == "s" for part in held)
+        """Return how many lengths the segment has, and whether one of them is a string's."""
+        sized_parts = [part for part in self.segment if part.length]
+        return len(sized_parts), any(part.element == "s" for part in sized_parts)
 
-    # -- Checks
+    def _has_length(self) -> bool:
+        return any(part.length for part in self.segment)
 
     def refuse_if(self, condition: str) -> None:
         """Reject the message if the condition holds, leaving it to the reference codec."""
         with self.source.block(f"if {condition}:"):
             self.source.line("raise Refused")
-
-    # -- Structs
 
     def struct(self, node: nodes.Struct, target: str) -> None:
         """Write an object's fields."""
@@ -156,24 +186,25 @@ class Writer:
             self.refuse_if(condition)
 
     def conditions(self, node: nodes.Struct, target: str) -> Iterator[str]:
-        """The conditions for which an object is rejected."""
+        """Yield the conditions under which an object is rejected."""
         yield f"{target}.unknown_tagged_fields is not {self.source.use((), 'NO_TAGS')}"
         for absent in node.absent:
             if not absent.ignorable:
                 yield self.differs(f"{target}.{absent.attribute}", absent.default, absent.struct, absent.attribute)
 
     def class_name(self, name: str) -> str:
-        """The name of the global that holds a struct's class."""
+        """Return the name of the global that holds a struct's class."""
         return self.source.use(self.classes[name])
 
     def differs(self, value: str, default: nodes.Default, struct: str, name: str) -> str:
-        """The condition that a value is not the default."""
+        """Return the condition that a value is not the default."""
         match default:
             case nodes.Blank.EMPTY_ARRAY:
                 # A tuple is written like a list, so an empty one is a default too.
                 return f"{value} != [] and {value} != ()"
             case nodes.Blank.NEW_STRUCT:
-                return f"{value} != {self.source.once(f'DEFAULT_{struct}', self.classes[struct])}"
+                default_struct = self.source.once(f"DEFAULT_{struct}", self.classes[struct])
+                return f"{value} != {default_struct}"
             case _:
                 return f"{value} != {literal(self.source, default, name)}"
 
@@ -188,28 +219,28 @@ class Writer:
         """Write the value of an expression, which may be evaluated more than once."""
         match node:
             case nodes.Fixed():
-                self._fixed(node, expression, name)
+                self._write_fixed(node, expression, name)
             case nodes.Text():
-                self._text(node, expression, name)
+                self._write_text(node, expression, name)
             case nodes.Blob():
-                self._blob(node, expression, name)
+                self._write_blob(node, expression, name)
             case nodes.Array():
                 encoder_arrays.array(self, node, expression, name)
             case nodes.NullableStruct():
-                self._nullable_struct(node, expression, name)
+                self._write_nullable_struct(node, expression, name)
             case nodes.Struct():
                 inner = self.local(expression, name)
                 self.struct(node, inner)
 
     def local(self, expression: str, name: str) -> str:
-        """The name of a local variable with the value. A new one is made unless the expression is a name already."""
+        """Return a local variable with the expression's value: the expression itself if it is a name, or a new one."""
         if expression.isidentifier():
             return expression
         local = self.source.fresh(name)
         self.source.line(f"{local} = {expression}")
         return local
 
-    def _fixed(self, node: nodes.Fixed, expression: str, name: str) -> None:
+    def _write_fixed(self, node: nodes.Fixed, expression: str, name: str) -> None:
         match node.scalar:
             case nodes.Scalar.UUID:
                 local = self.local(expression, name)
@@ -222,24 +253,27 @@ class Writer:
                 self.fixed(CODES[scalar], expression)
 
     def varints(self) -> str:
-        """The name of the global table of varints."""
+        """Return the name of the global table of varints."""
         return self.source.use(runtime.varints, "varints")
 
     @staticmethod
     def uuid_bytes(expression: str) -> str:
-        """The expression for the sixteen bytes of a uuid. It is faster than the property ``bytes``."""
+        """Return an expression for the sixteen bytes of a UUID, which is faster than its property ``bytes``."""
         return f'{expression}.int.to_bytes(16, "big")'
 
     def uuid_class(self) -> str:
-        """The name of the global that holds ``uuid.UUID``."""
+        """Return the name of the global that holds ``uuid.UUID``."""
         return self.source.use(runtime.UUID)
 
-    def _text(self, node: nodes.Text, expression: str, name: str) -> None:
-        source, shift = self.source, int(node.compact)
-        if self.lengths()[0]:
+    def _write_text(self, node: nodes.Text, expression: str, name: str) -> None:
+        source = self.source
+        shift = int(node.compact)
+        # The table has a function for each combination of lengths, so a string shares its segment with no other length.
+        if self._has_length():
             self.flush()
         value = self.local(expression, name) if node.nullable else expression
-        encoded, length = source.fresh(f"utf8_{name}"), source.fresh(f"n_{name}")
+        encoded = source.fresh(f"utf8_{name}")
+        length = source.fresh(f"n_{name}")
 
         def encode() -> None:
             # As a function, and not as a method of the value, it rejects everything but strings. It also rejects single
@@ -255,11 +289,14 @@ class Writer:
                 encode()
         else:
             encode()
-        self.sized("B" if shift else "h", (length, shift), "s", encoded)
+        length_format = "B" if node.compact else "h"
+        self.sized(length_format, length=(length, shift), element="s", value=encoded)
 
-    def _blob(self, node: nodes.Blob, expression: str, name: str) -> None:
-        source, shift = self.source, int(node.compact)
-        value, length = self.local(expression, name), source.fresh(f"n_{name}")
+    def _write_blob(self, node: nodes.Blob, expression: str, name: str) -> None:
+        source = self.source
+        shift = int(node.compact)
+        value = self.local(expression, name)
+        length = source.fresh(f"n_{name}")
 
         def measure() -> None:
             with source.block(f"if type({value}) is not bytes:"):
@@ -281,19 +318,21 @@ class Writer:
         """Write a length without its value, and end the segment."""
         if not shift:
             self.fixed("i", length)
-        elif not self.segment or self.lengths()[0]:
+        elif not self.segment or self._has_length():
             self.flush()
             self.piece(f"{self.varints()}[{length}]")
         else:
-            self.segment.append(Part("B", (), length, shift, ""))
+            self.segment.append(Part("B", length=length, shift=shift))
         self.flush()
 
-    def _nullable_struct(self, node: nodes.NullableStruct, expression: str, name: str) -> None:
+    def _write_nullable_struct(self, node: nodes.NullableStruct, expression: str, name: str) -> None:
         source = self.source
         value = self.local(expression, name)
         self.flush()
+        # The marker of a tagged struct is an unsigned varint, and any other is a signed byte.
+        null_marker = b"\0" if node.tagged else b"\xff"
         with source.block(f"if {value} is None:"):
-            self.piece(repr(b"\0" if node.tagged else b"\xff"))
+            self.piece(repr(null_marker))
         with source.block("else:"):
             self.fixed("B", "1")
             self.struct(node.struct, value)
@@ -304,6 +343,23 @@ def _starts_frame(segment: list[Part]) -> bool:
     return bool(segment) and segment[0].values == (FRAME_LENGTH,)
 
 
-def _packs_parts(segment: list[Part]) -> list[tuple[str, int] | tuple[str, int, str]]:
-    """The argument for ``runtime.Packs``."""
-    return [(part.code, part.shift, part.element) if part.length else (part.code, len(part.values)) for part in segment]
+def _name_packs_table(segment: list[Part]) -> str:
+    """Return a name for a segment's table that encodes everything that the table depends on."""
+    description = ""
+    for part in segment:
+        if part.length:
+            description += f"_{part.code}{part.shift}{part.element}_"
+        else:
+            description += part.code
+    return f"PACKS_{encode_format_as_name(description).strip('_')}"
+
+
+def _describe_parts(segment: list[Part]) -> list[tuple[str, int] | tuple[str, int, str]]:
+    """Return a segment in the form that ``runtime.Packs`` takes."""
+    descriptions: list[tuple[str, int] | tuple[str, int, str]] = []
+    for part in segment:
+        if part.length:
+            descriptions.append((part.code, part.shift, part.element))
+        else:
+            descriptions.append((part.code, len(part.values)))
+    return descriptions

@@ -1,4 +1,4 @@
-"""Writes the source that writes arrays.
+"""Generates the source that writes arrays.
 
 Numbers become a part of the segment. Structs of fixed size are packed in one comprehension. All others are written item
 by item.
@@ -15,27 +15,32 @@ from kafkaproto.layout import nodes
 if TYPE_CHECKING:
     from kafkaproto.compiler.encoder import Writer
 
-_MOST_LENGTHS = 4
+_MAX_ARRAYS_PER_SEGMENT = 4
 """The limit for numeric arrays in a segment, since each combination of their lengths gets a function."""
 
 
 def array(writer: Writer, node: nodes.Array, expression: str, name: str) -> None:
     """Write the array that is the value of an expression."""
-    value, shift, element = writer.local(expression, name), int(node.compact), node.element
+    value = writer.local(expression, name)
+    shift = int(node.compact)
+    element = node.element
+    # UUIDs and booleans need a type check of each element, so they are not packed as numbers.
     if isinstance(element, nodes.Fixed) and element.scalar not in (nodes.Scalar.UUID, nodes.Scalar.BOOL):
-        _numbers(writer, node, CODES[element.scalar], value)
+        _write_numbers(writer, node, CODES[element.scalar], value)
     elif node.nullable:
         writer.flush()
+        null_length = b"\0" if node.compact else b"\xff\xff\xff\xff"
         with writer.source.block(f"if {value} is None:"):
-            writer.piece(repr(b"\0" if shift else b"\xff" * 4))
+            writer.piece(repr(null_length))
         with writer.source.block("else:"):
-            _items(writer, element, value, shift)
+            _write_items(writer, element, value, shift)
     else:
-        _items(writer, element, value, shift)
+        _write_items(writer, element, value, shift)
 
 
-def _numbers(writer: Writer, node: nodes.Array, code: str, value: str) -> None:
-    source, shift = writer.source, int(node.compact)
+def _write_numbers(writer: Writer, node: nodes.Array, code: str, value: str) -> None:
+    source = writer.source
+    shift = int(node.compact)
     count = source.fresh(f"n_{value}")
 
     def measure() -> None:
@@ -50,10 +55,11 @@ def _numbers(writer: Writer, node: nodes.Array, code: str, value: str) -> None:
             measure()
     else:
         measure()
-    held, text = writer.lengths()
-    if text or held >= _MOST_LENGTHS:
+    length_count, has_string = writer.lengths()
+    if has_string or length_count >= _MAX_ARRAYS_PER_SEGMENT:
         writer.flush()
-    writer.sized("B" if shift else "i", (count, shift), code, f"*{value}")
+    length_format = "B" if node.compact else "i"
+    writer.sized(length_format, length=(count, shift), element=code, value=f"*{value}")
 
 
 def _check_list(writer: Writer, value: str) -> None:
@@ -61,7 +67,7 @@ def _check_list(writer: Writer, value: str) -> None:
         writer.source.line(f"{value} = {writer.source.use(runtime.sequence)}({value})")
 
 
-def _items(
+def _write_items(
     writer: Writer, element: nodes.Fixed | nodes.Text | nodes.Blob | nodes.Struct, value: str, shift: int
 ) -> None:
     source = writer.source
@@ -71,7 +77,7 @@ def _items(
     writer.count(count, shift)
     item = source.fresh(singular(value))
     if isinstance(element, nodes.Struct) and _is_plain(element):
-        _plain_items(writer, element, value, (item, plus(count, -shift)))
+        _pack_plain_items(writer, element, value, item=item, count=plus(count, -shift))
         return
     with source.block(f"for {item} in {value}:"):
         if isinstance(element, nodes.Struct):
@@ -83,34 +89,37 @@ def _items(
 
 def _is_plain(node: nodes.Struct) -> bool:
     """Whether the struct has only fields of fixed size, and defines no tagged fields."""
-    fixed = all(isinstance(field.node, nodes.Fixed) for field in node.fields)
-    return bool(node.fields) and fixed and not (node.tags and node.tags.fields)
+    has_fixed_size = bool(node.fields) and all(isinstance(field.node, nodes.Fixed) for field in node.fields)
+    has_tagged_fields = node.tags is not None and bool(node.tags.fields)
+    return has_fixed_size and not has_tagged_fields
 
 
-def _plain_items(writer: Writer, node: nodes.Struct, value: str, names: tuple[str, str]) -> None:
+def _pack_plain_items(writer: Writer, node: nodes.Struct, value: str, *, item: str, count: str) -> None:
     """Pack all items in a comprehension that skips unusual ones, and reject the message if any is skipped."""
     source = writer.source
-    item, count = names
     packed = source.fresh(f"packed_{value}")
-    wanted = [f"type({item}) is {writer.class_name(node.name)}"]
-    wanted += [f"not ({condition})" for condition in writer.conditions(node, item)]
-    form, values = "", []
+    requirements = [f"type({item}) is {writer.class_name(node.name)}"]
+    requirements += [f"not ({condition})" for condition in writer.conditions(node, item)]
+    item_format = ""
+    values = []
     for field in node.fields:
         assert isinstance(field.node, nodes.Fixed)
-        place = f"{item}.{field.attribute}"
-        form += CODES[field.node.scalar]
+        expression = f"{item}.{field.attribute}"
+        item_format += CODES[field.node.scalar]
         match field.node.scalar:
             case nodes.Scalar.UUID:
-                wanted.append(f"type({place}) is {writer.uuid_class()}")
-                place = writer.uuid_bytes(place)
+                requirements.append(f"type({expression}) is {writer.uuid_class()}")
+                expression = writer.uuid_bytes(expression)
             case nodes.Scalar.BOOL:
-                wanted.append(f"type({place}) is bool")
-        values.append(place)
-    form += "x" * (node.tags is not None)
+                requirements.append(f"type({expression}) is bool")
+        values.append(expression)
+    if node.tags is not None:
+        # A pad byte is zero, which is the number of tagged fields.
+        item_format += "x"
     source.line(f"{packed} = [")
-    source.line(f"    {source.packer(form)}({', '.join(values)})")
+    source.line(f"    {source.packer(item_format)}({', '.join(values)})")
     source.line(f"    for {item} in {value}")
-    source.line(f"    if {' and '.join(wanted)}")
+    source.line(f"    if {' and '.join(requirements)}")
     source.line("]")
     writer.refuse_if(f"len({packed}) != {count}")
     writer.pieces(packed)

@@ -1,4 +1,4 @@
-"""Writes the source that writes tag sections. They only have the fields that differ from their defaults."""
+"""Generates the source that writes tag sections, which have only the fields that differ from their defaults."""
 
 from __future__ import annotations
 
@@ -16,33 +16,32 @@ def tag_section(writer: Writer, section: nodes.TagSection, place: Place) -> None
     """Write the tag section of an object without unknown tagged fields."""
     source = writer.source
     if not section.fields:
+        # A pad byte is zero, which is the number of tagged fields.
         writer.fixed("x")
         return
     if len(section.fields) > MOST_TAGS:
         raise TooDeep
-    count, tagged = source.fresh("tags"), source.fresh("tagged")
+    count = source.fresh("tags")
+    tagged = source.fresh("tagged")
     source.line(f"{count} = 0")
     source.line(f'{tagged} = b""')
-    for field in section.fields:
-        value = writer.local(place(field.field), field.field.attribute)
-        with source.block(f"if {_differs(writer, field.field, value)}:"):
+    for tagged_field in section.fields:
+        field = tagged_field.field
+        value = writer.local(place(field), field.attribute)
+        is_set = writer.differs(value, field.default, nodes.find_struct_name(field.node), field.attribute)
+        with source.block(f"if {is_set}:"):
             source.line(f"{count} += 1")
-            _tagged_field(writer, field, value, tagged)
+            _write_tagged_field(writer, tagged_field, value, tagged)
     writer.fixed("B", count)
     writer.flush()
     with source.block(f"if {count}:"):
         writer.piece(tagged)
 
 
-def _differs(writer: Writer, field: nodes.Field, value: str) -> str:
-    inner = field.node.struct if isinstance(field.node, nodes.NullableStruct) else field.node
-    struct = inner.name if isinstance(inner, nodes.Struct) else ""
-    return writer.differs(value, field.default, struct, field.attribute)
-
-
-def _tagged_field(writer: Writer, tagged_field: nodes.TaggedField, value: str, tagged: str) -> None:
-    """Add the tag, the size and the value to the fields before it."""
-    source, node = writer.source, tagged_field.field.node
+def _write_tagged_field(writer: Writer, tagged_field: nodes.TaggedField, value: str, tagged: str) -> None:
+    """Append the field's tag, size and value to the bytes in the variable ``tagged``."""
+    source = writer.source
+    node = tagged_field.field.node
     head = runtime.varints[tagged_field.tag]
     with writer.joined():
         writer.value(node, value, tagged_field.field.attribute)

@@ -1,4 +1,4 @@
-"""Writes functions that read or write a whole frame, with its header and body.
+"""Generates functions that read or write a whole frame, with its header and body.
 
 They are ``decode_frame(data)`` and ``encode_frame(message, …)``. They reject invalid input and headers with tagged
 fields; the caller then handles header and body separately.
@@ -29,12 +29,16 @@ def write_frame_reader(source: Source, framed: Framed, holder: type) -> None:
         reader = Reader(source, framed.classes)
         with reader.measured():
             source.line("o = 0")
-            length, header, body = (source.fresh(name) for name in ("frame_length", "header", "message"))
+            length = source.fresh("frame_length")
+            header = source.fresh("header")
+            body = source.fresh("message")
+
             reader.run.append(("i", length))
             reader.then(lambda: reader.refuse_if(f"{length} != len(data) - 4"))
             reader.struct(framed.header.root, header, late_tags=True)
             reader.struct(framed.body.root, body)
             reader.flush()
+
             frame = source.fresh("frame")
             source.line(f"{frame} = new({source.use(holder)})")
             source.line(f"{frame}.header = {header}")
@@ -50,9 +54,10 @@ def write_frame_writer(source: Source, framed: Framed, values: Mapping[str, str]
     ``values`` has an expression for each attribute of the header. If the expression is a name, this is one more
     parameter of the function.
     """
-    given = [value for value in values.values() if value.isidentifier()]
-    with source.function(f"encode_frame({', '.join(['message', *given])})"):
-        for name in given:
+    parameters = [value for value in values.values() if value.isidentifier()]
+    with source.function(f"encode_frame({', '.join(['message', *parameters])})"):
+        # Reserve the names of the parameters, so that no local variable gets one.
+        for name in parameters:
             source.fresh(name)
         message = source.fresh("message")
         writer = Writer(source, framed.classes)

@@ -1,7 +1,7 @@
 """Compiles the functions that read and write one version of a message.
 
-Each function here returns ``None`` if no function can be compiled for a layout. Then the reference codec is used. That
-happens with layouts that are nested very deeply.
+Each function here returns ``None`` for a layout that cannot be compiled, such as a very deeply nested one. The
+reference codec is used then.
 """
 
 from __future__ import annotations
@@ -19,38 +19,38 @@ Function = Callable[..., Any]
 
 
 def reader(layout: Layout, classes: Classes) -> Function | None:
-    """``decode(data, offset)``, which returns the message there and the offset after it."""
-    return _compiled("decode", _title(layout), lambda source: write_reader(source, layout, classes))
+    """Compile ``decode(data, offset)``, which returns the message there and the offset after it."""
+    return _compile("decode", _format_title(layout), lambda source: write_reader(source, layout, classes))
 
 
 def writer(layout: Layout, classes: Classes) -> Function | None:
-    """``encode(message)``, which returns the bytes."""
-    return _compiled("encode", _title(layout), lambda source: write_writer(source, layout, classes))
+    """Compile ``encode(message)``, which returns the bytes."""
+    return _compile("encode", _format_title(layout), lambda source: write_writer(source, layout, classes))
 
 
 def frame_reader(header: Layout, body: Layout, classes: tuple[Classes, Classes], holder: type) -> Function | None:
-    """``decode_frame(frame)``, which returns a ``holder`` with the header and the body."""
-    return _compiled(
+    """Compile ``decode_frame(frame)``, which returns a ``holder`` with the header and the body."""
+    return _compile(
         "decode_frame",
-        f"frame of {_title(body)}",
-        lambda source: write_frame_reader(source, _framed(header, body, classes), holder),
+        f"frame of {_format_title(body)}",
+        lambda source: write_frame_reader(source, _combine_layouts(header, body, classes), holder),
     )
 
 
 def frame_writer(
     header: Layout, body: Layout, classes: tuple[Classes, Classes], values: Mapping[str, str]
 ) -> Function | None:
-    """``encode_frame(message, …)``, which returns the whole frame. ``write_frame_writer`` explains ``values``."""
-    return _compiled(
+    """Compile ``encode_frame(message, …)``, which returns the frame. ``write_frame_writer`` explains ``values``."""
+    return _compile(
         "encode_frame",
-        f"frame of {_title(body)}",
-        lambda source: write_frame_writer(source, _framed(header, body, classes), values),
+        f"frame of {_format_title(body)}",
+        lambda source: write_frame_writer(source, _combine_layouts(header, body, classes), values),
     )
 
 
 def source_of(layout: Layout, classes: Classes) -> str:
-    """The source of ``decode`` and ``encode``."""
-    parts = [f"# {_title(layout)}"]
+    """Return the source of ``decode`` and ``encode``."""
+    parts = [f"# {_format_title(layout)}"]
     for write in (write_reader, write_writer):
         source = Source()
         write(source, layout, classes)
@@ -58,7 +58,7 @@ def source_of(layout: Layout, classes: Classes) -> str:
     return "\n\n".join(parts)
 
 
-def _compiled(name: str, title: str, write: Callable[[Source], None]) -> Function | None:
+def _compile(name: str, title: str, write: Callable[[Source], None]) -> Function | None:
     source = Source()
     try:
         write(source)
@@ -67,12 +67,14 @@ def _compiled(name: str, title: str, write: Callable[[Source], None]) -> Functio
         return None
 
 
-def _title(layout: Layout) -> str:
-    """The name and version, as tracebacks show them."""
+def _format_title(layout: Layout) -> str:
+    """Return the message's name and version, as tracebacks show them."""
     return f"{layout.message} v{layout.version}"
 
 
-def _framed(header: Layout, body: Layout, classes: tuple[Classes, Classes]) -> Framed:
-    if set(classes[0]) & set(classes[1]):
-        raise TooDeep  # one function can't have two structs with the same name
-    return Framed(header, body, {**classes[0], **classes[1]})
+def _combine_layouts(header: Layout, body: Layout, classes: tuple[Classes, Classes]) -> Framed:
+    header_classes, body_classes = classes
+    # One function cannot refer to two structs with the same name.
+    if header_classes.keys() & body_classes.keys():
+        raise TooDeep
+    return Framed(header, body, {**header_classes, **body_classes})

@@ -18,8 +18,8 @@ from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
 
 def json_converter(layout: nodes.Layout, classes: Mapping[str, type[Struct]], *, to_json: bool) -> Callable[[Any], Any]:
-    """The function that converts a message to its JSON form, or else the reverse."""
-    return _Compiler(classes, to_json).compile(layout.root)
+    """Compile the function that converts a message to its JSON form, or without ``to_json`` the reverse."""
+    return _Compiler(classes, to_json=to_json).compile(layout.root)
 
 
 def _reject() -> NoReturn:
@@ -27,22 +27,30 @@ def _reject() -> NoReturn:
 
 
 class _Compiler:
-    def __init__(self, classes: Mapping[str, type[Struct]], to_json: bool) -> None:
-        self._classes, self._to_json = classes, to_json
+    """Compiles the converters of one message and its nested structs, in one direction."""
+
+    def __init__(self, classes: Mapping[str, type[Struct]], *, to_json: bool) -> None:
+        self._classes = classes
+        self._to_json = to_json
         helpers = (UUID, b64decode, b64encode, isfinite, uuid_from_text, uuid_to_text, _reject)
         self._names: dict[str, Any] = {helper.__name__: helper for helper in helpers}
 
     def compile(self, struct: nodes.Struct) -> Callable[[Any], Any]:
-        tagged = [entry.field for entry in struct.tags.fields] if struct.tags else []
-        body = (self._writer if self._to_json else self._reader)(struct, tagged)
-        source = "\n    ".join(["def convert(value):", *body])
-        cls = self._classes[struct.name]
-        names = {**self._names, "cls": cls, "default": cls()}
-        exec(compile(source, f"<JSON form of {struct.name}>", "exec"), names)
-        function: Callable[[Any], Any] = names["convert"]
-        return function
+        """Compile the converter of one struct."""
+        tagged = []
+        if struct.tags:
+            tagged = [tagged_field.field for tagged_field in struct.tags.fields]
+        generate_body = self._generate_to_json if self._to_json else self._generate_from_json
+        source = "\n    ".join(["def convert(value):", *generate_body(struct, tagged)])
 
-    def _writer(self, struct: nodes.Struct, tagged: list[nodes.Field]) -> Iterator[str]:
+        # Generating the body has added the converters of nested structs to the names.
+        struct_class = self._classes[struct.name]
+        namespace = {**self._names, "cls": struct_class, "default": struct_class()}
+        exec(compile(source, f"<JSON form of {struct.name}>", "exec"), namespace)
+        converter: Callable[[Any], Any] = namespace["convert"]
+        return converter
+
+    def _generate_to_json(self, struct: nodes.Struct, tagged: list[nodes.Field]) -> Iterator[str]:
         yield "if type(value) is not cls or value.unknown_tagged_fields: _reject()"
         for absent in struct.absent:
             if not absent.ignorable:
@@ -50,36 +58,40 @@ class _Compiler:
         yield "form = {}"
         for field in (*struct.fields, *tagged):
             yield f"item = value.{field.attribute}"
+            # The JSON form omits a tagged field that has its default.
             condition = f"if item != default.{field.attribute}: " if field in tagged else ""
-            yield f"{condition}form[{field.json_name!r}] = {self._expression(field.node)}"
+            yield f"{condition}form[{field.json_name!r}] = {self._format_expression(field.node)}"
         yield "return form"
 
-    def _reader(self, struct: nodes.Struct, tagged: list[nodes.Field]) -> Iterator[str]:
-        keys = " + ".join([str(len(struct.fields)), *(f"({field.json_name!r} in value)" for field in tagged)])
-        yield f"if type(value) is not dict or len(value) != {keys}: _reject()"
+    def _generate_from_json(self, struct: nodes.Struct, tagged: list[nodes.Field]) -> Iterator[str]:
+        # Counting the expected keys rejects unknown ones.
+        optional_key_counts = [f"({field.json_name!r} in value)" for field in tagged]
+        key_count = " + ".join([str(len(struct.fields)), *optional_key_counts])
+        yield f"if type(value) is not dict or len(value) != {key_count}: _reject()"
         yield "made = cls()"
         for field in (*struct.fields, *tagged):
             key = repr(field.json_name)
             condition = f"if {key} in value: " if field in tagged else ""
-            yield f"{condition}item = value[{key}]; made.{field.attribute} = {self._expression(field.node)}"
+            yield f"{condition}item = value[{key}]; made.{field.attribute} = {self._format_expression(field.node)}"
         yield "return made"
 
-    def _expression(self, node: nodes.Node) -> str:
-        """The expression that converts the variable ``item``."""
+    def _format_expression(self, node: nodes.Node) -> str:
+        """Return the expression that converts the variable ``item``."""
         if isinstance(node, nodes.NullableStruct):
-            return f"None if item is None else {self._expression(node.struct)}"
+            return f"None if item is None else {self._format_expression(node.struct)}"
         if isinstance(node, nodes.Struct):
             self._names[f"convert_{node.name}"] = self.compile(node)
             return f"convert_{node.name}(item)"
-        result, check = self._conversion(node)
-        null = "None if item is None else " if not isinstance(node, nodes.Fixed) and node.nullable else ""
-        return f"{result} if {check} else {null}_reject()"
+        result, is_valid = self._format_conversion(node)
+        if not isinstance(node, nodes.Fixed) and node.nullable:
+            return f"{result} if {is_valid} else None if item is None else _reject()"
+        return f"{result} if {is_valid} else _reject()"
 
-    def _conversion(self, node: nodes.Fixed | nodes.Text | nodes.Blob | nodes.Array) -> tuple[str, str]:
-        """The converted value, and the condition under which it is valid."""
+    def _format_conversion(self, node: nodes.Fixed | nodes.Text | nodes.Blob | nodes.Array) -> tuple[str, str]:
+        """Return the expression for the converted value, and the condition under which it is valid."""
         match node:
             case nodes.Array():
-                return f"[{self._expression(node.element)} for item in item]", "type(item) is list"
+                return f"[{self._format_expression(node.element)} for item in item]", "type(item) is list"
             case nodes.Text():
                 return "item", "type(item) is str"
             case nodes.Blob() if self._to_json:
@@ -96,6 +108,7 @@ class _Compiler:
             case nodes.Scalar.FLOAT64:
                 return "item", "type(item) is float and isfinite(item)"
         low, high = nodes.INTEGER_RANGES[node.scalar]
-        if self._to_json:  # the plus turns an IntEnum into an int
+        if self._to_json:
+            # The unary plus turns an IntEnum into an int.
             return "+item", f"isinstance(item, int) and {low} <= item <= {high}"
         return "item", f"type(item) is int and {low} <= item <= {high}"

@@ -1,8 +1,8 @@
 """The functions and tables that compiled code uses.
 
-Many functions get ``data``, an offset ``o``, and a distance ``d``. They read at ``o + d``, and return a new ``o`` for
-the same distance. The distance is a constant in compiled code: it counts bytes of fixed size that were read since ``o``
-was last changed.
+Many functions take ``data``, an offset ``o``, and a distance ``d``. They read at ``o + d``, and return a new ``o`` for
+the same distance. The distance is a constant in compiled code: it counts the bytes of fixed size that were read since
+``o`` last changed. Every function rejects its input by raising `Refused`, and leaves the reason to the reference codec.
 """
 
 from __future__ import annotations
@@ -18,19 +18,22 @@ from kafkaproto.layout.nodes import MAX_ELEMENTS, MAX_TAGS, MAX_TEXT, MAX_VARINT
 from kafkaproto.layout.varints import write_varint
 from kafkaproto.messages.base import ZERO_UUID, UnknownTag
 
-_CACHED_LENGTH = 128
+_CACHED_LENGTH_LIMIT = 128
 """Tables cache a ``Struct`` only for lengths below this, so that input cannot exhaust memory."""
 
-_CACHED_KEYS = 512
-"""The most entries of a table for writing, whose keys may have several lengths."""
+_MAX_CACHED_PACKERS = 512
+"""The maximum number of entries in a table for writing, whose keys may combine several lengths."""
 
-_NO_NULL = 1 << 31
-"""A compact length above this means null, because it is negative in Kafka's signed int."""
+_INT32_SIGN_BIT = 1 << 31
+"""Kafka keeps an unsigned varint in a signed int, so a value with this bit is negative there."""
+
+_MAX_ONE_BYTE_VARINT = 127
 
 
 def varint(data: bytes, o: int, d: int, first: int) -> tuple[int, int]:
     """Read the rest of an unsigned varint. Its ``first`` byte, which is 128 or more, is just before ``o + d``."""
-    value, shift = first & 0x7F, 7
+    value = first & 0x7F
+    shift = 7
     while shift < 7 * MAX_VARINT_BYTES:
         byte = data[o + d]
         o += 1
@@ -44,19 +47,23 @@ def varint(data: bytes, o: int, d: int, first: int) -> tuple[int, int]:
 def long_length(data: bytes, o: int, d: int, first: int) -> tuple[int, int]:
     """Read the rest of a compact length, which is written as length + 1. Returns 0 for every value that means null."""
     value, o = varint(data, o, d, first)
-    return (0 if value > _NO_NULL else value), o
+    # As in Kafka, any negative length means null.
+    if value > _INT32_SIGN_BIT:
+        return 0, o
+    return value, o
 
 
 def long_count(data: bytes, o: int, d: int, first: int) -> tuple[int, int]:
-    """Read the rest of an array's compact count, which is written as count + 1. One that is too large is rejected."""
+    """Read the rest of an array's compact count, which is written as count + 1. Rejects a count that is too large."""
     value, o = long_length(data, o, d, first)
-    if value - 1 > len(data) - o - d or value - 1 > MAX_ELEMENTS:
+    count = value - 1
+    if count > len(data) - o - d or count > MAX_ELEMENTS:
         raise Refused
     return value, o
 
 
 def long_tag_count(data: bytes, o: int, d: int, first: int) -> tuple[int, int]:
-    """Read the rest of the number of tagged fields. One that is too large is rejected."""
+    """Read the rest of the number of tagged fields. Rejects a number that is too large."""
     value, o = varint(data, o, d, first)
     if value > len(data) - o - d or value > MAX_TAGS:
         raise Refused
@@ -70,19 +77,19 @@ def tag_head(data: bytes, o: int) -> tuple[int, int, int]:
     """
     tag = data[o]
     o += 1
-    if tag > 127:
+    if tag > _MAX_ONE_BYTE_VARINT:
         tag, o = varint(data, o, 0, tag)
-        tag = _signed(tag)
+        tag = _to_signed(tag)
     size = data[o]
     o += 1
-    if size > 127:
+    if size > _MAX_ONE_BYTE_VARINT:
         size, o = varint(data, o, 0, size)
-        size = _signed(size)
+        size = _to_signed(size)
     return tag, size, o
 
 
-def _signed(value: int) -> int:
-    return value - (1 << 32) if value >= _NO_NULL else value
+def _to_signed(value: int) -> int:
+    return value - (1 << 32) if value >= _INT32_SIGN_BIT else value
 
 
 def unknown_tag(data: bytes, o: int, tag: int, size: int) -> UnknownTag:
@@ -94,75 +101,77 @@ def unknown_tag(data: bytes, o: int, tag: int, size: int) -> UnknownTag:
 
 def unknown_tags(data: bytes, o: int, d: int, count: int) -> tuple[tuple[UnknownTag, ...], int]:
     """Read the tag section of a struct that defines no tagged fields."""
-    if count > 127:
+    if count > _MAX_ONE_BYTE_VARINT:
         count, o = long_tag_count(data, o, d, count)
     o += d
-    found = []
+    fields = []
     for _ in range(count):
         tag, size, o = tag_head(data, o)
-        found.append(unknown_tag(data, o, tag, size))
+        fields.append(unknown_tag(data, o, tag, size))
         o += size
-    return tuple(found), o - d
+    return tuple(fields), o - d
 
 
 class TextThen(dict[int, Callable[[bytes, int], tuple[Any, ...]]]):
-    """Functions that read a string and the fixed-size fields after it.
+    """A table of functions that unpack a string and the fixed-size fields after it, whose format is ``then``.
 
-    The keys are the lengths of the text as they are written, which is with ``shift`` added.
+    The keys are the encoded lengths of the string, which include ``shift``.
     """
 
     def __init__(self, shift: int, then: str) -> None:
         super().__init__()
-        self.shift, self.then = shift, then
+        self.shift = shift
+        self.then = then
 
     def __missing__(self, key: int) -> Callable[[bytes, int], tuple[Any, ...]]:
         length = key - self.shift
         if not 0 <= length <= MAX_TEXT:
             raise Refused
         read = Struct(f">{length}s{self.then}").unpack_from
-        if length < _CACHED_LENGTH:
+        if length < _CACHED_LENGTH_LIMIT:
             self[key] = read
         return read
 
 
 class Numbers(dict[int, Callable[[bytes, int], tuple[Any, ...]]]):
-    """Functions that read an array of numbers.
+    """A table of functions that unpack an array of numbers with the format ``code``.
 
-    The keys are the counts as they are written, which is with ``shift`` added.
+    The keys are the encoded counts, which include ``shift``.
     """
 
     def __init__(self, shift: int, code: str) -> None:
         super().__init__()
-        self.shift, self.code = shift, code
+        self.shift = shift
+        self.code = code
 
     def __missing__(self, key: int) -> Callable[[bytes, int], tuple[Any, ...]]:
         count = key - self.shift
         if not 0 <= count <= MAX_ELEMENTS:
             raise Refused
         read = Struct(f">{count}{self.code}").unpack_from
-        if count < _CACHED_LENGTH:
+        if count < _CACHED_LENGTH_LIMIT:
             self[key] = read
         return read
 
 
 class Varints(dict[int, bytes]):
-    """The bytes of unsigned varints. Those of small numbers are kept."""
+    """A table of the encodings of unsigned varints. It caches those of small numbers."""
 
     def __missing__(self, value: int) -> bytes:
-        made = write_varint(value)
-        if value < _CACHED_LENGTH:
-            self[value] = made
-        return made
+        encoded = write_varint(value)
+        if value < _CACHED_LENGTH_LIMIT:
+            self[value] = encoded
+        return encoded
 
 
 varints = Varints()
 
 
-class Packs(dict[Any, Callable[..., bytes]]):
-    """Functions that pack a whole segment. The keys are the lengths in it, each with its ``shift`` added.
+class Packs(dict[int | tuple[int, ...], Callable[..., bytes]]):
+    """A table of functions that pack a whole segment. The keys are the encoded lengths in it.
 
-    ``parts`` describes the segment. For values of fixed size, a part is their format and their number. For a length it
-    is ``(code of the length, shift, code of the elements)``. The last code is empty if only the length is written.
+    ``parts`` describes the segment. A part with values of fixed size is ``(format, number of values)``. A part with a
+    length is ``(format of the length, shift, format of an element)``. The last is empty if only the length is written.
     """
 
     def __init__(self, parts: Sequence[tuple[str, int] | tuple[str, int, str]]) -> None:
@@ -170,42 +179,54 @@ class Packs(dict[Any, Callable[..., bytes]]):
         self.parts = parts
 
     def __missing__(self, key: int | tuple[int, ...]) -> Callable[..., bytes]:
-        keys = iter(key if isinstance(key, tuple) else (key,))
-        form, position, wide = ">", 0, {}
+        encoded_lengths = iter(key) if isinstance(key, tuple) else iter((key,))
+        segment_format = ">"
+        argument_index = 0
+        long_varints: dict[int, bytes] = {}
         for part in self.parts:
             if len(part) == 2:
-                form += part[0]
-                position += part[1]
+                fixed_format, value_count = part
+                segment_format += fixed_format
+                argument_index += value_count
                 continue
-            code, shift, element = part
-            value = next(keys)
-            count = max(value - shift, 0)
-            if element == "s" and count > MAX_TEXT:
+
+            length_format, shift, element_format = part
+            encoded_length = next(encoded_lengths)
+            # Null has no elements.
+            count = max(encoded_length - shift, 0)
+            if element_format == "s" and count > MAX_TEXT:
                 raise Refused
-            if code == "B" and value > 127:
-                wide[position] = varints[value]
-                code = f"{len(varints[value])}s"
-            form += code + (f"{count}{element}" if element else "")
-            position += 1 + (1 if element == "s" else count if element else 0)
-        pack = Struct(form).pack
-        if wide:
-            return _widened(pack, wide)
-        if len(self) >= _CACHED_KEYS:
+            if length_format == "B" and encoded_length > _MAX_ONE_BYTE_VARINT:
+                long_varint = varints[encoded_length]
+                long_varints[argument_index] = long_varint
+                length_format = f"{len(long_varint)}s"
+            segment_format += length_format
+            argument_index += 1
+
+            if element_format:
+                segment_format += f"{count}{element_format}"
+                # A string is one argument, and an array one per element.
+                argument_index += 1 if element_format == "s" else count
+
+        pack = Struct(segment_format).pack
+        if long_varints:
+            return _substitute_varints(pack, long_varints)
+        if len(self) >= _MAX_CACHED_PACKERS:
             self.clear()
         self[key] = pack
         return pack
 
 
-def _widened(pack: Callable[..., bytes], wide: dict[int, bytes]) -> Callable[..., bytes]:
-    """Pack with some lengths replaced by their varints, because these have several bytes."""
+def _substitute_varints(pack: Callable[..., bytes], long_varints: dict[int, bytes]) -> Callable[..., bytes]:
+    """Wrap ``pack`` so that the lengths at these argument positions are replaced by their multi-byte varints."""
 
-    def widened(*values: Any) -> bytes:
-        given = list(values)
-        for position, data in wide.items():
-            given[position] = data
-        return pack(*given)
+    def pack_with_varints(*values: object) -> bytes:
+        arguments = list(values)
+        for index, long_varint in long_varints.items():
+            arguments[index] = long_varint
+        return pack(*arguments)
 
-    return widened
+    return pack_with_varints
 
 
 def sequence(value: object) -> Sequence[Any]:
@@ -225,19 +246,19 @@ def blob(value: object) -> bytes:
 UUID = uuid.UUID
 _new = object.__new__
 _set_int = vars(uuid.UUID)["int"].__set__
-_set_safe = vars(uuid.UUID)["is_safe"].__set__
-_UNKNOWN = uuid.SafeUUID.unknown
-_ZERO = ZERO_UUID.bytes
+_set_is_safe = vars(uuid.UUID)["is_safe"].__set__
+_UNKNOWN_SAFETY = uuid.SafeUUID.unknown
+_ZERO_UUID_BYTES = ZERO_UUID.bytes
 
 
 def uuid_of(data: bytes) -> uuid.UUID:
-    """The uuid of sixteen bytes. ``UUID(bytes=data)`` does the same, but takes four times as long."""
-    if data == _ZERO:
+    """Return the UUID of sixteen bytes. ``UUID(bytes=data)`` does the same, but takes four times as long."""
+    if data == _ZERO_UUID_BYTES:
         return ZERO_UUID
-    made = _new(uuid.UUID)
-    _set_int(made, int.from_bytes(data))
-    _set_safe(made, _UNKNOWN)
-    return made
+    value = _new(uuid.UUID)
+    _set_int(value, int.from_bytes(data))
+    _set_is_safe(value, _UNKNOWN_SAFETY)
+    return value
 
 
 _WINDOW = 32
@@ -245,15 +266,15 @@ _WINDOW = 32
 
 
 def repeated(byte: int) -> tuple[bytes, ...]:
-    """The byte repeated 0, 1, 2 and more times, up to the size of the window."""
+    """Return the byte repeated 0, 1, 2 and more times, up to the size of the window."""
     return tuple(bytes((byte,)) * times for times in range(_WINDOW + 1))
 
 
 class Shape:
-    """Describes items of an array that all have the same lengths in them. So these items can be read together.
+    """The layout of array items that all contain the same lengths, so that they can be read together.
 
-    Each item has ``size`` bytes. ``marks`` has the position of each length in an item, with the byte there repeated 0,
-    1, 2 and more times. ``read`` makes the objects of several items that follow each other.
+    Each item has ``size`` bytes. ``marks`` has the position of each length in an item, and the expected byte there as
+    `repeated` returns it. ``read`` builds the objects of several consecutive items.
     """
 
     __slots__ = ("marks", "read", "size")
@@ -261,21 +282,26 @@ class Shape:
     def __init__(
         self, size: int, marks: Sequence[tuple[int, Sequence[bytes]]], read: Callable[[bytes, int], list[Any]]
     ) -> None:
-        self.size, self.marks, self.read = size, marks, read
+        self.size = size
+        self.marks = marks
+        self.read = read
 
     def count(self, data: bytes, o: int, left: int) -> int:
-        """How many of the next ``left`` items, which begin at ``o``, have this shape. At most ``_WINDOW`` are counted.
+        """Return how many of the ``left`` items that begin at ``o`` have this shape, up to the size of the window.
 
-        The last mark is the last byte of an item. So there are enough bytes for all items that are counted.
+        The last mark is the last byte of an item, so the data is long enough for all items that are counted.
         """
-        found, size = min(left, _WINDOW), self.size
-        for position, runs in self.marks:
-            column = data[o + position : o + found * size : size]
-            if column != runs[found]:
-                found = len(column) - len(column.lstrip(runs[1]))
-                if not found:
+        matching = min(left, _WINDOW)
+        size = self.size
+        for position, expected_runs in self.marks:
+            # This mark's byte of every item.
+            column = data[o + position : o + matching * size : size]
+            if column != expected_runs[matching]:
+                expected_byte = expected_runs[1]
+                matching = len(column) - len(column.lstrip(expected_byte))
+                if not matching:
                     break
-        return found
+        return matching
 
 
 class Shapes(dict[tuple[int, ...], "Shape | None"]):
@@ -290,15 +316,17 @@ class Shapes(dict[tuple[int, ...], "Shape | None"]):
 
     def __init__(self, make: Callable[[tuple[int, ...]], Shape]) -> None:
         super().__init__()
-        self._make, self._seen = make, Counter[tuple[int, ...]]()
+        self._compile_shape = make
+        self._lookups = Counter[tuple[int, ...]]()
 
     def __missing__(self, key: tuple[int, ...]) -> Shape | None:
-        if len(self) >= self.MOST or not all(0 < length < 128 for length in key):
+        # A shape covers neither null arrays nor lengths of several bytes.
+        if len(self) >= self.MOST or not all(0 < length <= _MAX_ONE_BYTE_VARINT for length in key):
             return None
-        if len(self._seen) >= self.MOST and key not in self._seen:
-            self._seen.clear()
-        self._seen[key] += 1
-        if self._seen[key] < self.WORTH:
+        if len(self._lookups) >= self.MOST and key not in self._lookups:
+            self._lookups.clear()
+        self._lookups[key] += 1
+        if self._lookups[key] < self.WORTH:
             return None
-        made = self[key] = self._make(key)
-        return made
+        self[key] = self._compile_shape(key)
+        return self[key]

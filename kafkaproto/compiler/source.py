@@ -1,9 +1,10 @@
-"""Gathers the source of compiled functions: the lines, their names, and the objects that they use as globals."""
+"""Builds the source of compiled functions: their lines, their variables, and the objects that they use as globals."""
 
 from __future__ import annotations
 
 import builtins
 import keyword
+import math
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from struct import Struct
@@ -26,14 +27,15 @@ CODES = {
     nodes.Scalar.FLOAT64: "d",
     nodes.Scalar.UUID: "16s",
 }
-"""The code of each type in the formats of the module ``struct``."""
+"""The format code of each scalar type in the module ``struct``."""
 
 MOST_DEPTH = 12
-"""The most loops within loops in one function. Python rejects more than 20."""
+"""The maximum nesting of loops in one function. Python rejects more than 20."""
 
 MOST_TAGS = 127
-"""The most tagged fields of a struct in compiled functions. When they are written, their number has to fit into one
-byte. When they are read, each is an ``elif`` branch, and Python limits the number of these.
+"""The maximum number of tagged fields of a struct in compiled functions.
+
+The encoder writes their count as one byte. The decoder has an ``elif`` branch for each, and Python limits those.
 """
 
 _RESERVED = frozenset(vars(builtins)) | frozenset(vars(runtime)) | {"data", "o", "d", "size"}
@@ -44,18 +46,29 @@ class TooDeep(Exception):  # noqa: N818 - a decision, not an error
 
 
 def plus(expression: str, number: int) -> str:
-    """The expression for the sum, such as ``o + 4``, ``o - 1`` or ``o``."""
-    return f"{expression} + {number}" if number > 0 else f"{expression} - {-number}" if number else expression
+    """Return the expression for a sum, such as ``o + 4``, ``o - 1`` or ``o``."""
+    if number > 0:
+        return f"{expression} + {number}"
+    if number < 0:
+        return f"{expression} - {-number}"
+    return expression
 
 
 def singular(name: str) -> str:
-    """A name for one item of an array with this name."""
-    return name[:-1] if name.endswith("s") and not name.endswith("ss") else f"{name}_item"
+    """Return a variable name for one item of the array with this name."""
+    if name.endswith("s") and not name.endswith("ss"):
+        return name.removesuffix("s")
+    return f"{name}_item"
 
 
 def size_of(form: str) -> int:
-    """The number of bytes of a format."""
+    """Return the number of bytes of a ``struct`` format."""
     return Struct(f">{form}").size
+
+
+def format_targets(targets: list[str]) -> str:
+    """Return the left side of an assignment that unpacks a tuple."""
+    return f"{targets[0]}," if len(targets) == 1 else ", ".join(targets)
 
 
 class Source:
@@ -63,15 +76,15 @@ class Source:
 
     def __init__(self) -> None:
         self.lines: list[str] = []
-        self.names: dict[str, Any] = {"MALFORMED": JAVA_MALFORMED, "Refused": Refused, "new": object.__new__}
+        self.names: dict[str, object] = {"MALFORMED": JAVA_MALFORMED, "Refused": Refused, "new": object.__new__}
+        """The globals of the functions."""
         self.functions: list[list[str]] = []
+        """The lines of each finished function."""
         self.sections: dict[str, nodes.TagSection] = {}
         """The tag sections by the names of the functions that read them."""
         self._depth = 0
-        self._taken: dict[str, int] = {}
-        """The names in use, each with the highest number that was added to it."""
-
-    # -- Text
+        self._local_names: dict[str, int] = {}
+        """The current function's variables, each with the highest suffix that it has been given."""
 
     def line(self, text: str) -> None:
         """Add a line, which is indented as deep as the current block."""
@@ -84,85 +97,89 @@ class Source:
             raise TooDeep
         self.line(head)
         self._depth += 1
-        before = len(self.lines)
+        line_count = len(self.lines)
         yield
-        if len(self.lines) == before:
+        if len(self.lines) == line_count:
             self.line("pass")
         self._depth -= 1
 
     @contextmanager
     def function(self, head: str) -> Iterator[None]:
         """Write a separate function inside the ``with`` block. It may be begun while another function is written."""
-        lines, depth, taken = self.lines, self._depth, self._taken
-        self.lines, self._depth, self._taken = [], 0, {}
+        outer_function = (self.lines, self._depth, self._local_names)
+        self.lines = []
+        self._depth = 0
+        self._local_names = {}
         with self.block(f"def {head}:"):
             yield
         self.functions.append(self.lines)
-        self.lines, self._depth, self._taken = lines, depth, taken
+        self.lines, self._depth, self._local_names = outer_function
 
     def text(self) -> str:
-        """The source of all functions."""
+        """Return the source of all functions."""
         return "\n\n\n".join("\n".join(lines) for lines in self.functions) + "\n"
 
-    # -- Names
-
     def fresh(self, name: str) -> str:
-        """A name for a new local variable."""
-        number = self._taken.get(name, 1)
-        found = name if number == 1 else f"{name}_{number}"
-        while found in self._taken or found in _RESERVED or found in self.names or keyword.iskeyword(found):
+        """Return an unused name for a local variable: this name, or this name with a numeric suffix."""
+        number = self._local_names.get(name, 1)
+        candidate = name if number == 1 else f"{name}_{number}"
+        while not self._is_unused(candidate):
             number += 1
-            found = f"{name}_{number}"
-        self._taken[name] = number
-        self._taken.setdefault(found, 1)
-        return found
+            candidate = f"{name}_{number}"
+        self._local_names[name] = number
+        self._local_names.setdefault(candidate, 1)
+        return candidate
+
+    def _is_unused(self, name: str) -> bool:
+        is_taken = name in self._local_names or name in self.names
+        return not is_taken and name not in _RESERVED and not keyword.iskeyword(name)
 
     def use(self, thing: Any, name: str = "") -> str:
-        """The name of the global that holds ``thing``, such as a function of the runtime or a message's class."""
+        """Return the name of the global that holds ``thing``, such as a runtime function or a message class."""
         name = name or thing.__name__
         number = 1
-        found = name
-        while found in self.names and self.names[found] is not thing:
+        candidate = name
+        while candidate in self.names and self.names[candidate] is not thing:
             number += 1
-            found = f"{name}_{number}"
-        self.names[found] = thing
-        return found
+            candidate = f"{name}_{number}"
+        self.names[candidate] = thing
+        return candidate
 
-    def once(self, name: str, make: Callable[[], Any]) -> str:
-        """The global with this name. It is computed once, so the name must encode everything it depends on."""
+    def once(self, name: str, make: Callable[[], object]) -> str:
+        """Define a global unless it exists, and return its name, which must encode everything that it depends on."""
         if name not in self.names:
             self.names[name] = make()
         return name
 
     def reader(self, form: str) -> str:
-        """The name of a function that reads this format at an offset."""
-        return self.once(f"READ_{_spelled(form)}", lambda: Struct(f">{form}").unpack_from)
+        """Return the name of a function that unpacks this format at an offset."""
+        return self.once(f"READ_{encode_format_as_name(form)}", lambda: Struct(f">{form}").unpack_from)
 
     def each(self, form: str) -> str:
-        """The name of a function that reads this format repeatedly, up to the end of the data."""
-        return self.once(f"EACH_{_spelled(form)}", lambda: Struct(f">{form}").iter_unpack)
+        """Return the name of a function that unpacks this format repeatedly, up to the end of the data."""
+        return self.once(f"EACH_{encode_format_as_name(form)}", lambda: Struct(f">{form}").iter_unpack)
 
     def packer(self, form: str) -> str:
-        """The name of a function that packs this format."""
-        return self.once(f"PACK_{_spelled(form)}", lambda: Struct(f">{form}").pack)
-
-    # -- Code
+        """Return the name of a function that packs this format."""
+        return self.once(f"PACK_{encode_format_as_name(form)}", lambda: Struct(f">{form}").pack)
 
     def compiled(self, title: str) -> dict[str, FunctionType]:
         """Compile the source, and return the functions by name."""
-        namespace: dict[str, Any] = dict(self.names)
+        namespace = dict(self.names)
         exec(compile(self.text(), f"<kafkaproto {title}>", "exec", dont_inherit=True), namespace)
         return cast("dict[str, FunctionType]", namespace)
 
 
-def _spelled(form: str) -> str:
+def encode_format_as_name(form: str) -> str:
+    """Return a ``struct`` format as part of an identifier. Only the code of a boolean is not a letter or digit."""
     return form.replace("?", "o")
 
 
 def literal(source: Source, value: object, name: str) -> str:
-    """The expression for a default that is neither a list nor a struct."""
+    """Return the expression for a default that is neither a list nor a struct."""
     if value is None or isinstance(value, bool | int | str | bytes):
         return repr(value)
-    if isinstance(value, float):
-        return repr(value) if value - value == 0 else source.use(value, f"DEFAULT_{name}")
+    # Infinity and NaN have no literal.
+    if isinstance(value, float) and math.isfinite(value):
+        return repr(value)
     return source.use(value, f"DEFAULT_{name}")

@@ -1,1 +1,1 @@
-"""Generates the modules that are made from the definitions, such as the message classes."""
+"""Generates the modules that derive from the definitions, such as the message classes."""

@@ -1,4 +1,4 @@
-"""Writes the admin clients for programs without trio, with every call of the one for trio."""
+"""Generates the blocking and asyncio admin clients from the methods of the trio client."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ import ast
 import builtins
 import inspect
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from types import ModuleType
 from typing import Any
 
 from kafkaproto.client.admin import AdminClient
 
-_MODULE = '''"""The admin client for programs {whose}.
+_MODULE_TEMPLATE = '''"""The admin client for programs {audience}.
 
     {example}
 
@@ -25,70 +25,86 @@ from __future__ import annotations
 
 
 class AdminClient({base}):
-    """Like `kafkaproto.client.AdminClient`, for programs {whose}. It works in a thread of its own.
+    """Like `kafkaproto.client.AdminClient`, for programs {audience}. It works in a thread of its own.
 
     ``on_retry`` is called in that thread.
     """
-{calls}'''
+{methods}'''
+
+_METHOD_TEMPLATE = """
+    {keyword} {name}({parameters}) -> {result_type}:
+{docstring}
+        return {await_prefix}self._do({arguments})
+"""
+
+_BLOCKING_EXAMPLE = """with AdminClient(bootstrap_controllers="127.0.0.1:9093") as admin:
+        print(admin.describe_cluster().cluster_id)"""
+_ASYNCIO_EXAMPLE = """async with AdminClient(bootstrap_controllers="127.0.0.1:9093") as admin:
+        print((await admin.describe_cluster()).cluster_id)"""
 
 
 def client_files() -> dict[str, str]:
-    """The modules, by their paths in the package."""
-    start = 'with AdminClient(bootstrap_controllers="127.0.0.1:9093") as admin:\n        '
+    """Return the source of both modules, by their paths in the package."""
     return {
-        "client/blocking.py": _module(
-            "Blocking", "without async code", f"{start}print(admin.describe_cluster().cluster_id)"
-        ),
-        "client/asyncio.py": _module(
-            "Asyncio", "on asyncio", f"async {start}print((await admin.describe_cluster()).cluster_id)"
-        ),
+        "client/blocking.py": _render_module("Blocking", audience="without async code", example=_BLOCKING_EXAMPLE),
+        "client/asyncio.py": _render_module("Asyncio", audience="on asyncio", example=_ASYNCIO_EXAMPLE),
     }
 
 
-def _module(base: str, whose: str, example: str) -> str:
+def _render_module(base: str, *, audience: str, example: str) -> str:
+    """Render a client that derives from the class ``base`` of ``thread_bridge``."""
     imports = {f"from kafkaproto.client.thread_bridge import {base}"}
-    calls = ""
-    for call in _calls():
-        (tree,) = ast.parse(textwrap.dedent(inspect.getsource(call))).body
-        assert isinstance(tree, ast.AsyncFunctionDef)
-        imports |= set(_imports(tree, inspect.unwrap(call).__globals__))
-        calls += _method(tree, blocks=base == "Blocking")
-    return _MODULE.format(base=base, whose=whose, example=example, imports="\n".join(sorted(imports)), calls=calls)
+    methods = ""
+    for method in _iter_public_methods():
+        definition = ast.parse(textwrap.dedent(inspect.getsource(method))).body[0]
+        assert isinstance(definition, ast.AsyncFunctionDef)
+        imports.update(_iter_imports(definition, inspect.unwrap(method).__globals__))
+        methods += _render_method(definition, is_blocking=base == "Blocking")
+    return _MODULE_TEMPLATE.format(
+        base=base, audience=audience, example=example, imports="\n".join(sorted(imports)), methods=methods
+    )
 
 
-def _calls() -> Iterator[Any]:
-    for part in reversed(AdminClient.__mro__):
-        for name, value in vars(part).items():
+def _iter_public_methods() -> Iterator[Callable[..., object]]:
+    for base in reversed(AdminClient.__mro__):
+        for name, value in vars(base).items():
             if not name.startswith("_") and inspect.iscoroutinefunction(value):
                 yield value
 
 
-def _method(tree: ast.AsyncFunctionDef, *, blocks: bool) -> str:
-    assert tree.returns is not None
-    arguments = tree.args
-    given = [parameter.arg for parameter in arguments.args[1:]] + [
-        f"{keyword.arg}={keyword.arg}" for keyword in arguments.kwonlyargs
-    ]
-    doc = textwrap.indent(f'"""{ast.get_docstring(tree)}\n"""', "        ")
-    define, wait = ("def", "") if blocks else ("async def", "await ")
-    return f"""
-    {define} {tree.name}({ast.unparse(arguments)}) -> {ast.unparse(tree.returns)}:
-{doc.replace("await ", wait)}
-        return {wait}self._do({", ".join([f"self._admin.{tree.name}", *given])})
-"""
+def _render_method(definition: ast.AsyncFunctionDef, *, is_blocking: bool) -> str:
+    """Render a method with the same signature and docstring, which runs the trio method in the client's thread."""
+    assert definition.returns is not None
+    _, *positional_parameters = definition.args.args
+    arguments = [f"self._admin.{definition.name}"]
+    arguments += [parameter.arg for parameter in positional_parameters]
+    arguments += [f"{parameter.arg}={parameter.arg}" for parameter in definition.args.kwonlyargs]
+
+    keyword = "def" if is_blocking else "async def"
+    await_prefix = "" if is_blocking else "await "
+    docstring = textwrap.indent(f'"""{ast.get_docstring(definition)}\n"""', "        ")
+    return _METHOD_TEMPLATE.format(
+        keyword=keyword,
+        name=definition.name,
+        parameters=ast.unparse(definition.args),
+        result_type=ast.unparse(definition.returns),
+        docstring=docstring.replace("await ", await_prefix),
+        await_prefix=await_prefix,
+        arguments=", ".join(arguments),
+    )
 
 
-def _imports(tree: ast.AsyncFunctionDef, names: dict[str, Any]) -> Iterator[str]:
-    """What the annotations need."""
-    assert tree.returns is not None
-    annotations = [
-        parameter.annotation for parameter in (*tree.args.args[1:], *tree.args.kwonlyargs) if parameter.annotation
-    ]
-    for annotation in (*annotations, tree.returns, *tree.args.kw_defaults):
-        for node in ast.walk(annotation) if annotation else ():
-            if isinstance(node, ast.Name) and not hasattr(builtins, node.id):
-                value = names[node.id]
-                if isinstance(value, ModuleType):
-                    yield f"import {node.id}"
-                else:
-                    yield f"from {value.__module__} import {node.id}"
+def _iter_imports(definition: ast.AsyncFunctionDef, module_globals: dict[str, Any]) -> Iterator[str]:
+    """Yield an import statement for each name in a method's annotations and keyword defaults."""
+    _, *parameters = [*definition.args.args, *definition.args.kwonlyargs]
+    expressions = [parameter.annotation for parameter in parameters]
+    expressions += [definition.returns, *definition.args.kw_defaults]
+    for expression in filter(None, expressions):
+        for node in ast.walk(expression):
+            if not isinstance(node, ast.Name) or hasattr(builtins, node.id):
+                continue
+            value = module_globals[node.id]
+            if isinstance(value, ModuleType):
+                yield f"import {node.id}"
+            else:
+                yield f"from {value.__module__} import {node.id}"

@@ -1,1 +1,1 @@
-"""Describes the bytes of one version of a message. The compiled codec and the reference codec are made from this."""
+"""Layouts, which describe the bytes of one version of a message. All three codecs are built from them."""

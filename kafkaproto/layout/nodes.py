@@ -1,6 +1,6 @@
 """The nodes of a layout, which describes the bytes of one version of a message.
 
-The compiled codec and the reference codec are both made from layouts, and don't look into definitions.
+The C, compiled and reference codecs are all built from layouts, and never read definitions.
 
 A field has three names: ``name`` in the definition, ``attribute`` in the message class, and ``json_name`` in Kafka's
 JSON form.
@@ -150,7 +150,7 @@ class TagSection(NamedTuple):
 
 
 class Struct(NamedTuple):
-    """The ``fields`` are in their order on the wire. Only flexible versions have ``tags``."""
+    """A struct or a whole message. ``fields`` are in wire order, and only flexible versions have ``tags``."""
 
     name: str
     fields: tuple[Field, ...]
@@ -161,8 +161,17 @@ class Struct(NamedTuple):
 Node = Fixed | Text | Blob | Array | NullableStruct | Struct
 
 
+def find_struct_name(node: Node) -> str:
+    """Return the name of a node's struct, nullable or not, or an empty string for any other node."""
+    if isinstance(node, NullableStruct):
+        return node.struct.name
+    if isinstance(node, Struct):
+        return node.name
+    return ""
+
+
 class Layout(NamedTuple):
-    """One version of one message."""
+    """The layout of one version of one message."""
 
     message: str
     version: int
@@ -171,16 +180,16 @@ class Layout(NamedTuple):
 
 
 MAX_TEXT = 32_767
-"""The most bytes of UTF-8 in a string that is read or written. Kafka has this limit for compact strings too."""
+"""The maximum size of a string in bytes of UTF-8, when read or written. Kafka applies it to compact strings too."""
 
 MAX_ELEMENTS = 1_000_000
-"""The most elements in an array that is read. Kafka 4.4 has the same limit."""
+"""The maximum number of elements in an array that is read. Kafka 4.4 has the same limit."""
 
 MAX_TAGS = 10_000
-"""The most tagged fields in a section that is read. Kafka 4.4 has the same limit."""
+"""The maximum number of tagged fields in a section that is read. Kafka 4.4 has the same limit."""
 
 MAX_TAG = 2**31 - 2
 """The highest tag that Kafka writes. It keeps tags in a signed int, and uses the highest one as an end mark."""
 
 MAX_VARINT_BYTES = 5
-"""The most bytes of an unsigned varint, which has 32 bits in groups of seven."""
+"""The maximum size of an unsigned varint, which has 32 bits in groups of seven."""

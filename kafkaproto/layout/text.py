@@ -13,8 +13,9 @@ _SURROGATE = re.compile(rb"\xed[\xa0-\xbf][\x80-\xbf]?")
 
 
 def _replace_as_java(error: UnicodeError) -> tuple[str, int]:
-    """Replace each malformed part by U+FFFD. One call does this for the whole rest, since a call for each part would
-    take 300 ns for a byte.
+    """Replace each malformed sequence by U+FFFD, as Java does.
+
+    One call handles the whole rest of the input, since a call for each sequence would cost 300 ns per byte.
 
     Java counts an encoded surrogate (ED A0..BF xx) as one malformed part of two or three bytes. Python counts each of
     these bytes. So a surrogate is first replaced by a single malformed byte. For all other input they agree.
@@ -29,7 +30,7 @@ codecs.register_error(JAVA_MALFORMED, _replace_as_java)
 
 
 def read_text(data: bytes) -> str:
-    """Decode the bytes. Whatever is not UTF-8 becomes U+FFFD."""
+    """Decode UTF-8. Malformed sequences become U+FFFD."""
     return data.decode("utf-8", JAVA_MALFORMED)
 
 
@@ -43,9 +44,10 @@ def write_text(text: str) -> bytes:
 
 
 def text_in(data: bytes) -> str | None:
-    """The bytes as printable text, or ``None`` if they are binary."""
+    """Return the bytes as printable text, or ``None`` if they are binary."""
     try:
         text = data.decode("utf-8-sig")
     except UnicodeDecodeError:
         return None
-    return text if all(char.isprintable() or char.isspace() for char in set(text)) else None
+    is_printable = all(char.isprintable() or char.isspace() for char in set(text))
+    return text if is_printable else None

@@ -1,6 +1,6 @@
 """The classes of Kafka's own messages, made by `make generate` from the definitions; do not edit.
 
-Each is imported when first asked for; type checkers see them all.
+Each is imported on first use; type checkers see them all.
 """
 
 from __future__ import annotations
@@ -821,9 +821,9 @@ if not _typing.TYPE_CHECKING:
         module = _MODULES.get(name)
         if module is None:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        found = getattr(_importlib.import_module(f"{__name__}.{module}"), name)
-        globals()[name] = found
-        return found
+        message_class = getattr(_importlib.import_module(f"{__name__}.{module}"), name)
+        globals()[name] = message_class
+        return message_class
 
     def __dir__() -> list[str]:
         return sorted({*globals(), *_MODULES})

@@ -17,6 +17,9 @@ UNSET: Any = object()
 ZERO_UUID = UUID(int=0)
 """The default of uuid fields."""
 
+_MAX_REPR_BYTES = 256
+"""A repr shows only the length of longer bytes."""
+
 
 class UnknownTag(NamedTuple):
     """An unknown tagged field, with its bytes unchanged."""
@@ -37,67 +40,70 @@ class Struct:
 
     unknown_tagged_fields: Sequence[UnknownTag]
 
-    _values: ClassVar[Callable[[Any], Any]]
+    _get_values: ClassVar[Callable[[Any], Any]]
 
     def __init_subclass__(cls) -> None:
         # This gets all fields in one call in C, since tests of messages spend most of their time on equality.
-        cls._values = attrgetter("__class__", *cls.FIELDS)
+        cls._get_values = attrgetter("__class__", *cls.FIELDS)
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Struct) or other.__class__ is not self.__class__:
             return NotImplemented
         # The getter is not a method, so it is read from the class and passed the object.
-        values = type(self)._values
-        return bool(values(self) == values(other)) and _same_tags(
-            self.unknown_tagged_fields, other.unknown_tagged_fields
-        )
+        get_values = type(self)._get_values
+        if get_values(self) != get_values(other):
+            return False
+        return _have_equal_tags(self.unknown_tagged_fields, other.unknown_tagged_fields)
 
     __hash__ = None  # type: ignore[assignment]
 
     def __repr__(self) -> str:
-        """The call that makes an equal object. Fields with their default value are left out.
+        """Return the call that creates an equal object, without the fields that have their default value.
 
         Long byte strings show only their length, and secrets are ``[hidden]``.
         """
         # This is imported late, because only programs that print messages need it.
         from kafkaproto.secrets import HIDDEN, hides_alone, may_be_in
 
-        def find(name: str) -> object:
+        def get_sibling(name: str) -> object:
             return getattr(self, name, None)
 
-        kind = type(self).__name__
+        struct_name = type(self).__name__
         defaults = type(self).__init__.__kwdefaults__ or {}
-        shown = []
+        arguments = []
         for name in (*self.FIELDS, "unknown_tagged_fields"):
             value = getattr(self, name)
             if _is_default(value, defaults.get(name, UNSET)):
                 continue
-            hidden = may_be_in(kind) if name == "unknown_tagged_fields" else hides_alone(kind, name, find)
-            shown.append(f"{name}={HIDDEN if hidden and value is not None else _shown(value)}")
-        return f"{kind}({', '.join(shown)})"
+            if name == "unknown_tagged_fields":
+                is_secret = may_be_in(struct_name)
+            else:
+                is_secret = hides_alone(struct_name, name, get_sibling)
+            text = HIDDEN if is_secret and value is not None else _format_value(value)
+            arguments.append(f"{name}={text}")
+        return f"{struct_name}({', '.join(arguments)})"
 
 
-def _same_tags(tags: object, other: object) -> bool:
-    """Whether the tagged fields are equal. One may be a list and the other a tuple."""
-    return tags == other or (
-        isinstance(tags, list | tuple) and isinstance(other, list | tuple) and list(tags) == list(other)
-    )
+def _have_equal_tags(tags: object, other_tags: object) -> bool:
+    """Whether the tagged fields are equal. One side may be a list and the other a tuple."""
+    if tags == other_tags:
+        return True
+    return isinstance(tags, list | tuple) and isinstance(other_tags, list | tuple) and list(tags) == list(other_tags)
 
 
 def _is_default(value: object, default: object) -> bool:
     if default is not UNSET:
         return type(value) is type(default) and value == default
-    return repr(value) == f"{type(value).__name__}()" if isinstance(value, Struct) else value == []
+    if isinstance(value, Struct):
+        # A repr omits every field that has its default.
+        return repr(value) == f"{type(value).__name__}()"
+    return value == []
 
 
-def _shown(value: object) -> str:
-    if isinstance(value, bytes) and len(value) > _MOST_SHOWN:
+def _format_value(value: object) -> str:
+    if isinstance(value, bytes) and len(value) > _MAX_REPR_BYTES:
         return f"<{len(value)} bytes>"
     return repr(value)
-
-
-_MOST_SHOWN = 256
-"""Longer bytes are only counted in a repr."""
 
 
 class Message(Struct):
@@ -115,9 +121,9 @@ class Message(Struct):
 
     @classmethod
     def schema(cls) -> MessageSchema:
-        """The definition that the class was made from."""
+        """Return the definition that the class was generated from."""
         if cls._schema is None:
-            # The definition is loaded only now, since many programs make messages and never need it.
+            # The definition is loaded on first use, since many programs create messages and never need it.
             from kafkaproto.schema.definitions import bundled_definition
 
             cls._schema = bundled_definition(cls.NAME, cls.OVERLAY)
@@ -125,7 +131,7 @@ class Message(Struct):
 
     @classmethod
     def bind(cls, schema: MessageSchema) -> None:
-        """Give the class its definition, if it was made at run time."""
+        """Set the definition of a class that was generated at run time."""
         cls._schema = schema
 
 

@@ -14,7 +14,7 @@ def is_unwanted() -> bool:
     return os.environ.get("KAFKAPROTO_PURE", "0") not in {"", "0"}
 
 
-def _is_there() -> bool:
+def _is_available() -> bool:
     if is_unwanted():
         return False
     try:
@@ -24,5 +24,5 @@ def _is_there() -> bool:
     return True
 
 
-backend = "native" if _is_there() else "pure"
+backend = "native" if _is_available() else "pure"
 """Which of the two codecs reads and writes messages."""

@@ -1,9 +1,9 @@
-"""Turns a layout into the tuples that the C code makes its own layout of. ``layout.c`` reads them."""
+"""Converts a layout into the tuples from which the C codec builds its own. ``layout.c`` reads them by position."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from kafkaproto.layout import nodes
 from kafkaproto.messages.base import Struct
@@ -12,15 +12,17 @@ from kafkaproto.native import _native
 Classes = Mapping[str, type[Struct]]
 """The class of each struct, by its name."""
 
-_FIXED = {scalar: kind for kind, scalar in enumerate(nodes.Scalar)}
-_TEXT, _BLOB, _ARRAY, _NULLABLE_STRUCT, _STRUCT, _REST = range(len(_FIXED), len(_FIXED) + 6)
-"""The enum ``Kind`` of ``native.h``."""
+# The enum Kind of native.h: the scalars in their order, then these.
+_SCALAR_KINDS = {scalar: kind for kind, scalar in enumerate(nodes.Scalar)}
+_TEXT, _BLOB, _ARRAY, _NULLABLE_STRUCT, _STRUCT, _REST = range(len(_SCALAR_KINDS), len(_SCALAR_KINDS) + 6)
 
+# The enum Blank of native.h: how a field's default is created.
 _CONSTANT, _EMPTY_ARRAY, _NEW_STRUCT = range(3)
-"""The enum ``Blank`` of ``native.h``."""
 
 
 class _Node(NamedTuple):
+    """The encoding of a value. ``inner`` is an array's element or a struct's description."""
+
     kind: int
     compact: bool = False
     nullable: bool = False
@@ -28,8 +30,10 @@ class _Node(NamedTuple):
 
 
 class _Field(NamedTuple):
+    """An attribute of a struct. It has a ``node`` if it is on the wire. ``blank`` and ``value`` are its default."""
+
     attribute: str
-    node: _Node | None
+    node: _Node | None = None
     blank: int = _CONSTANT
     value: object = None
     ignorable: bool = False
@@ -38,6 +42,8 @@ class _Field(NamedTuple):
 
 
 class _Struct(NamedTuple):
+    """A class and its fields, grouped as in `nodes.Struct` and `nodes.TagSection`."""
+
     type: type
     fields: tuple[_Field, ...] = ()
     absent: tuple[_Field, ...] = ()
@@ -47,90 +53,112 @@ class _Struct(NamedTuple):
 
 
 def program(layout: nodes.Layout, classes: Classes) -> _native.Program:
-    """Reads and writes this version of the message with ``decode`` and ``encode``."""
-    return _native.Program(_struct(layout.root, classes))
+    """Build the program whose ``decode`` and ``encode`` read and write this version of a message."""
+    return _native.Program(_convert_struct(layout.root, classes))
 
 
 def frame_reader(
     header: nodes.Layout, body: nodes.Layout, classes: tuple[Classes, Classes], holder: type
 ) -> _native.Program:
-    """Reads whole frames into a ``holder`` with ``decode_frame``. ``classes`` are those of the header and the body."""
-    parts = (
-        _Field("header", _Node(_STRUCT, inner=_struct(header.root, classes[0]))),
-        _Field("body", _Node(_STRUCT, inner=_struct(body.root, classes[1]))),
+    """Build the program whose ``decode_frame`` reads a whole frame into a ``holder``.
+
+    ``classes`` has the classes of the header and those of the body.
+    """
+    header_classes, body_classes = classes
+    fields = (
+        _Field("header", _convert_node(header.root, header_classes)),
+        _Field("body", _convert_node(body.root, body_classes)),
         _Field("trailing", _Node(_REST)),
     )
-    return _native.Program(_Struct(holder, parts, (_Field("header_version", None, value=header.version),)))
+    header_version = _Field("header_version", value=header.version)
+    return _native.Program(_Struct(holder, fields, absent=(header_version,)))
 
 
 def frame_writer(
     header: nodes.Layout, body: nodes.Layout, classes: tuple[Classes, Classes], values: Mapping[str, str]
 ) -> _native.Program:
-    """Writes whole frames with ``encode_frame``.
+    """Build the program whose ``encode_frame`` writes a whole frame.
 
     ``values`` has an expression for each attribute of the header: a number, or the name of an argument that
     ``encode_frame`` gets after the message.
     """
-    assert not (header.root.tags and header.root.tags.fields)
-    expressions = [values[field.attribute] for field in header.root.fields]
-    given = tuple(None if expression.isidentifier() else int(expression) for expression in expressions)
-    return _native.Program(_struct(body.root, classes[1]), _struct(header.root, classes[0]), given)
-
-
-def _struct(node: nodes.Struct, classes: Classes) -> _Struct:
-    tags = node.tags or nodes.TagSection((), frozenset())
-    return _Struct(
-        classes[node.name],
-        tuple(_Field(field.attribute, _node(field.node, classes), json_name=field.json_name) for field in node.fields),
-        tuple(
-            _Field(absent.attribute, None, *_blank(absent.default, absent.struct, classes), absent.ignorable)
-            for absent in node.absent
-        ),
-        tuple(_tagged(field, classes) for field in tags.fields),
-        tuple(tags.elsewhere),
-        node.tags is not None,
+    assert not (header.root.tags and header.root.tags.fields), "the C codec writes no tagged header fields"
+    header_classes, body_classes = classes
+    header_constants: list[int | None] = []
+    for field in header.root.fields:
+        expression = values[field.attribute]
+        # None takes the value from the next argument.
+        constant = None if expression.isidentifier() else int(expression)
+        header_constants.append(constant)
+    return _native.Program(
+        _convert_struct(body.root, body_classes), _convert_struct(header.root, header_classes), tuple(header_constants)
     )
 
 
-def _tagged(tagged: nodes.TaggedField, classes: Classes) -> _Field:
+def _convert_struct(node: nodes.Struct, classes: Classes) -> _Struct:
+    tags = node.tags or nodes.TagSection(fields=(), elsewhere=frozenset())
+    return _Struct(
+        classes[node.name],
+        fields=tuple(_convert_field(field, classes) for field in node.fields),
+        absent=tuple(_convert_absent_field(field, classes) for field in node.absent),
+        tagged=tuple(_convert_tagged_field(field, classes) for field in tags.fields),
+        elsewhere=tuple(tags.elsewhere),
+        flexible=node.tags is not None,
+    )
+
+
+def _convert_field(field: nodes.Field, classes: Classes) -> _Field:
+    return _Field(field.attribute, _convert_node(field.node, classes), json_name=field.json_name)
+
+
+def _convert_absent_field(field: nodes.Absent, classes: Classes) -> _Field:
+    blank, value = _convert_default(field.default, field.struct, classes)
+    return _Field(field.attribute, blank=blank, value=value, ignorable=field.ignorable)
+
+
+def _convert_tagged_field(tagged: nodes.TaggedField, classes: Classes) -> _Field:
     field = tagged.field
-    inner = field.node.struct if isinstance(field.node, nodes.NullableStruct) else field.node
-    struct = inner.name if isinstance(inner, nodes.Struct) else ""
-    blank = _blank(field.default, struct, classes)
-    return _Field(field.attribute, _node(field.node, classes), *blank, tag=tagged.tag, json_name=field.json_name)
+    blank, value = _convert_default(field.default, nodes.find_struct_name(field.node), classes)
+    return _convert_field(field, classes)._replace(blank=blank, value=value, tag=tagged.tag)
 
 
-def _node(node: nodes.Node, classes: Classes) -> _Node:
+def _convert_node(node: nodes.Node, classes: Classes) -> _Node:
     match node:
         case nodes.Fixed():
-            return _Node(_FIXED[node.scalar])
+            return _Node(_SCALAR_KINDS[node.scalar])
         case nodes.Text():
             return _Node(_TEXT, node.compact, node.nullable)
         case nodes.Blob():
             return _Node(_BLOB, node.compact, node.nullable)
         case nodes.Array():
-            return _Node(_ARRAY, node.compact, node.nullable, _node(node.element, classes))
+            return _Node(_ARRAY, node.compact, node.nullable, inner=_convert_node(node.element, classes))
         case nodes.NullableStruct():
-            return _Node(_NULLABLE_STRUCT, node.tagged, True, _struct(node.struct, classes))
+            # The null marker of a tagged struct is a varint, like a compact length.
+            return _Node(
+                _NULLABLE_STRUCT, compact=node.tagged, nullable=True, inner=_convert_struct(node.struct, classes)
+            )
         case nodes.Struct():
-            return _Node(_STRUCT, inner=_struct(node, classes))
+            return _Node(_STRUCT, inner=_convert_struct(node, classes))
 
 
-def _blank(default: nodes.Default, struct: str, classes: Classes) -> tuple[int, Any]:
+def _convert_default(default: nodes.Default, struct_name: str, classes: Classes) -> tuple[int, object]:
+    """Return the ``blank`` and ``value`` of a field with this default."""
     if default is nodes.Blank.EMPTY_ARRAY:
         return _EMPTY_ARRAY, None
     if default is nodes.Blank.NEW_STRUCT:
-        return _NEW_STRUCT, _unset(classes[struct]())
+        return _NEW_STRUCT, _describe_default_struct(classes[struct_name]())
     return _CONSTANT, default
 
 
-def _unset(value: Struct) -> _Struct:
-    """Describes a struct with its default values, so that the C code can make new ones and compare with it."""
+def _describe_default_struct(struct: Struct) -> _Struct:
+    """Describe a struct with its default values, so that the C code can create new ones and compare with it."""
     fields = []
-    for attribute in value.FIELDS:
-        held = getattr(value, attribute)
-        if isinstance(held, Struct):
-            fields.append(_Field(attribute, None, _NEW_STRUCT, _unset(held)))
+    for attribute in struct.FIELDS:
+        value = getattr(struct, attribute)
+        if isinstance(value, Struct):
+            fields.append(_Field(attribute, blank=_NEW_STRUCT, value=_describe_default_struct(value)))
+        elif value == []:
+            fields.append(_Field(attribute, blank=_EMPTY_ARRAY, value=value))
         else:
-            fields.append(_Field(attribute, None, _EMPTY_ARRAY if held == [] else _CONSTANT, held))
-    return _Struct(type(value), absent=tuple(fields))
+            fields.append(_Field(attribute, blank=_CONSTANT, value=value))
+    return _Struct(type(struct), absent=tuple(fields))

@@ -1,4 +1,4 @@
-"""Api keys of Kafka 4.4.0, made by `make generate` from the definitions; do not edit."""
+"""API keys of Kafka 4.4.0, made by `make generate` from the definitions; do not edit."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from enum import IntEnum
 
 
 class ApiKey(IntEnum):
-    """Number of each request on the wire; those of removed apis are kept."""
+    """The number of each API on the wire, including the APIs that Kafka has removed."""
 
     PRODUCE = 0
     FETCH = 1

@@ -6,7 +6,7 @@ from enum import IntEnum
 
 
 class ErrorCode(IntEnum):
-    """Number of each error on the wire."""
+    """The number of each error on the wire."""
 
     UNKNOWN_SERVER_ERROR = -1
     NONE = 0

@@ -1,4 +1,4 @@
-"""The reference codec. It turns a layout into a tree of the library ``construct``, which reads and writes the bytes.
+"""The reference codec, which reads and writes bytes with a tree of the library ``construct`` for each layout.
 
 It is slow, but reports exactly where and why bytes are invalid. The compiled codec is tested against it.
 """

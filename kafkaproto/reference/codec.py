@@ -23,24 +23,24 @@ class ReferenceCodec:
         self._writer = Writer(layout, self._classes)
 
     def decode(self, data: bytes, offset: int = 0) -> tuple[Message, int]:
-        """The message that begins at ``offset``, and the offset after it. Raises ``DecodeError``."""
+        """Return the message that begins at ``offset``, and the offset after it. Raises ``DecodeError``."""
         stream = Input(data, offset)
         try:
             container = self.tree.parse_stream(stream)
-        except Fault as fault:
-            location = attribute_path(fault.fault_path), fault.offset
-            raise DecodeError(fault.reason, location, message=self.layout.message) from None
+        except Fault as error:
+            location = attribute_path(error.fault_path), error.offset
+            raise DecodeError(error.reason, location, message=self.layout.message) from None
         message = to_object(self.layout.root, container, self._classes)
         assert isinstance(message, Message)
         return message, stream.tell()
 
     def encode(self, message: Message) -> bytes:
-        """The message's bytes. Raises ``EncodeError`` or ``UnsupportedVersionError`` if this version can't have it."""
+        """Return the message's bytes. Raises ``EncodeError`` or ``UnsupportedVersionError``."""
         container = self._writer.to_container(self.layout.root, message)
         stream = io.BytesIO()
         try:
             self.tree.build_stream(container, stream)
-        except Fault as fault:
-            path = attribute_path(fault.fault_path)
-            raise EncodeError(fault.reason, path, message=self.layout.message) from None
+        except Fault as error:
+            path = attribute_path(error.fault_path)
+            raise EncodeError(error.reason, path, message=self.layout.message) from None
         return stream.getvalue()

@@ -1,7 +1,7 @@
 """The types of Kafka's protocol as classes for the library ``construct``.
 
 They check every length against the remaining bytes, and raise ``Fault`` with an invalid value's offset. ``path`` is
-that of ``construct``, with ``[i]`` added for array elements.
+the path that ``construct`` passes along, with ``[i]`` added for array elements.
 """
 
 from __future__ import annotations
@@ -23,18 +23,27 @@ if TYPE_CHECKING:
     _Subconstruct = cs.Subconstruct[Any, Any, Any, Any]
     _Adapter = cs.Adapter[Any, Any, Any, Any]
 else:
-    ConstructBase, _Subconstruct, _Adapter = cs.Construct, cs.Subconstruct, cs.Adapter
+    ConstructBase = cs.Construct
+    _Subconstruct = cs.Subconstruct
+    _Adapter = cs.Adapter
 
 Stream = Any
 """The stream that construct passes along: an ``Input`` when it parses, and a ``BytesIO`` when it builds."""
 
+_MAX_QUOTED_NUMBER = 10**40
+"""Errors omit larger integers, since Python cannot format thousands of digits."""
+
+_NULL_IS_INVALID = "null, where this version has no null"
+
 
 class Fault(cs.ConstructError):
-    """A value can't be read or written. ``fault_path`` is its path as construct writes it."""
+    """The error for a value that cannot be read or written. ``fault_path`` is its path in construct's notation."""
 
     def __init__(self, reason: str, path: str, offset: int) -> None:
         super().__init__(reason, path)
-        self.reason, self.fault_path, self.offset = reason, path, offset
+        self.reason = reason
+        self.fault_path = path
+        self.offset = offset
 
 
 class Input(io.BytesIO):
@@ -48,40 +57,47 @@ class Input(io.BytesIO):
 
     @property
     def left(self) -> int:
-        """How many bytes are not yet read."""
+        """The number of bytes that are not yet read."""
         return self.size - self.tell()
 
     def take(self, count: int, what: str, path: str, start: int) -> bytes:
-        """Read exactly ``count`` bytes. If fewer are left, raise ``Fault`` at ``start`` before any memory is taken."""
+        """Read exactly ``count`` bytes of the value that ``what`` describes and that begins at ``start``.
+
+        If fewer are left, raises ``Fault`` before any memory is allocated.
+        """
         if count > self.left:
             raise Fault(f"{what} of {count} bytes, but only {self.left} are left", path, start)
         return self.read(count)
 
     def seen(self, construct: ConstructBase, path: str, start: int, value: object, head: int = 0) -> None:
-        """Is called when ``construct`` has read ``value``, whose bytes begin at ``start`` and end here.
+        """Observe that ``construct`` has read ``value``, whose bytes begin at ``start`` and end at this position.
 
-        The first ``head`` of these bytes are the value's length. The calls come in the order of the bytes. A subclass
-        can use them to show the bytes.
+        The first ``head`` of these bytes are the value's length. The calls come in the order of the bytes. This hook
+        does nothing, and a subclass uses it to explain the bytes.
         """
 
     def remark(self, start: int, text: str) -> None:
-        """Is called if the value at ``start`` is unusual, but accepted because Kafka accepts it."""
+        """Observe that the value at ``start`` is unusual, but accepted because Kafka accepts it."""
 
 
 def signed32(value: int) -> int:
-    """The 32 bits as a signed int, in which Kafka keeps an unsigned varint."""
+    """Return the lowest 32 bits as a signed int, which is how Kafka keeps an unsigned varint."""
     value &= 0xFFFF_FFFF
-    return value - 0x1_0000_0000 if value & 0x8000_0000 else value
+    if value & 0x8000_0000:
+        return value - 0x1_0000_0000
+    return value
 
 
 class UnsignedVarint(ConstructBase):
-    """Up to five groups of seven bits, lowest first (KIP-482)."""
+    """An unsigned varint: up to five groups of seven bits, lowest first (KIP-482)."""
 
     def _parse(self, stream: Stream, context: Any, path: str) -> int:
-        start, value = stream.tell(), 0
+        start = stream.tell()
+        value = 0
         for index in range(MAX_VARINT_BYTES):
             if not stream.left:
-                raise Fault("the data ends inside a varint" if index else "no bytes are left", path, start)
+                reason = "the data ends inside a varint" if index else "no bytes are left"
+                raise Fault(reason, path, start)
             byte: int = stream.read(1)[0]
             value |= (byte & 0x7F) << (7 * index)
             if byte < 0x80:
@@ -97,7 +113,7 @@ UVARINT = UnsignedVarint()
 
 
 class Number(_Subconstruct):
-    """A number of fixed size. It is read and written by a field of construct, but has error messages of its own."""
+    """A number of fixed size: a field of construct with this project's error messages."""
 
     def __init__(self, field: Any, scalar: Scalar) -> None:
         super().__init__(field)
@@ -105,20 +121,21 @@ class Number(_Subconstruct):
 
     def _parse(self, stream: Stream, context: Any, path: str) -> Any:
         if stream.left < self.scalar.size:
-            what = f"{self.scalar.value} of {self.scalar.size} bytes"
-            raise Fault(f"{what}, but only {stream.left} are left", path, stream.tell())
+            expected = f"{self.scalar.value} of {self.scalar.size} bytes"
+            raise Fault(f"{expected}, but only {stream.left} are left", path, stream.tell())
         return self.subcon._parsereport(stream, context, path)
 
     def _build(self, obj: Any, stream: Stream, context: Any, path: str) -> Any:
         try:
             return self.subcon._build(obj, stream, context, path)
         except (cs.ConstructError, ValueError):
-            shown = str(obj) if type(obj) in (int, float) and abs(obj) < _MOST_SHOWN else type(obj).__name__
-            raise Fault(f"{shown} is not a valid {self.scalar.value}", path, stream.tell()) from None
+            is_quotable = type(obj) in (int, float) and abs(obj) < _MAX_QUOTED_NUMBER
+            description = str(obj) if is_quotable else type(obj).__name__
+            raise Fault(f"{description} is not a valid {self.scalar.value}", path, stream.tell()) from None
 
 
 class Value(Number):
-    """A number that is the value of a field, and not a length."""
+    """A number that is the value of a field, and so is reported to the stream, unlike a length."""
 
     def _parse(self, stream: Stream, context: Any, path: str) -> Any:
         start = stream.tell()
@@ -126,9 +143,6 @@ class Value(Number):
         stream.seen(self, path, start, value)
         return value
 
-
-_MOST_SHOWN = 10**40
-"""Errors omit larger integers, since Python cannot format thousands of digits."""
 
 INT8 = Number(cs.Int8sb, Scalar.INT8)
 INT16 = Number(cs.Int16sb, Scalar.INT16)
@@ -142,9 +156,10 @@ class Length(ConstructBase):
     int32. As in Kafka, any negative length is read as null.
     """
 
-    def __init__(self, compact: bool, plain: Any) -> None:
+    def __init__(self, compact: bool, plain: Number) -> None:
         super().__init__()
-        self.compact, self.plain = compact, plain
+        self.compact = compact
+        self.plain = plain
 
     def _parse(self, stream: Stream, context: Any, path: str) -> int | None:
         if self.compact:
@@ -158,14 +173,20 @@ class Length(ConstructBase):
         return obj
 
     def encode(self, length: int | None) -> bytes:
-        """The bytes that Kafka writes for this length."""
+        """Return the bytes that Kafka writes for this length."""
+        if length is None:
+            length = -1
         if self.compact:
-            return write_varint(0 if length is None else length + 1)
-        return (-1 if length is None else length).to_bytes(self.plain.scalar.size, signed=True)
+            return write_varint(length + 1)
+        return length.to_bytes(self.plain.scalar.size, signed=True)
 
 
 class Sized(ConstructBase):
-    """Bytes or text after its ``Length``."""
+    """Bytes or a string after its `Length`.
+
+    ``what`` names the type in errors, and ``most`` is its maximum size in bytes. ``read`` and ``write`` convert between
+    the bytes and the value, which must be an instance of ``kinds``.
+    """
 
     def __init__(
         self,
@@ -179,22 +200,27 @@ class Sized(ConstructBase):
         kinds: tuple[type, ...],
     ) -> None:
         super().__init__()
-        self.length, self.what, self.nullable, self.most = length, what, nullable, most
-        self.read, self.write, self.kinds = read, write, kinds
+        self.length = length
+        self.what = what
+        self.nullable = nullable
+        self.most = most
+        self.read = read
+        self.write = write
+        self.kinds = kinds
 
     def _parse(self, stream: Stream, context: Any, path: str) -> Any:
         start = stream.tell()
         length = self.length._parse(stream, context, path)
         if length is None:
             if not self.nullable:
-                raise Fault("null, where this version has no null", path, start)
+                raise Fault(_NULL_IS_INVALID, path, start)
             stream.seen(self, path, start, None)
             return None
         if self.most is not None and length > self.most:
             raise Fault(f"{self.what} of {length} bytes, more than {self.most}", path, start)
-        head = stream.tell() - start
+        length_size = stream.tell() - start
         value = self.read(stream.take(length, self.what, path, start))
-        stream.seen(self, path, start, value, head)
+        stream.seen(self, path, start, value, head=length_size)
         return value
 
     def _build(self, obj: Any, stream: Stream, context: Any, path: str) -> Any:
@@ -213,19 +239,29 @@ class Sized(ConstructBase):
 
 
 def text(compact: bool, nullable: bool) -> Sized:
-    """The construct of a string."""
+    """Return the construct of a string."""
     return Sized(
         Length(compact, INT16),
-        what="a string", nullable=nullable, most=MAX_TEXT, read=read_text, write=write_text, kinds=(str,),
-    )  # fmt: skip
+        what="a string",
+        nullable=nullable,
+        most=MAX_TEXT,
+        read=read_text,
+        write=write_text,
+        kinds=(str,),
+    )
 
 
 def blob(compact: bool, nullable: bool) -> Sized:
-    """The construct of bytes or records."""
+    """Return the construct of bytes or records."""
     return Sized(
         Length(compact, INT32),
-        what="bytes", nullable=nullable, most=None, read=bytes, write=bytes, kinds=(bytes, bytearray, memoryview),
-    )  # fmt: skip
+        what="bytes",
+        nullable=nullable,
+        most=None,
+        read=bytes,
+        write=bytes,
+        kinds=(bytes, bytearray, memoryview),
+    )
 
 
 class BoundedArray(_Subconstruct):
@@ -233,7 +269,8 @@ class BoundedArray(_Subconstruct):
 
     def __init__(self, compact: bool, nullable: bool, element: Any) -> None:
         super().__init__(element)
-        self.length, self.nullable = Length(compact, INT32), nullable
+        self.length = Length(compact, INT32)
+        self.nullable = nullable
 
     def _parse(self, stream: Stream, context: Any, path: str) -> list[Any] | None:
         count = self.read_count(stream, path)
@@ -249,10 +286,10 @@ class BoundedArray(_Subconstruct):
     def read_count(self, stream: Stream, path: str) -> int | None:
         """Read and check the count before the elements. ``None`` is null."""
         start = stream.tell()
-        count: int | None = self.length._parse(stream, None, path)
+        count = self.length._parse(stream, context=None, path=path)
         if count is None:
             if not self.nullable:
-                raise Fault("null, where this version has no null", path, start)
+                raise Fault(_NULL_IS_INVALID, path, start)
             stream.seen(self, path, start, None)
             return None
         if count > stream.left:
@@ -283,22 +320,26 @@ class NullableStruct(_Subconstruct):
         self.tagged = tagged
 
     def _parse(self, stream: Stream, context: Any, path: str) -> Any:
-        return self.subcon._parsereport(stream, context, path) if self.read_marker(stream, path) else None
+        if not self.read_marker(stream, path):
+            return None
+        return self.subcon._parsereport(stream, context, path)
 
     def read_marker(self, stream: Stream, path: str) -> bool:
         """Read the marker, and return whether the struct follows."""
         start = stream.tell()
         if self.tagged:
-            is_present: bool = signed32(UVARINT._parse(stream, None, path)) > 0
+            is_present: bool = signed32(UVARINT._parse(stream, context=None, path=path)) > 0
         else:
-            is_present = INT8._parse(stream, None, path) >= 0
+            is_present = INT8._parse(stream, context=None, path=path) >= 0
         stream.seen(self, path, start, is_present)
         return is_present
 
     def _build(self, obj: Any, stream: Stream, context: Any, path: str) -> Any:
-        absent = b"\x00" if self.tagged else b"\xff"
-        stream.write(absent if obj is None else b"\x01")
-        if obj is not None:
+        if obj is None:
+            null_marker = b"\x00" if self.tagged else b"\xff"
+            stream.write(null_marker)
+        else:
+            stream.write(b"\x01")
             self.subcon._build(obj, stream, context, path)
         return obj
 
@@ -316,7 +357,7 @@ class AnyNonZero(_Adapter):
 
 
 class Uuid(_Adapter):
-    """A uuid of sixteen bytes. Zero is a value too, and not null."""
+    """A UUID of sixteen bytes. Zero is a value too, and not null."""
 
     def _decode(self, obj: bytes, context: Any, path: str) -> uuid.UUID:
         return uuid.UUID(bytes=obj)
@@ -333,7 +374,7 @@ def parse_at(construct: ConstructBase, stream: Stream, path: str) -> Any:
 
 
 _CONTEXT: Any = cs.Container(_parsing=True, _building=False, _sizing=False, _params=cs.Container())
-"""What ``parse_stream`` passes to a tree. It can be shared, since no construct here depends on another's value."""
+"""The context that ``parse_stream`` passes to a tree. It is shared, since no construct here reads it."""
 
 
 def attribute_path(path: str) -> str:
@@ -341,9 +382,10 @@ def attribute_path(path: str) -> str:
 
     Steps with a leading underscore are omitted, since they are not message attributes.
     """
-    return ".".join(step for step in path.split(" -> ")[1:] if not step.startswith("_"))
+    _, *steps = path.split(" -> ")
+    return ".".join(step for step in steps if not step.startswith("_"))
 
 
 def _check_null(nullable: bool, stream: Stream, path: str) -> None:
     if not nullable:
-        raise Fault("null, where this version has no null", path, stream.tell())
+        raise Fault(_NULL_IS_INVALID, path, stream.tell())

@@ -22,7 +22,7 @@ class Tag(NamedTuple):
 
 @dataclass(slots=True)
 class TagHistory:
-    """The tags that were read so far in one section."""
+    """The defined tags that one section has had so far, and its highest tag."""
 
     known: set[int] = field(default_factory=set)
     highest: int = -1
@@ -40,9 +40,10 @@ class TagSection(ConstructBase):
     Tags are written in ascending order. Unknown ones that are unordered or defined in this version are rejected.
     """
 
-    def __init__(self, fields: dict[int, tuple[str, Any]], elsewhere: frozenset[int]) -> None:
+    def __init__(self, fields: dict[int, tuple[str, ConstructBase]], elsewhere: frozenset[int]) -> None:
         super().__init__()
-        self.fields, self.elsewhere = fields, elsewhere
+        self.fields = fields
+        self.elsewhere = elsewhere
 
     def _parse(self, stream: Stream, context: Any, path: str) -> dict[str, Any]:
         known: dict[str, Any] = {}
@@ -62,7 +63,7 @@ class TagSection(ConstructBase):
     def read_count(self, stream: Stream, path: str) -> int:
         """Read and check the number of tagged fields."""
         start = stream.tell()
-        count = UVARINT._parse(stream, None, path)
+        count = UVARINT._parse(stream, context=None, path=path)
         if count > stream.left:
             raise Fault(f"{count} tagged fields, but only {stream.left} bytes are left", path, start)
         if count > MAX_TAGS:
@@ -73,8 +74,8 @@ class TagSection(ConstructBase):
     def read_tag(self, stream: Stream, history: TagHistory, path: str) -> Tag:
         """Read and check the tag and size of the next field."""
         start = stream.tell()
-        number = signed32(UVARINT._parse(stream, None, path))
-        size = signed32(UVARINT._parse(stream, None, path))
+        number = signed32(UVARINT._parse(stream, context=None, path=path))
+        size = signed32(UVARINT._parse(stream, context=None, path=path))
         tag = Tag(number, size)
         if number in self.fields:
             attribute, _ = self.fields[number]
@@ -89,44 +90,47 @@ class TagSection(ConstructBase):
         return tag
 
     def read_value(self, stream: Stream, history: TagHistory, tag: Tag, start: int, path: str) -> Any:
-        """Read the value after the tag that begins at ``start``. That of an unknown tag is its bytes."""
+        """Read the value after the tag that begins at ``start``. The value of an unknown tag is its bytes."""
         value_start = stream.tell()
         if tag.number in self.fields:
             attribute, node = self.fields[tag.number]
             value = parse_at(node, stream, f"{path} -> {attribute}")
-            if stream.tell() - value_start != tag.size:
-                stream.remark(start, f"but its value takes {stream.tell() - value_start}")
+            actual_size = stream.tell() - value_start
+            if actual_size != tag.size:
+                stream.remark(start, f"but its value takes {actual_size}")
         else:
             value = stream.take(tag.size, f"tag {tag.number}", path, start)
-            stream.seen(self, path, start, (tag.number, value), value_start - start)
+            stream.seen(self, path, start, (tag.number, value), head=value_start - start)
         if tag.number <= history.highest:
             stream.remark(start, "tags are not ascending")
         history.highest = max(history.highest, tag.number)
         return value
 
     def _build(self, obj: dict[str, Any], stream: Stream, context: Any, path: str) -> Any:
-        pieces: list[tuple[int, bytes]] = []
+        encoded_fields: dict[int, bytes] = {}
         for tag, (attribute, node) in self.fields.items():
             if attribute in obj["known"]:
-                piece, here = io.BytesIO(), f"{path} -> {attribute}"
-                node._build(obj["known"][attribute], piece, context, here)
-                pieces.append((tag, piece.getvalue()))
-        self._check_unknown([tag for tag, _ in obj["unknown"]], stream, path)
-        pieces += [(tag, bytes(data)) for tag, data in obj["unknown"]]
-        UVARINT._build(len(pieces), stream, context, path)
-        for tag, data in sorted(pieces, key=lambda piece: piece[0]):
+                buffer: Stream = io.BytesIO()
+                node._build(obj["known"][attribute], buffer, context, f"{path} -> {attribute}")
+                encoded_fields[tag] = buffer.getvalue()
+        self._check_unknown_tags([tag for tag, _ in obj["unknown"]], stream, path)
+        for tag, data in obj["unknown"]:
+            encoded_fields[tag] = bytes(data)
+
+        UVARINT._build(len(encoded_fields), stream, context, path)
+        for tag, data in sorted(encoded_fields.items()):
             UVARINT._build(tag, stream, context, path)
             UVARINT._build(len(data), stream, context, path)
             stream.write(data)
         return obj
 
-    def _check_unknown(self, tags: list[int], stream: Stream, path: str) -> None:
-        before = -1
+    def _check_unknown_tags(self, tags: list[int], stream: Stream, path: str) -> None:
+        previous_tag = -1
         for tag in tags:
-            if tag <= before:
-                raise Fault(f"unknown tag {tag} after {before}: they must ascend", path, stream.tell())
+            if tag <= previous_tag:
+                raise Fault(f"unknown tag {tag} after {previous_tag}: they must ascend", path, stream.tell())
             if tag > MAX_TAG:
                 raise Fault(f"unknown tag {tag}, more than {MAX_TAG}", path, stream.tell())
             if tag in self.fields:
                 raise Fault(f"unknown tag {tag}, which this version defines", path, stream.tell())
-            before = tag
+            previous_tag = tag

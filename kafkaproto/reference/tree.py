@@ -1,4 +1,4 @@
-"""Makes the construct tree of a layout, with one construct for each node."""
+"""Builds the construct tree of a layout, with one construct for each node."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import construct as cs
 
 from kafkaproto.layout import nodes
 from kafkaproto.reference import primitives
+from kafkaproto.reference.primitives import ConstructBase
 from kafkaproto.reference.tag_section import TAGGED, TagSection
 
 _FIELDS: dict[nodes.Scalar, Any] = {
@@ -26,45 +27,45 @@ _SCALARS = {scalar: primitives.Value(field, scalar) for scalar, field in _FIELDS
 
 
 @singledispatch
-def construct_of(node: object) -> Any:
-    """The construct of a node."""
+def construct_of(node: object) -> ConstructBase:
+    """Return the construct that reads and writes a node of a layout."""
     raise TypeError(f"no rendering of {type(node).__name__}")
 
 
 @construct_of.register
-def _(node: nodes.Fixed) -> Any:
+def _build_scalar(node: nodes.Fixed) -> ConstructBase:
     return _SCALARS[node.scalar]
 
 
 @construct_of.register
-def _(node: nodes.Text) -> Any:
+def _build_text(node: nodes.Text) -> ConstructBase:
     return primitives.text(node.compact, node.nullable)
 
 
 @construct_of.register
-def _(node: nodes.Blob) -> Any:
+def _build_blob(node: nodes.Blob) -> ConstructBase:
     return primitives.blob(node.compact, node.nullable)
 
 
 @construct_of.register
-def _(node: nodes.Array) -> Any:
+def _build_array(node: nodes.Array) -> ConstructBase:
     return primitives.BoundedArray(node.compact, node.nullable, construct_of(node.element))
 
 
 @construct_of.register
-def _(node: nodes.NullableStruct) -> Any:
+def _build_nullable_struct(node: nodes.NullableStruct) -> ConstructBase:
     return primitives.NullableStruct(construct_of(node.struct), tagged=node.tagged)
 
 
 @construct_of.register
-def _(node: nodes.Struct) -> Any:
-    parts: list[Any] = [cs.Renamed(construct_of(field.node), newname=field.attribute) for field in node.fields]
+def _build_struct(node: nodes.Struct) -> ConstructBase:
+    members = [cs.Renamed(construct_of(field.node), newname=field.attribute) for field in node.fields]
     if node.tags is not None:
-        parts.append(cs.Renamed(construct_of(node.tags), newname=TAGGED))
-    return cs.Struct(*parts)
+        members.append(cs.Renamed(construct_of(node.tags), newname=TAGGED))
+    return cs.Struct(*members)
 
 
 @construct_of.register
-def _(node: nodes.TagSection) -> Any:
-    known = {field.tag: (field.field.attribute, construct_of(field.field.node)) for field in node.fields}
-    return TagSection(known, node.elsewhere)
+def _build_tag_section(node: nodes.TagSection) -> ConstructBase:
+    fields_by_tag = {tag: (field.attribute, construct_of(field.node)) for tag, field in node.fields}
+    return TagSection(fields_by_tag, node.elsewhere)

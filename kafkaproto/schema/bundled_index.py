@@ -1,6 +1,6 @@
-"""Names, kinds, api keys and files of the bundled definitions, made by `make generate` from the definitions; do not edit.
+"""Names, kinds, API keys and files of the bundled definitions, made by `make generate` from the definitions; do not edit.
 
-A set can be looked through without parsing a single definition: parsing all costs tens of milliseconds.
+A set can be searched without parsing any definition, since parsing all of them costs tens of milliseconds.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 
 class Row(NamedTuple):
-    """File below the set's folder, kind, api key, the message it replaces, the module of its classes."""
+    """A definition's file within its set, its kind and API key, the message that it replaces, and its module."""
 
     file: str
     kind: str

@@ -26,7 +26,7 @@ if _typing.TYPE_CHECKING:
     from mockcontroller.options.typed import ClusterOptions as ClusterOptions
     from mockcontroller.options.typed import MockOptions as MockOptions
 
-_HOMES = {
+_MODULE_BY_NAME = {
     "running": "embedded.start",
     "arunning": "embedded.start",
     "running_cluster": "embedded.start",
@@ -43,14 +43,14 @@ _HOMES = {
 
 # Hidden from type checkers, which accept any name from a module with __getattr__, and can't compute __all__.
 if not _typing.TYPE_CHECKING:
-    __all__ = [*_HOMES]  # noqa: PLE0604
+    __all__ = [*_MODULE_BY_NAME]  # noqa: PLE0604
 
     def __getattr__(name: str) -> object:
         # Every pytest run loads the plugin from this package, so all imports are lazy.
-        if name in _HOMES:
+        if name in _MODULE_BY_NAME:
             from importlib import import_module
 
-            return getattr(import_module(f"{__name__}.{_HOMES[name]}"), name)
+            return getattr(import_module(f"{__name__}.{_MODULE_BY_NAME[name]}"), name)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 
