@@ -103,7 +103,7 @@ async def test_a_cluster_that_fails_takes_no_other_along(caplog: pytest.LogCaptu
         async def fail() -> None:
             raise RuntimeError("as a bug would")
 
-        inside = clusters[failing].cluster._nursery
+        inside = clusters[failing].cluster._running.nursery
         assert inside is not None
         inside.start_soon(fail)
         while failing in clusters:
