@@ -1,4 +1,4 @@
-"""The table of subcommand options at the end of ``docs/cli.md``."""
+"""Generates the table of subcommand options at the end of ``docs/cli.md``."""
 
 from __future__ import annotations
 
@@ -14,13 +14,21 @@ _HEADER = "| subcommand | option | description |\n| --- | --- | --- |\n"
 
 
 def render_cli_page() -> str:
-    """The page with its table rebuilt from the argument parsers."""
-    shared = tuple(option.help for option in OPTIONS.values())
-    rows = [
-        f"| `{command}` | `{action.option_strings[0]}` | {action.help % vars(action)} |\n"
-        for command, module in COMMANDS.items()
-        for action in import_module(module).build_parser()._actions  # noqa: SLF001 - argparse has no public list
-        if action.option_strings and action.dest not in ("help", "version") and not action.help.startswith(shared)
-        if action.help != argparse.SUPPRESS
-    ]
-    return CLI_PAGE.read_text("utf-8").partition(_HEADER)[0] + _HEADER + "".join(rows)
+    """Return the page with its table rebuilt from the argument parsers."""
+    rows = []
+    for command, module in COMMANDS.items():
+        parser = import_module(module).build_parser()
+        for action in parser._actions:  # noqa: SLF001 - argparse has no public list
+            if _is_specific_option(action):
+                description = action.help % vars(action)
+                rows.append(f"| `{command}` | `{action.option_strings[0]}` | {description} |\n")
+    introduction, _, _ = CLI_PAGE.read_text("utf-8").partition(_HEADER)
+    return introduction + _HEADER + "".join(rows)
+
+
+def _is_specific_option(action: argparse.Action) -> bool:
+    """Whether this is a visible option of the subcommand itself. The mock's options are in ``docs/options.md``."""
+    if not action.option_strings or action.dest in ("help", "version") or action.help == argparse.SUPPRESS:
+        return False
+    mock_option_helps = tuple(option.help for option in OPTIONS.values())
+    return not str(action.help).startswith(mock_option_helps)

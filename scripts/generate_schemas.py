@@ -1,6 +1,6 @@
-"""``python -m scripts.generate_schemas [--check]``: what programs in other languages, and editors, have to know.
+"""``python -m scripts.generate_schemas [--check]``: writes the schemas for other languages and for editors.
 
-These are the control port's OpenAPI description and the JSON schema of scenario files, generated from the route
+They are the control port's OpenAPI description and the JSON schema of scenario files, which derive from the route
 handlers and the option and fault tables.
 """
 
@@ -24,15 +24,23 @@ from mockcontroller.options.table import OPTIONS
 from mockcontroller.options.typed import AnyOptions
 from scripts.drift import write_or_check
 
-_PLAIN: Mapping[object, str] = {str: "string", int: "integer", float: "number", bool: "boolean", type(None): "null"}
+JsonObject = dict[str, Any]
 
-_WORDS: Mapping[object, Mapping[str, str]] = {
+_JSON_TYPES: Mapping[object, str] = {
+    str: "string",
+    int: "integer",
+    float: "number",
+    bool: "boolean",
+    type(None): "null",
+}
+
+_FIELD_DESCRIPTIONS: Mapping[object, Mapping[str, str]] = {
     AnyOptions: {name: f"{option.help}; default: {option.default_text}" for name, option in OPTIONS.items()},
     FaultBody: {name: parameter.help for name, parameter in PARAMETERS.items()},
 }
-"""Descriptions of the request body fields."""
+"""The description of each field of a request body, by the body's type."""
 
-_ERROR = {
+_ERROR_RESPONSE = {
     "description": "The request can't be served; the text says why.",
     "content": {
         "application/json": {
@@ -42,28 +50,84 @@ _ERROR = {
 }
 
 
-def control_description() -> str:
-    """The description, as it is served and checked in."""
-    shapes: dict[str, Any] = {}
-    paths: dict[str, Any] = {}
+class SchemaBuilder:
+    """Converts Python types to JSON schemas, and collects those of TypedDicts as named components."""
+
+    def __init__(self) -> None:
+        self.components: dict[str, JsonObject] = {}
+
+    def convert(self, hint: Any) -> JsonObject:
+        """Return the schema of a type. That of a TypedDict is a reference to its component."""
+        if is_typeddict(hint):
+            name = hint.__name__.removesuffix("Shape")
+            if name not in self.components:
+                self.components[name] = self.convert_typed_dict(hint)
+            return {"$ref": f"#/components/schemas/{name}"}
+        if hint in _JSON_TYPES:
+            return {"type": _JSON_TYPES[hint]}
+
+        origin = get_origin(hint)
+        if origin in (Union, types.UnionType):
+            return self._convert_union(hint)
+        if origin in (list, collections.abc.Iterable):
+            (item_type,) = get_args(hint)
+            return {"type": "array", "items": self.convert(item_type)}
+        if origin is collections.abc.Mapping:
+            _, value_type = get_args(hint)
+            return {"type": "object", "additionalProperties": self.convert(value_type)}
+        assert hint in (Any, object), f"there is no schema for {hint}"
+        return {}
+
+    def convert_typed_dict(self, typed_dict: Any) -> JsonObject:
+        """Return the full schema of a TypedDict."""
+        descriptions = _FIELD_DESCRIPTIONS.get(typed_dict, {})
+        properties = {}
+        for name, hint in get_type_hints(typed_dict).items():
+            properties[name] = self.convert(hint)
+            if name in descriptions:
+                properties[name]["description"] = descriptions[name]
+
+        schema = {"type": "object", "description": _flatten_docstring(typed_dict), "properties": properties}
+        required = [name for name in properties if name in typed_dict.__required_keys__]
+        if required:
+            return {**schema, "required": required}
+        return schema
+
+    def convert_content(self, hint: object) -> JsonObject:
+        """Return the ``content`` of a request or response whose JSON body has this type."""
+        return {"application/json": {"schema": self.convert(hint)}}
+
+    def _convert_union(self, union: object) -> JsonObject:
+        # A Python program may also pass a function or a path object, which JSON cannot hold.
+        python_only = (collections.abc.Callable, PathLike)
+        alternatives = [self.convert(member) for member in get_args(union) if get_origin(member) not in python_only]
+        return alternatives[0] if len(alternatives) == 1 else {"anyOf": alternatives}
+
+
+def render_control_description() -> str:
+    """Return the OpenAPI description of the control port."""
+    builder = SchemaBuilder()
+    paths: dict[str, JsonObject] = {}
     for operation in OPERATIONS:
-        paths.setdefault(operation.path, {})[operation.method.lower()] = _operation(operation, shapes)
+        methods = paths.setdefault(operation.path, {})
+        methods[operation.method.lower()] = _describe_operation(operation, builder)
     description = {
         "openapi": "3.1.0",
         "info": {
             "title": "mock-controller",
             "version": "1",
-            "description": "Makes, disturbs and watches clusters of mock controllers.",
+            "description": "Creates clusters of mock controllers, injects faults into them, and inspects them.",
         },
         "paths": paths,
-        "components": {"schemas": dict(sorted(shapes.items()))},
+        "components": {"schemas": dict(sorted(builder.components.items()))},
     }
     return json.dumps(description, indent=2) + "\n"
 
 
-def scenario_schema() -> str:
-    """The JSON schema of a scenario file."""
-    options = _object(AnyOptions, {})
+def render_scenario_schema() -> str:
+    """Return the JSON schema of a scenario file."""
+    options = SchemaBuilder().convert_typed_dict(AnyOptions)
+    # A scenario cannot name another scenario.
     del options["properties"]["scenario"]
     schema = {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
@@ -78,74 +142,47 @@ def scenario_schema() -> str:
     return json.dumps(schema, indent=2) + "\n"
 
 
-def _operation(operation: Operation, shapes: dict[str, Any]) -> dict[str, Any]:
+def _describe_operation(operation: Operation, builder: SchemaBuilder) -> JsonObject:
     hints = get_type_hints(operation.run)
-    given: dict[str, Any] = {
-        "operationId": re.sub(r"_(\w)", lambda found: found[1].upper(), operation.run.__name__),
-        "summary": " ".join((operation.run.__doc__ or "").split()),
+    description: JsonObject = {
+        "operationId": _convert_to_camel_case(operation.run.__name__),
+        "summary": _flatten_docstring(operation.run),
     }
-    parameters = [
-        {
-            "name": name,
-            "in": "path" if f"{{{name}}}" in operation.path else "query",
-            "required": parameter.default is parameter.empty,
-            "schema": _schema(hints[name], shapes),
-        }
-        for name, parameter in signature(operation.run).parameters.items()
-        if name not in ("clusters", "body")
-    ]
-    if parameters:
-        given["parameters"] = parameters
+    if parameters := _describe_parameters(operation, builder):
+        description["parameters"] = parameters
     if "body" in hints:
-        given["requestBody"] = {"content": _json(_schema(hints["body"], shapes))}
-    response: dict[str, Any] = {"description": "Done."}
+        description["requestBody"] = {"content": builder.convert_content(hints["body"])}
+
+    response: JsonObject = {"description": "Done."}
     if hints["return"] is not type(None):
-        response["content"] = _json(_schema(hints["return"], shapes))
-    given["responses"] = {str(operation.status): response, "4XX": _ERROR}
-    return given
+        response["content"] = builder.convert_content(hints["return"])
+    description["responses"] = {str(operation.status): response, "4XX": _ERROR_RESPONSE}
+    return description
 
 
-def _json(schema: object) -> dict[str, Any]:
-    return {"application/json": {"schema": schema}}
+def _describe_parameters(operation: Operation, builder: SchemaBuilder) -> list[JsonObject]:
+    """Describe the path and query parameters. The handler's ``clusters`` and ``body`` are neither."""
+    hints = get_type_hints(operation.run)
+    parameters = []
+    for name, parameter in signature(operation.run).parameters.items():
+        if name in ("clusters", "body"):
+            continue
+        location = "path" if f"{{{name}}}" in operation.path else "query"
+        is_required = parameter.default is parameter.empty
+        parameters.append(
+            {"name": name, "in": location, "required": is_required, "schema": builder.convert(hints[name])}
+        )
+    return parameters
 
 
-def _schema(type_: Any, shapes: dict[str, Any]) -> dict[str, Any]:
-    """The JSON schema of a type. Typed dicts go to the shapes, and are referred to."""
-    if is_typeddict(type_):
-        name = type_.__name__.removesuffix("Shape")
-        if name not in shapes:
-            shapes[name] = _object(type_, shapes)
-        return {"$ref": f"#/components/schemas/{name}"}
-    if type_ in _PLAIN:
-        return {"type": _PLAIN[type_]}
-    kind, inner = get_origin(type_), get_args(type_)
-    if kind in (Union, types.UnionType):
-        # A program may also give a function, or a path as an object.
-        several = [
-            _schema(member, shapes)
-            for member in inner
-            if get_origin(member) not in (collections.abc.Callable, PathLike)
-        ]
-        return several[0] if len(several) == 1 else {"anyOf": several}
-    if kind in (list, collections.abc.Iterable):
-        return {"type": "array", "items": _schema(inner[0], shapes)}
-    if kind is collections.abc.Mapping:
-        return {"type": "object", "additionalProperties": _schema(inner[1], shapes)}
-    assert type_ in (Any, object), f"there is no schema for {type_}"
-    return {}
+def _convert_to_camel_case(name: str) -> str:
+    return re.sub(r"_(\w)", lambda match: match[1].upper(), name)
 
 
-def _object(type_: Any, shapes: dict[str, Any]) -> dict[str, Any]:
-    words = _WORDS.get(type_, {})
-    properties = {}
-    for name, hint in get_type_hints(type_).items():
-        properties[name] = {**_schema(hint, shapes), **({"description": words[name]} if name in words else {})}
-    required = [name for name in properties if name in type_.__required_keys__]
-    found: dict[str, Any] = {"type": "object", "description": " ".join((type_.__doc__ or "").split())}
-    found["properties"] = properties
-    return {**found, "required": required} if required else found
+def _flatten_docstring(documented: object) -> str:
+    return " ".join((documented.__doc__ or "").split())
 
 
 if __name__ == "__main__":
-    files = {DESCRIPTION: control_description(), SCHEMA: scenario_schema()}
+    files = {DESCRIPTION: render_control_description(), SCHEMA: render_scenario_schema()}
     sys.exit(write_or_check("scripts.generate_schemas", files))

@@ -6,7 +6,9 @@ from pathlib import Path
 
 
 def main() -> None:
-    project = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text("utf-8"))["project"]
+    """Print one requirement per line, or exit with an error if one has no lower bound."""
+    pyproject = Path(__file__).parents[1] / "pyproject.toml"
+    project = tomllib.loads(pyproject.read_text("utf-8"))["project"]
     for group in (project["dependencies"], *project["optional-dependencies"].values()):
         for requirement in group:
             if ">=" not in requirement:

@@ -1,8 +1,8 @@
 """Package index metadata: README.md with absolute links, and the project URLs.
 
-The sources don't know their own address, since each copy of them has another. KAFKAPROTO_URL names it when something is
-built, as https://github.com/OWNER/NAME. Without it there are neither links nor addresses. A wheel made from a source
-distribution has those of the latter.
+The sources do not contain the repository's URL, since each fork has another. KAFKAPROTO_URL sets it for a build, as in
+https://github.com/OWNER/NAME. Without it the metadata has no links. A wheel that is built from a source distribution
+keeps that distribution's links.
 """
 
 from __future__ import annotations
@@ -18,19 +18,20 @@ _LINK_TO_A_FILE = re.compile(r"\[([^\]]+)\]\((?!https?:)([^)]+)\)")
 
 
 class IndexHook(MetadataHookInterface):
-    """Called by hatchling for what pyproject.toml lists as dynamic."""
+    """Provides the metadata that pyproject.toml lists as dynamic."""
 
     def update(self, metadata: dict[str, Any]) -> None:
-        """Add both to the table ``project``."""
+        """Add the readme and the URLs to the table ``project``."""
         url = os.environ.get("KAFKAPROTO_URL")
-        files = f"{url}/blob/v{metadata['version']}"
+        files_url = f"{url}/blob/v{metadata['version']}"
         text = Path(self.root, "README.md").read_text("utf-8")
-        text = _LINK_TO_A_FILE.sub(rf"[\1]({files}/\2)" if url else r"\1", text)
+        replacement = rf"[\1]({files_url}/\2)" if url else r"\1"
+        text = _LINK_TO_A_FILE.sub(replacement, text)
         metadata["readme"] = {"content-type": "text/markdown", "text": text}
         if url:
             metadata["urls"] = {
                 "Source": url,
-                "Documentation": f"{files}/docs",
-                "Changelog": f"{files}/CHANGELOG.md",
+                "Documentation": f"{files_url}/docs",
+                "Changelog": f"{files_url}/CHANGELOG.md",
                 "Issues": f"{url}/issues",
             }

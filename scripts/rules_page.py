@@ -1,4 +1,4 @@
-"""The table of the planner's rules at the end of ``docs/upgrade-rules.md``."""
+"""Generates the table of the planner's rules at the end of ``docs/upgrade-rules.md``."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ _HEADER = "| Rule | Reason | Source |\n| --- | --- | --- |\n"
 
 
 def render_rules_page() -> str:
-    """The page with its table rebuilt from the rules."""
+    """Return the page with its table rebuilt from the rules."""
     rows = [f"| `{rule.name}` | {rule.reason} | {rule.source} |\n" for rule in list_all_rules()]
-    return RULES_PAGE.read_text("utf-8").partition(_HEADER)[0] + _HEADER + "".join(rows)
+    introduction, _, _ = RULES_PAGE.read_text("utf-8").partition(_HEADER)
+    return introduction + _HEADER + "".join(rows)

@@ -1,4 +1,4 @@
-"""Writes the Python source of a message's classes.
+"""Generates the Python source of a message's classes.
 
 ``make generate`` writes it into modules. For a definition that is known only at run time, it is executed at once.
 """
@@ -28,85 +28,115 @@ _PYTHON_TYPES = {
     Primitive.BYTES: "bytes",
     Primitive.RECORDS: "bytes",
 }
+"""The annotation for each primitive type that is not an integer."""
+
+_DOCSTRING_WIDTH = 110
 
 
 def module_source(schema: MessageSchema, overlay: str = "") -> str:
-    """The source of a message's module. It has the classes of the structs in the order of declaration, then its own."""
-    structs = [*schema.structs.values()]
-    parts = [
-        f'"""{schema.name}, made by `make generate` from its definition; do not edit."""\n\n'
-        "from __future__ import annotations\n\n"
-        + ("import uuid as _uuid\n" if _uses_uuid([*structs, schema.root]) else "")
-        + "from collections.abc import Sequence as _Sequence\n\n"
-        "from kafkaproto.messages import base as _base\n"
-    ]
-    parts += [
-        _class_source(struct, "_base.Struct", f"A struct of {schema.name}, versions {struct.versions}.")
-        for struct in structs
-    ]
-    parts.append(_class_source(schema.root, "_base.Message", _summary(schema), schema.name, overlay))
-    linked = ", ".join([schema.name, *(struct.name for struct in structs)])
-    parts.append(f"_base.link({linked})\n")
-    return "\n\n".join(parts)
+    """Return the source of a message's module: its struct classes in the order of declaration, then its own class."""
+    structs = list(schema.structs.values())
+    sections = [_render_module_header(schema)]
+    for struct in structs:
+        summary = f"A struct of {schema.name}, versions {struct.versions}."
+        sections.append(_render_class(struct, base="_base.Struct", summary=summary))
 
-
-def _uses_uuid(structs: list[StructSpec]) -> bool:
-    return any(
-        (spec.type.element if isinstance(spec.type, ArrayType) else spec.type) is Primitive.UUID
-        for struct in structs
-        for spec in struct.fields
+    constants = {"NAME": schema.name}
+    if overlay:
+        constants["OVERLAY"] = overlay
+    sections.append(
+        _render_class(schema.root, base="_base.Message", summary=_summarize_message(schema), constants=constants)
     )
 
+    class_names = [schema.name] + [struct.name for struct in structs]
+    sections.append(f"_base.link({', '.join(class_names)})\n")
+    return "\n\n".join(sections)
 
-def _summary(schema: MessageSchema) -> str:
-    key = "" if schema.api_key is None else f", api key {schema.api_key}"
-    return f"{schema.name}: {schema.kind.value}{key}, versions {schema.valid_versions}, flexible {schema.flexible_versions}."
+
+def _render_module_header(schema: MessageSchema) -> str:
+    """Render the docstring and the imports, whose underscores keep them apart from the names of structs."""
+    lines = [
+        f'"""{schema.name}, made by `make generate` from its definition; do not edit."""',
+        "",
+        "from __future__ import annotations",
+        "",
+    ]
+    if any(map(_has_uuid_field, [*schema.structs.values(), schema.root])):
+        lines.append("import uuid as _uuid")
+    lines += [
+        "from collections.abc import Sequence as _Sequence",
+        "",
+        "from kafkaproto.messages import base as _base",
+        "",
+    ]
+    return "\n".join(lines)
 
 
-def _class_source(struct: StructSpec, base: str, summary: str, message: str = "", overlay: str = "") -> str:
+def _has_uuid_field(struct: StructSpec) -> bool:
+    return any(_get_element_type(field) is Primitive.UUID for field in struct.fields)
+
+
+def _get_element_type(spec: FieldSpec) -> Primitive | StructType:
+    """Return the type of an array's elements, or the type of any other field."""
+    return spec.type.element if isinstance(spec.type, ArrayType) else spec.type
+
+
+def _summarize_message(schema: MessageSchema) -> str:
+    kind = schema.kind.value
+    if schema.api_key is not None:
+        kind += f", api key {schema.api_key}"
+    return f"{schema.name}: {kind}, versions {schema.valid_versions}, flexible {schema.flexible_versions}."
+
+
+def _render_class(struct: StructSpec, *, base: str, summary: str, constants: dict[str, str] | None = None) -> str:
     fields = struct.fields
-    names = "".join(f'"{spec.attribute}", ' for spec in fields)
-    lines = [f"class {struct.name}({base}):", *_docstring(struct, summary), ""]
-    lines.append(
-        f"    __slots__ = ({names.rstrip() if len(fields) == 1 else names.rstrip(', ')})"
-        if fields
-        else "    __slots__ = ()"
-    )
-    if message:
-        lines.append(f'    NAME = "{message}"')
-        if overlay:
-            lines.append(f'    OVERLAY = "{overlay}"')
+    lines = [f"class {struct.name}({base}):", *_render_docstring(struct, summary), ""]
+    lines.append(f"    __slots__ = {_render_slots(struct)}")
+    if constants:
+        lines += [f'    {name} = "{value}"' for name, value in constants.items()]
     if fields:
-        lines.append("    FIELDS = __slots__")
-        lines.append("")
-        lines += [f"    {spec.attribute}: {python_type(spec)}" for spec in fields]
+        lines += ["    FIELDS = __slots__", ""]
+        lines += [f"    {field.attribute}: {python_type(field)}" for field in fields]
+
     lines += ["", "    def __init__(", "        self,", "        *,"]
-    lines += [f"        {spec.attribute}: {python_type(spec)} = {_default_source(spec)}," for spec in fields]
+    lines += [f"        {field.attribute}: {python_type(field)} = {_render_default(field)}," for field in fields]
     lines += ["        unknown_tagged_fields: _Sequence[_base.UnknownTag] = (),", "    ) -> None:"]
-    lines += [f"        self.{spec.attribute} = {_assigned(spec)}" for spec in fields]
+    lines += [f"        self.{field.attribute} = {_render_initial_value(field)}" for field in fields]
     lines += ["        self.unknown_tagged_fields = unknown_tagged_fields", ""]
     return "\n".join(lines)
 
 
-def _docstring(struct: StructSpec, summary: str) -> Iterator[str]:
+def _render_slots(struct: StructSpec) -> str:
+    names = [f'"{field.attribute}"' for field in struct.fields]
+    if len(names) == 1:
+        return f"({names[0]},)"
+    return f"({', '.join(names)})"
+
+
+def _render_docstring(struct: StructSpec, summary: str) -> Iterator[str]:
     yield f'    """{summary}'
     if struct.about:
         yield ""
-        yield from textwrap.wrap(_plain(struct.about), 110, initial_indent="    ", subsequent_indent="    ")
+        yield from textwrap.wrap(
+            _escape(struct.about), _DOCSTRING_WIDTH, initial_indent="    ", subsequent_indent="    "
+        )
     if struct.fields:
         yield ""
-    for spec in struct.fields:
-        yield f"    * ``{spec.attribute}`` – {_field_summary(spec)}" + (f": {_plain(spec.about)}" if spec.about else "")
+    for field in struct.fields:
+        line = f"    * ``{field.attribute}`` – {_summarize_field(field)}"
+        if field.about:
+            line += f": {_escape(field.about)}"
+        yield line
     yield '    """'
 
 
-def _plain(about: str) -> str:
+def _escape(about: str) -> str:
     """Escape the text for a docstring. Definitions come from anywhere, and this source is executed."""
-    printable = "".join(sign if sign.isprintable() else " " for sign in about)
+    printable = "".join(char if char.isprintable() else " " for char in about)
     return printable.replace("\\", "\\\\").replace('"', '\\"')
 
 
-def _field_summary(spec: FieldSpec) -> str:
+def _summarize_field(spec: FieldSpec) -> str:
     notes = [type_spelling(spec), f"versions {spec.versions}"]
     if spec.nullable:
         notes.append(f"nullable {spec.nullable}")
@@ -118,36 +148,42 @@ def _field_summary(spec: FieldSpec) -> str:
 
 
 def type_spelling(spec: FieldSpec) -> str:
-    """The field's type as definitions spell it."""
-    element = spec.type.element if isinstance(spec.type, ArrayType) else spec.type
+    """Return the field's type as definitions spell it."""
+    element = _get_element_type(spec)
     name = element.name if isinstance(element, StructType) else element.value
     return f"[]{name}" if isinstance(spec.type, ArrayType) else name
 
 
 def python_type(spec: FieldSpec) -> str:
-    """The annotation of the field, with ``| None`` if the field is nullable in some version."""
-    if isinstance(spec.type, ArrayType):
-        spelled = f"list[{_element_type(spec.type.element)}]"
+    """Return the field's annotation, with ``| None`` if the field is nullable in some version."""
+    element = _get_element_type(spec)
+    if isinstance(element, StructType):
+        annotation = element.name
     else:
-        spelled = _element_type(spec.type)
-    return f"{spelled} | None" if spec.nullable or spec.default is None else spelled
+        annotation = _PYTHON_TYPES.get(element, "int")
+    if isinstance(spec.type, ArrayType):
+        annotation = f"list[{annotation}]"
+    if spec.nullable or spec.default is None:
+        annotation += " | None"
+    return annotation
 
 
-def _element_type(element: Primitive | StructType) -> str:
-    return element.name if isinstance(element, StructType) else _PYTHON_TYPES.get(element, "int")
-
-
-def _default_source(spec: FieldSpec) -> str:
+def _render_default(spec: FieldSpec) -> str:
+    """Render the default of the field's parameter."""
     if isinstance(spec.default, DefaultForm):
         return "_base.UNSET"
+    if spec.default == ZERO_UUID:
+        return "_base.ZERO_UUID"
     if isinstance(spec.default, uuid.UUID):
-        return "_base.ZERO_UUID" if spec.default == ZERO_UUID else f"_uuid.UUID(int={spec.default.int})"
+        return f"_uuid.UUID(int={spec.default.int})"
     if isinstance(spec.default, float):
+        # Infinity and NaN have no literal.
         return f'float("{spec.default}")'
     return repr(spec.default)
 
 
-def _assigned(spec: FieldSpec) -> str:
+def _render_initial_value(spec: FieldSpec) -> str:
+    """Render the value that the constructor assigns. A mutable default is created for each object."""
     name = spec.attribute
     if spec.default is DefaultForm.EMPTY_ARRAY:
         return f"[] if {name} is _base.UNSET else {name}"

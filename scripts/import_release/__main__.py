@@ -1,4 +1,4 @@
-"""The command line: ``python -m scripts.import_release 4.4.0 [--dry-run] [--schemas FOLDER]``."""
+"""The command line: ``python -m scripts.import_release 4.4.0 [--dry-run] [--schemas DIR]``."""
 
 from __future__ import annotations
 
@@ -20,26 +20,30 @@ def main(arguments: list[str] | None = None) -> int:
     parser = argparse.ArgumentParser(
         prog="import_release", description="Import a Kafka release's message definitions and facts from its jars."
     )
-    parser.add_argument("release", type=_release, metavar="RELEASE", help="as 4.4.0")
+    parser.add_argument("release", type=_parse_release, metavar="RELEASE", help="as 4.4.0")
     parser.add_argument("--dry-run", action="store_true", help="only show what would change")
-    parser.add_argument("--schemas", type=Path, default=_SCHEMAS, metavar="FOLDER", help="this project's unless given")
+    parser.add_argument("--schemas", type=Path, default=_SCHEMAS, metavar="DIR", help="default: this project's")
     options = parser.parse_args(arguments)
     try:
-        found = Import.prepare(options.release, options.schemas)
-        lines = list(found.changes())
+        imported = Import.prepare(options.release, options.schemas)
+        change_lines = list(imported.describe_changes())
         if not options.dry_run:
-            found.write()
+            imported.write()
     except (ImportReleaseError, KafkaUnavailable, SchemaError) as error:
         print(f"import_release: {error}", file=sys.stderr)
         return 1
-    print(f"Kafka {found.release}: {len(found.definitions)} definitions, {len(found.facts['apis'])} api keys")
-    for line in lines:
+
+    print(f"Kafka {imported.release}: {len(imported.definitions)} definitions, {len(imported.facts['apis'])} API keys")
+    for line in change_lines:
         print(line)
-    print("Nothing was written." if options.dry_run else f"Written to {found.folder} and {found.facts_file}.")
+    if options.dry_run:
+        print("Nothing was written.")
+    else:
+        print(f"Written to {imported.directory} and {imported.facts_file}.")
     return 0
 
 
-def _release(text: str) -> str:
+def _parse_release(text: str) -> str:
     try:
         parse_version(text)
     except ValueError as error:

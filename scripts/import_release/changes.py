@@ -1,95 +1,104 @@
-"""A readable list of the differences between two releases."""
+"""Describes the differences between two releases, in lines that begin with ``+``, ``-`` or ``~`` for a change."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping
 
-from scripts.import_release.definitions import Definition, facts, walk
+from scripts.import_release.definitions import Definition, strip_abouts, walk
 from scripts.import_release.facts import Api, ReleaseFacts
 
-_NESTED = {"fields", "commonStructs", "about"}
+_IGNORED_KEYS = {"fields", "commonStructs", "about"}
+"""Nested lists are compared entry by entry, and ``about`` texts are not facts."""
+
+_Table = dict[str, dict[str, str]]
+"""One kind of a release's facts: for each row's title, its values as text."""
 
 
-def in_definitions(before: Mapping[str, Definition], after: Mapping[str, Definition]) -> Iterator[str]:
-    """Messages added, removed and changed, and of the changed ones each key and field; texts don't count."""
+def compare_definitions(before: Mapping[str, Definition], after: Mapping[str, Definition]) -> Iterator[str]:
+    """Yield the messages that were added, removed or changed, with the keys and fields of the changed ones."""
     for file in sorted(before.keys() | after.keys()):
         name = file.removesuffix(".json")
         if file not in before:
             yield f"+ {name} (versions {after[file].get('validVersions')})"
         elif file not in after:
             yield f"- {name}"
-        elif facts(before[file]) != facts(after[file]):
+        elif strip_abouts(before[file]) != strip_abouts(after[file]):
             yield f"~ {name}"
-            yield from (f"    {line}" for line in _in_definition(before[file], after[file]))
+            for line in _compare_fields(before[file], after[file]):
+                yield f"    {line}"
 
 
-def _in_definition(before: Definition, after: Definition) -> Iterator[str]:
-    old, new = dict(walk(before)), dict(walk(after))
-    for path in [*old, *(path for path in new if path not in old)]:
-        if path not in new:
+def _compare_fields(before: Definition, after: Definition) -> Iterator[str]:
+    old_fields = dict(walk(before))
+    new_fields = dict(walk(after))
+    for path in old_fields | new_fields:
+        if path not in new_fields:
             yield f"- {path}"
-        elif path not in old:
-            yield f"+ {path}: {new[path].get('type', 'struct')}, versions {new[path].get('versions')}"
+        elif path not in old_fields:
+            field = new_fields[path]
+            yield f"+ {path}: {field.get('type', 'struct')}, versions {field.get('versions')}"
         else:
-            yield from _in_keys(path, old[path], new[path])
-    if [path for path in old if path in new] != [path for path in new if path in old]:
+            yield from _compare_keys(path, old_fields[path], new_fields[path])
+
+    old_order = [path for path in old_fields if path in new_fields]
+    new_order = [path for path in new_fields if path in old_fields]
+    if old_order != new_order:
         yield "order of fields"
 
 
-def _in_keys(path: str, old: Definition, new: Definition) -> Iterator[str]:
-    for key in [*old, *(key for key in new if key not in old)]:
-        if key not in _NESTED and old.get(key) != new.get(key):
-            yield f"{path + ': ' if path else ''}{key} {_shown(old, key)} → {_shown(new, key)}"
+def _compare_keys(path: str, old: Definition, new: Definition) -> Iterator[str]:
+    prefix = f"{path}: " if path else ""
+    for key in old | new:
+        if key not in _IGNORED_KEYS and old.get(key) != new.get(key):
+            yield f"{prefix}{key} {_format_value(old, key)} → {_format_value(new, key)}"
 
 
-def _shown(part: Definition, key: str) -> str:
-    return json.dumps(part[key]) if key in part else "absent"
+def _format_value(definition: Definition, key: str) -> str:
+    return json.dumps(definition[key]) if key in definition else "absent"
 
 
-def in_facts(before: ReleaseFacts, after: ReleaseFacts) -> Iterator[str]:
-    """Api keys, metadata versions, features and error codes added, removed and changed."""
-    yield from _in_rows(
-        {f"api {row['key']} {row['name']}": _api(row) for row in before["apis"]},
-        {f"api {row['key']} {row['name']}": _api(row) for row in after["apis"]},
-    )
-    yield from _in_rows(
-        {f"metadata.version {row['level']}": _plain(row) for row in before["metadata_versions"]},
-        {f"metadata.version {row['level']}": _plain(row) for row in after["metadata_versions"]},
-    )
-    yield from _in_rows(
-        {f"feature {row['name']}": _plain(row) for row in before["features"]},
-        {f"feature {row['name']}": _plain(row) for row in after["features"]},
-    )
-    yield from _in_rows(
-        {f"error {row['code']}": _plain(row) for row in before["errors"]},
-        {f"error {row['code']}": _plain(row) for row in after["errors"]},
-    )
+def compare_facts(before: ReleaseFacts, after: ReleaseFacts) -> Iterator[str]:
+    """Yield the API keys, metadata versions, features and error codes that were added, removed or changed."""
+    for old_table, new_table in zip(_build_tables(before), _build_tables(after), strict=True):
+        yield from _compare_tables(old_table, new_table)
 
 
-def _api(row: Api) -> dict[str, str]:
-    unstable = f" (unstable up to {row['max_unstable']})" if row["max_unstable"] != row["max"] else ""
+def _build_tables(facts: ReleaseFacts) -> list[_Table]:
+    return [
+        {f"api {row['key']} {row['name']}": _format_api(row) for row in facts["apis"]},
+        {f"metadata.version {row['level']}": _format_row(row) for row in facts["metadata_versions"]},
+        {f"feature {row['name']}": _format_row(row) for row in facts["features"]},
+        {f"error {row['code']}": _format_row(row) for row in facts["errors"]},
+    ]
+
+
+def _format_api(row: Api) -> dict[str, str]:
     versions = f"{row['min']}-{row['max']}" if row["max"] >= row["min"] else "none"
+    if row["max_unstable"] != row["max"]:
+        versions += f" (unstable up to {row['max_unstable']})"
     return {
-        "versions": versions + unstable,
+        "versions": versions,
         "listeners": ", ".join(row["listeners"]) or "none",
         "forwardable": str(row["forwardable"]),
         "cluster_action": str(row["cluster_action"]),
     }
 
 
-def _plain(row: Mapping[str, object]) -> dict[str, str]:
+def _format_row(row: Mapping[str, object]) -> dict[str, str]:
     return {key: str(value) for key, value in row.items()}
 
 
-def _in_rows(before: Mapping[str, dict[str, str]], after: Mapping[str, dict[str, str]]) -> Iterator[str]:
-    for name in [*before, *(name for name in after if name not in before)]:
-        if name not in after:
-            yield f"- {name}"
-        elif name not in before:
-            yield f"+ {name}: " + ", ".join(f"{key} {value}" for key, value in after[name].items())
+def _compare_tables(before: _Table, after: _Table) -> Iterator[str]:
+    for title in before | after:
+        if title not in after:
+            yield f"- {title}"
+        elif title not in before:
+            values = [f"{key} {value}" for key, value in after[title].items()]
+            yield f"+ {title}: {', '.join(values)}"
         else:
-            old, new = before[name], after[name]
-            changed = [f"{key} {old[key]} → {new[key]}" for key in new if old.get(key) != new[key]]
-            if changed:
-                yield f"~ {name}: {'; '.join(changed)}"
+            old = before[title]
+            new = after[title]
+            changes = [f"{key} {old[key]} → {new[key]}" for key in new if old.get(key) != new[key]]
+            if changes:
+                yield f"~ {title}: {'; '.join(changes)}"

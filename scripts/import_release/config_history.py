@@ -14,57 +14,76 @@ import re
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise
 from pathlib import Path
-from typing import Any
 
 from kafkaproto.config.builtin import HISTORY_FILE
 from kafkaproto.config.limits import LIMITS_FILE
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, get_measured_version
 from kafkaproto.schema.directories import data_directory
 from mockcontroller.real_kafka.tools import KafkaTools
-from scripts.import_release.config_sweep import sweep
+from scripts.import_release.config_sweep import ConfigFacts, ReleaseConfigs, sweep
+
+_PROGRAM = Path(__file__).with_name("ConfigFacts.java")
 
 _RULE = re.compile(r"(\(case insensitive\) )?\[.{0,120}|non-\w+ \w+|")
 """The validator texts that state a rule. The others are prose, object addresses, or lists of every Kafka version."""
 
 
-def _measure(release: str) -> Any:
-    done = KafkaTools(get_measured_version(release)).run(str(Path(__file__).with_name("ConfigFacts.java")))
-    if done.returncode:
-        raise SystemExit(done.stderr)
-    parts = json.loads(done.stdout)
-    for fact in (fact for facts in parts.values() for fact in facts.values()):
-        if not _RULE.fullmatch(fact["valid"] or ""):
-            fact["valid"] = None
-    for fact in (*parts["group"].values(), parts["client_metrics"]["match"]):
-        # Their rules are checked outside the definitions, or printed in a varying order.
-        del fact["valid"]
+def _measure(release: str) -> ReleaseConfigs:
+    """Read a release's config definitions from its classes."""
+    result = KafkaTools(get_measured_version(release)).run(str(_PROGRAM))
+    if result.returncode:
+        raise SystemExit(result.stderr)
+    parts: ReleaseConfigs = json.loads(result.stdout)
+    for configs in parts.values():
+        for facts in configs.values():
+            if not _RULE.fullmatch(facts["valid"] or ""):
+                facts["valid"] = None
+    # The rules of these configs are checked outside the definitions, or printed in a varying order.
+    for facts in (*parts["group"].values(), parts["client_metrics"]["match"]):
+        del facts["valid"]
     return parts
 
 
-def _list_changed_facts(facts: Mapping[str, Any]) -> Iterator[list[object]]:
-    for (_, newer), (release, older) in pairwise(reversed(list(facts.items()))):
-        for part in sorted(older):
-            for name in sorted({*older[part], *newer[part]}):
-                old, new = older[part].get(name), newer[part].get(name, {})
-                if old != new:
-                    yield [release, part, name, old and dict(item for item in old.items() if item not in new.items())]
+def _list_changed_facts(releases: Mapping[str, ReleaseConfigs]) -> Iterator[list[object]]:
+    newest_first = reversed(list(releases))
+    for newer_release, release in pairwise(newest_first):
+        for part in sorted(releases[release]):
+            configs = releases[release][part]
+            newer_configs = releases[newer_release][part]
+            for name in sorted(configs.keys() | newer_configs.keys()):
+                facts = configs.get(name)
+                newer_facts = newer_configs.get(name, {})
+                if facts != newer_facts:
+                    yield [release, part, name, _subtract_facts(facts, newer_facts)]
 
 
-def _list_changed_limits(facts: Mapping[str, Any]) -> Iterator[list[object]]:
-    latest: dict[tuple[str, str], object] = {}
-    for release in facts:
-        for key, limits in sweep(release, facts).items():
-            if limits != latest.get(key, {}):
-                latest[key] = limits
-                yield [release, *key, limits]
+def _subtract_facts(facts: ConfigFacts | None, newer_facts: ConfigFacts) -> ConfigFacts | None:
+    """Return the facts that differ from the next release's, or ``None`` for a config that does not exist yet."""
+    if facts is None:
+        return None
+    return {key: value for key, value in facts.items() if (key, value) not in newer_facts.items()}
 
 
-def _write(file: str, changes: Iterable[object]) -> None:
+def _list_changed_limits(releases: Mapping[str, ReleaseConfigs]) -> Iterator[list[object]]:
+    latest_limits: dict[tuple[str, str], object] = {}
+    for release in releases:
+        for (part, name), limits in sweep(release, releases).items():
+            if limits != latest_limits.get((part, name), {}):
+                latest_limits[part, name] = limits
+                yield [release, part, name, limits]
+
+
+def _write_lines(file: str, changes: Iterable[object]) -> None:
     lines = [json.dumps(change, separators=(",", ":")) + "\n" for change in changes]
-    data_directory().joinpath(file).write_text("".join(lines), "utf-8")
+    (data_directory() / file).write_text("".join(lines), "utf-8")
+
+
+def main() -> None:
+    """Measure every release, and write both files."""
+    releases = {release: _measure(release) for release in REGISTERING_RELEASES}
+    _write_lines(LIMITS_FILE, _list_changed_limits(releases))
+    _write_lines(HISTORY_FILE, _list_changed_facts(releases))
 
 
 if __name__ == "__main__":
-    measured = {release: _measure(release) for release in REGISTERING_RELEASES}
-    _write(LIMITS_FILE, _list_changed_limits(measured))
-    _write(HISTORY_FILE, _list_changed_facts(measured))
+    main()

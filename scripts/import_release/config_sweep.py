@@ -1,4 +1,4 @@
-"""Finds the limits of every broker and topic config, by giving probe values to a release's definitions."""
+"""Finds the limits of every broker and topic config, by passing probe values to a release's definitions."""
 
 from __future__ import annotations
 
@@ -14,104 +14,171 @@ from scripts.import_release.errors import ImportReleaseError
 
 PROGRAM = Path(__file__).with_name("ConfigProbe.java")
 
-_BITS = {"SHORT": 16, "INT": 32, "LONG": 64}
+_INTEGER_BITS = {"SHORT": 16, "INT": 32, "LONG": 64}
 _DOUBLE_STEP = 0.001
-_NONSENSE = "no-such-value"
+_HUGE_DOUBLE = 1e300
+_UNKNOWN_VALUE = "no-such-value"
+
+_TEXT_FORMS = {"STRING": ("{}", "{}.1"), "LIST": ("{}", "{}.1", "{},", "{0},{0}")}
+"""How a text is probed: as it is, with a suffix, and in a list also with an empty and a repeated entry."""
+
+ConfigFacts = dict[str, Any]
+"""The definition of one config, with its ``type`` and, as ``valid``, the text that its validator prints."""
+
+ReleaseConfigs = dict[str, dict[str, ConfigFacts]]
+"""The config definitions of one release, by part (such as broker or topic) and name."""
+
+Limits = dict[str, Any]
+"""The limits of one config, in the form of `kafkaproto.config.limits`."""
 
 Results = Mapping[str, str | None]
-"""The text that Kafka keeps for each probe, or ``None`` if it rejects it."""
+"""The text that Kafka keeps for each probe, or ``None`` if it rejects the probe."""
 
 
-def sweep(release: str, facts: Mapping[str, Any]) -> dict[tuple[str, str], dict[str, Any]]:
-    """The limits by part and name. ``facts`` has the definitions of all releases, whose limits are all probed."""
+def sweep(release: str, releases: Mapping[str, ReleaseConfigs]) -> dict[tuple[str, str], Limits]:
+    """Return the limits of a release's configs, by part and name.
+
+    Each config is probed at the limits that any of the ``releases`` prints for it.
+    """
     probes = {}
     for part in SWEPT_PARTS:
-        for name, fact in facts[release][part].items():
-            printed = [parse_limits(each[part].get(name, {}).get("valid")) for each in facts.values()]
-            probes[part, name] = _list_probes(fact, printed)
-    results = _run_probes(release, probes)
+        for name, facts in releases[release][part].items():
+            validator_texts = [configs[part].get(name, {}).get("valid") for configs in releases.values()]
+            probes[part, name] = _list_probes(facts["type"], [parse_limits(text) for text in validator_texts])
+
     limits = {}
-    for (part, name), values in results.items():
+    for (part, name), results in _run_probes(release, probes).items():
         try:
-            limits[part, name] = _derive_limits(facts[release][part][name], values)
+            limits[part, name] = _derive_limits(releases[release][part][name], results)
         except ValueError as error:
             raise ImportReleaseError(f"Kafka {release}, {part} config {name}: {error}") from None
     return limits
 
 
-def _list_probes(fact: Mapping[str, Any], printed: Sequence[Mapping[str, Any]]) -> list[str]:
-    kind = fact["type"]
-    bounds = {0, *(limits[key] for limits in printed for key in ("min", "max") if key in limits)}
-    if kind in _BITS:
-        limit = 1 << _BITS[kind] - 1
-        numbers = {-limit, limit - 1, *(bound + step for bound in bounds for step in (-2, -1, 0, 1))}
-        return [str(number) for number in sorted(numbers) if -limit <= number < limit]
-    if kind == "DOUBLE":
-        steps = (-_DOUBLE_STEP, 0, _DOUBLE_STEP)
-        return list(map(str, sorted({-1e300, 1e300, *(bound + step for bound in bounds for step in steps)})))
-    if kind == "CLASS":
-        # Any name may be that of a plugin.
+def _list_probes(config_type: str, printed_limits: Sequence[Mapping[str, Any]]) -> list[str]:
+    bounds = {0}
+    choices = [_UNKNOWN_VALUE]
+    for limits in printed_limits:
+        bounds.update(limits[key] for key in ("min", "max") if key in limits)
+        choices += limits.get("choices", ())
+
+    if config_type in _INTEGER_BITS:
+        return _list_integer_probes(bounds, bits=_INTEGER_BITS[config_type])
+    if config_type == "DOUBLE":
+        return _list_double_probes(bounds)
+    if config_type in _TEXT_FORMS:
+        return _list_text_probes(choices, _TEXT_FORMS[config_type])
+    if config_type == "CLASS":
+        # Any other name may be that of a plugin.
         return [""]
-    words = [_NONSENSE, *(choice for limits in printed for choice in limits.get("choices", ()))]
-    forms = {"STRING": ("{}", "{}.1"), "LIST": ("{}", "{}.1", "{},", "{0},{0}")}.get(kind, ())
-    probes = [form.format(word) for word in words for form in forms]
-    return list(dict.fromkeys(["", *probes, *map(str.swapcase, words)])) if forms else []
+    return []
+
+
+def _list_integer_probes(bounds: Iterable[int], *, bits: int) -> list[str]:
+    limit = 2 ** (bits - 1)
+    numbers = {-limit, limit - 1}
+    for bound in bounds:
+        # Two below the bound shows whether one below is a single special value, such as -1.
+        numbers.update(range(bound - 2, bound + 2))
+    return [str(number) for number in sorted(numbers) if -limit <= number < limit]
+
+
+def _list_double_probes(bounds: Iterable[float]) -> list[str]:
+    numbers = {-_HUGE_DOUBLE, _HUGE_DOUBLE}
+    for bound in bounds:
+        numbers.update((bound - _DOUBLE_STEP, bound, bound + _DOUBLE_STEP))
+    return [str(number) for number in sorted(numbers)]
+
+
+def _list_text_probes(choices: Sequence[str], forms: Iterable[str]) -> list[str]:
+    probes = [""]
+    for choice in choices:
+        probes += [form.format(choice) for form in forms]
+    probes += [choice.swapcase() for choice in choices]
+    return list(dict.fromkeys(probes))
 
 
 def _run_probes(release: str, probes: Mapping[tuple[str, str], Iterable[str]]) -> dict[tuple[str, str], Results]:
-    questions = [(key, text) for key, texts in probes.items() for text in texts]
-    lines = [f"{part}\t{name}\t{base64.b64encode(text.encode()).decode()}\n" for (part, name), text in questions]
-    done = KafkaTools(get_measured_version(release)).run(str(PROGRAM), stdin="".join(lines))
-    if done.returncode:
-        raise ImportReleaseError(f"Kafka {release} did not validate the probes: {done.stderr}")
+    """Validate all probes in one Java process, which reads and prints one line for each, with values in base64."""
+    cases = []
+    for (part, name), texts in probes.items():
+        cases += [(part, name, text) for text in texts]
+    lines = [f"{part}\t{name}\t{base64.b64encode(text.encode()).decode()}\n" for part, name, text in cases]
+    process = KafkaTools(get_measured_version(release)).run(str(PROGRAM), stdin="".join(lines))
+    if process.returncode:
+        raise ImportReleaseError(f"Kafka {release} did not validate the probes: {process.stderr}")
+
     results: dict[tuple[str, str], dict[str, str | None]] = {key: {} for key in probes}
-    for (key, text), response in zip(questions, done.stdout.splitlines(), strict=True):
-        status, _, kept = response.partition(" ")
-        results[key][text] = base64.b64decode(kept).decode() if status == "OK" else None
+    for (part, name, text), response in zip(cases, process.stdout.splitlines(), strict=True):
+        status, _, encoded_value = response.partition(" ")
+        results[part, name][text] = base64.b64decode(encoded_value).decode() if status == "OK" else None
     return dict(results)
 
 
-def _derive_limits(fact: Mapping[str, Any], results: Results) -> dict[str, Any]:
-    """A rule that no limit describes, such as the form of an address, gives none. Raises ``ValueError``."""
-    if fact["type"] in _BITS:
-        return _derive_bounds({int(text): kept is not None for text, kept in results.items()}, 1)
-    if fact["type"] == "DOUBLE":
-        return _derive_bounds({float(text): kept is not None for text, kept in results.items()}, _DOUBLE_STEP)
-    if _NONSENSE not in results:
-        return {"empty": False} if None in results.values() else {}
-    limits: dict[str, Any] = {}
-    word = _NONSENSE
-    if results[_NONSENSE] is None:
-        choices = [choice for choice in parse_limits(fact["valid"]).get("choices", ()) if results[choice] is not None]
-        if not choices or any(results[f"{choice}.1"] is not None for choice in choices):
+def _derive_limits(facts: ConfigFacts, results: Results) -> Limits:
+    """Return the limits that the results show. A rule that no limit describes, such as an address format, gives none.
+
+    Raises ``ValueError`` if the probes were not enough to find a numeric range.
+    """
+    is_accepted = {text: value is not None for text, value in results.items()}
+    if facts["type"] in _INTEGER_BITS:
+        return _derive_bounds({int(text): verdict for text, verdict in is_accepted.items()}, step=1)
+    if facts["type"] == "DOUBLE":
+        return _derive_bounds({float(text): verdict for text, verdict in is_accepted.items()}, step=_DOUBLE_STEP)
+    if facts["type"] in _TEXT_FORMS:
+        return _derive_text_limits(facts, results)
+    # Any other type is probed with the empty text at most.
+    return {} if all(is_accepted.values()) else {"empty": False}
+
+
+def _derive_text_limits(facts: ConfigFacts, results: Results) -> Limits:
+    limits: Limits = {}
+    valid_value = _UNKNOWN_VALUE
+    if results[_UNKNOWN_VALUE] is None:
+        printed_choices = parse_limits(facts["valid"]).get("choices", ())
+        choices = [choice for choice in printed_choices if results[choice] is not None]
+        accepts_suffixes = any(results[f"{choice}.1"] is not None for choice in choices)
+        if not choices or accepts_suffixes:
             return {}
-        word = choices[0]
+        valid_value = choices[0]
         limits["choices"] = choices
-        if results[word.swapcase()] is not None:
+        if results[valid_value.swapcase()] is not None:
             limits["ignore_case"] = True
-    is_list = fact["type"] == "LIST"
+
+    is_list = facts["type"] == "LIST"
+    # The choices of a string already say whether it may be empty.
     if results[""] is None and (is_list or not limits):
         limits["empty"] = False
-    if is_list and results[f"{word},"] is None:
+    if is_list and results[f"{valid_value},"] is None:
         limits["empty_entry"] = False
-    if is_list and results[f"{word},{word}"] == word:
+    if is_list and results[f"{valid_value},{valid_value}"] == valid_value:
         limits["distinct"] = True
     return limits
 
 
-def _derive_bounds(is_accepted: Mapping[float, bool], step: float) -> dict[str, Any]:
+def _derive_bounds(is_accepted: Mapping[float, bool], *, step: float) -> Limits:
     accepted = [number for number, verdict in is_accepted.items() if verdict]
     rejected = [number for number, verdict in is_accepted.items() if not verdict]
     limits = {}
+    # A config may accept one special value below its range, such as -1.
     if min(accepted) + step in rejected:
         limits["also"] = min(accepted)
         accepted.remove(limits["also"])
-    lowest, highest = min(accepted), max(accepted)
+
+    lowest = min(accepted)
+    highest = max(accepted)
     if any(lowest < number < highest for number in rejected):
         raise ValueError("it accepts more than one range")
-    for key, bound, beyond in (("min", lowest, lowest - step), ("max", highest, highest + step)):
-        if beyond in rejected:
-            limits[key] = bound
-        elif any((number < bound) if key == "min" else (number > bound) for number in rejected):
-            raise ValueError(f"its validator does not print its {key}, which is near {bound}; add it to the probes")
+    if lowest - step in rejected:
+        limits["min"] = lowest
+    elif any(number < lowest for number in rejected):
+        raise _build_unprinted_bound_error("min", lowest)
+    if highest + step in rejected:
+        limits["max"] = highest
+    elif any(number > highest for number in rejected):
+        raise _build_unprinted_bound_error("max", highest)
     return limits
+
+
+def _build_unprinted_bound_error(bound_name: str, nearest: float) -> ValueError:
+    return ValueError(f"its validator does not print its {bound_name}, which is near {nearest}; add it to the probes")

@@ -1,8 +1,7 @@
-"""Message definitions as this project keeps them: facts in one form, with texts of its own.
+"""Message definitions as this project stores them: Kafka's facts in one format, with the project's own texts.
 
-A definition is a JSON object.  ``facts`` strips what is prose, ``abouts`` and ``with_abouts`` take the project's own
-texts from one and put them into another, ``render`` writes the one form that files have.  Keys keep their order, and
-values their JSON type, so importing a release twice gives equal files.
+A definition is a JSON object, whose prose is in its ``about`` keys. Keys keep their order, and values their JSON type,
+so importing a release twice gives equal files.
 """
 
 from __future__ import annotations
@@ -18,110 +17,110 @@ Definition = dict[str, object]
 Abouts = dict[str, str]
 """Texts by dotted path: ``""`` is the message, ``Topics.Name`` a field, ``State.Id`` one of a common struct."""
 
-_LISTS = ("fields", "commonStructs")
+_LIST_KEYS = ("fields", "commonStructs")
+"""The keys whose values are lists of nested definitions."""
 
 
-def read_folder(folder: Path) -> dict[str, Definition]:
-    """The definitions in a ``kafka-x.y.z`` directory by ``module/file name``; empty if it does not exist."""
+def read_directory(directory: Path) -> dict[str, Definition]:
+    """Return the definitions in a ``kafka-x.y.z`` directory by ``module/file name``, or none if it does not exist."""
     return {
-        path.relative_to(folder).as_posix(): load_object(path.read_text(encoding="utf-8"), path.name)
-        for path in sorted(folder.glob("*/*.json"))
+        path.relative_to(directory).as_posix(): load_object(path.read_text(encoding="utf-8"), path.name)
+        for path in sorted(directory.glob("*/*.json"))
     }
 
 
-def from_texts(texts: Iterable[tuple[str, str, str]]) -> dict[str, Definition]:
-    """The facts of definitions given as ``(module, file name, text)``, by ``module/file name``.
+def parse_texts(texts: Iterable[tuple[str, str, str]]) -> dict[str, Definition]:
+    """Parse definitions given as ``(module, file name, text)``, and return their facts by ``module/file name``.
 
-    Raises ``ImportReleaseError`` where there is none.  A file may be named otherwise than its message: one is.
+    The key has the file's name because that need not be its message's. Raises ``ImportReleaseError`` without any.
     """
-    found: dict[str, Definition] = {}
-    for module, file, text in texts:
-        found[f"{module}/{file}"] = facts(load_object(text, file))
-    if not found:
+    definitions = {f"{module}/{file}": strip_abouts(load_object(text, file)) for module, file, text in texts}
+    if not definitions:
         raise ImportReleaseError("the jars hold no message definitions")
-    return found
+    return definitions
 
 
-def facts(definition: Definition) -> Definition:
-    """The definition without its ``about`` texts, at every depth."""
-    return {
-        key: [facts(part) for part in parts(definition, key)] if key in _LISTS else value
-        for key, value in definition.items()
-        if key != "about"
-    }
+def strip_abouts(definition: Definition) -> Definition:
+    """Return a copy of the definition without its ``about`` texts, at every depth."""
+    return replace_abouts(definition, texts={})
 
 
-def parts(definition: Mapping[str, object], key: str) -> list[Definition]:
-    """The objects listed under ``fields`` or ``commonStructs``; none where the key is absent."""
-    value = definition.get(key, [])
-    if not isinstance(value, list) or not all(isinstance(part, dict) for part in value):
-        raise ImportReleaseError(f"{definition.get('name')}: {key} is no list of objects")
-    return value
+def get_nested(definition: Mapping[str, object], key: str) -> list[Definition]:
+    """Return the objects listed under ``fields`` or ``commonStructs``, or none if the key is absent."""
+    nested = definition.get(key, [])
+    if not isinstance(nested, list) or not all(isinstance(part, dict) for part in nested):
+        raise ImportReleaseError(f"{definition.get('name')}: {key} is not a list of objects")
+    return nested
 
 
-def walk(definition: Definition) -> Iterator[tuple[str, Definition]]:
-    """The definition and everything in it that can have a text, each with its dotted path, outermost first."""
-    yield "", definition
-    for key in _LISTS:
-        for part in parts(definition, key):
-            name = str(part.get("name"))
-            for below, inner in walk(part):
-                yield f"{name}.{below}" if below else name, inner
+def walk(definition: Definition, path: str = "") -> Iterator[tuple[str, Definition]]:
+    """Yield the definition and every nested one, each with its dotted path, outermost first."""
+    yield path, definition
+    for key in _LIST_KEYS:
+        for part in get_nested(definition, key):
+            yield from walk(part, _extend_path(path, part))
 
 
-def abouts(definition: Definition) -> Abouts:
-    """The texts of a definition by dotted path."""
-    return {path: about for path, part in walk(definition) if isinstance(about := part.get("about"), str)}
+def collect_abouts(definition: Definition) -> Abouts:
+    """Return the ``about`` texts of a definition by dotted path."""
+    texts = {}
+    for path, part in walk(definition):
+        about = part.get("about")
+        if isinstance(about, str):
+            texts[path] = about
+    return texts
 
 
-def with_abouts(definition: Definition, texts: Mapping[str, str], path: str = "") -> Definition:
-    """A copy whose ``about`` texts are replaced by the given ones.
+def replace_abouts(definition: Definition, texts: Mapping[str, str], path: str = "") -> Definition:
+    """Return a copy whose ``about`` texts are replaced by these.
 
-    ``about`` comes last, except for lists, which start their own lines.
+    ``about`` is placed last, or before the first list, which is rendered on lines of its own.
     """
-    texted: Definition = {}
-    pending = {"about": texts[path]} if path in texts else {}
+    result: Definition = {}
+    about = {"about": texts[path]} if path in texts else {}
     for key, value in definition.items():
-        if key in _LISTS:
-            texted.update(pending)
-            pending = {}
-            texted[key] = [with_abouts(part, texts, _joined(path, part)) for part in parts(definition, key)]
+        if key in _LIST_KEYS:
+            result |= about
+            result[key] = [
+                replace_abouts(part, texts, _extend_path(path, part)) for part in get_nested(definition, key)
+            ]
         elif key != "about":
-            texted[key] = value
-    return texted | pending
+            result[key] = value
+    return result | about
 
 
-def _joined(path: str, part: Definition) -> str:
-    return f"{path}.{part.get('name')}" if path else str(part.get("name"))
+def _extend_path(path: str, part: Definition) -> str:
+    name = str(part.get("name"))
+    return f"{path}.{name}" if path else name
 
 
 def render(definition: Definition) -> str:
     """Render a definition with one line per key and field, or on one line if it has no fields."""
-    if not any(key in definition for key in _LISTS):
-        return _inline(definition) + "\n"
-    lines = [
-        f"  {_text(key)}: {_render_list(parts(definition, key), 2) if key in _LISTS else _text(value)}"
-        for key, value in definition.items()
-    ]
+    if not any(key in definition for key in _LIST_KEYS):
+        return _render_object(definition, indent=0) + "\n"
+    lines = [f"  {_render_member(definition, key, indent=2)}" for key in definition]
     return "{\n" + ",\n".join(lines) + "\n}\n"
 
 
-def _render_list(fields: list[Definition], indent: int) -> str:
+def _render_member(definition: Definition, key: str, *, indent: int) -> str:
+    if key in _LIST_KEYS:
+        value = _render_list(get_nested(definition, key), indent=indent)
+    else:
+        value = json.dumps(definition[key], ensure_ascii=False)
+    return f"{json.dumps(key, ensure_ascii=False)}: {value}"
+
+
+def _render_list(fields: list[Definition], *, indent: int) -> str:
     if not fields:
         return "[]"
-    inner = ",\n".join(" " * (indent + 2) + _render_field(field, indent + 4) for field in fields)
-    return f"[\n{inner}\n{' ' * indent}]"
+    margin = " " * indent
+    lines = [f"{margin}  {_render_object(field, indent=indent + 4)}" for field in fields]
+    return "[\n" + ",\n".join(lines) + f"\n{margin}]"
 
 
-def _render_field(field: Definition, indent: int) -> str:
-    head = _inline({key: value for key, value in field.items() if key not in _LISTS})
-    lists = [f", {_text(key)}: {_render_list(parts(field, key), indent)}" for key in _LISTS if key in field]
-    return head[:-1] + "".join(lists) + "}"
-
-
-def _inline(value: Definition) -> str:
-    return "{" + ", ".join(f"{_text(key)}: {_text(inner)}" for key, inner in value.items()) + "}"
-
-
-def _text(value: object) -> str:
-    return json.dumps(value, ensure_ascii=False)
+def _render_object(definition: Definition, *, indent: int) -> str:
+    """Render an object on one line, followed by its lists, which have this indentation."""
+    plain_keys = [key for key in definition if key not in _LIST_KEYS]
+    list_keys = [key for key in _LIST_KEYS if key in definition]
+    members = [_render_member(definition, key, indent=indent) for key in plain_keys + list_keys]
+    return "{" + ", ".join(members) + "}"

@@ -1,7 +1,7 @@
-"""The error of an import that can't be done."""
+"""The error of a failed import."""
 
 from __future__ import annotations
 
 
 class ImportReleaseError(Exception):
-    """A release can't be imported; the text is one or more lines for a person."""
+    """A release cannot be imported. The message is meant for the user, and may have several lines."""

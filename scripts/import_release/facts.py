@@ -1,7 +1,7 @@
 """Release facts, as reported by the release's classes and stored in ``schemas/releases/kafka-x.y.z.json``.
 
-A file is one JSON object: ``release``; and four lists of objects, each object on a line of its own: ``apis`` (by
-key), ``metadata_versions`` (by level), ``features`` (in Kafka's order) and ``errors`` (by code).
+A file is one JSON object with the ``release`` and four lists: ``apis`` (by key), ``metadata_versions`` (by level),
+``features`` (in Kafka's order) and ``errors`` (by code). Each entry of a list is on its own line.
 """
 
 from __future__ import annotations
@@ -16,10 +16,11 @@ from mockcontroller.real_kafka.java import find_java, java_environment
 from scripts.import_release.errors import ImportReleaseError
 
 _PROGRAM = Path(__file__).with_name("ReleaseFacts.java")
+_QUOTED_ERROR_LINES = 5
 
 
 class Api(TypedDict):
-    """One API key.  ``max`` leaves unstable versions out and is less than ``min`` where that leaves none."""
+    """The facts of an API. ``max`` omits unstable versions, and is less than ``min`` if no other version exists."""
 
     key: int
     name: str
@@ -32,7 +33,7 @@ class Api(TypedDict):
 
 
 class MetadataLevel(TypedDict):
-    """One level of metadata.version; ``release`` is the first one with it, as ``4.4``."""
+    """A level of metadata.version. ``release`` is the first release that has it, such as ``4.4``."""
 
     level: int
     version: str
@@ -42,7 +43,7 @@ class MetadataLevel(TypedDict):
 
 
 class FeatureLevel(TypedDict):
-    """One level of a feature: the metadata.version from which it is a new cluster's default, and what it needs."""
+    """A level of a feature, with the metadata.version from which it is the default, and the levels that it needs."""
 
     level: int
     bootstrap_metadata_version: int
@@ -50,7 +51,7 @@ class FeatureLevel(TypedDict):
 
 
 class Feature(TypedDict):
-    """One production feature and the levels that a node of the release supports."""
+    """A production feature, with the levels that a node of the release supports."""
 
     name: str
     min: int
@@ -59,7 +60,7 @@ class Feature(TypedDict):
 
 
 class ErrorCode(TypedDict):
-    """One error code; ``exception`` is the simple name of Kafka's class for it."""
+    """An error code. ``exception`` is the simple name of Kafka's class for it."""
 
     code: int
     name: str
@@ -78,40 +79,42 @@ class ReleaseFacts(TypedDict):
     errors: list[ErrorCode]
 
 
-def ask(distribution: KafkaDistribution) -> ReleaseFacts:
+def query(distribution: KafkaDistribution) -> ReleaseFacts:
     """Query the release's classes in a Java process.
 
-    Raises ``KafkaUnavailable`` without Java, ``ImportReleaseError`` without a compiler (a JDK has one, a JRE has
-    not), or where a class is not as this program expects it.
+    Raises ``KafkaUnavailable`` without Java. Raises ``ImportReleaseError`` without a compiler, which only a JDK has,
+    or if a class is not as the Java program expects it.
     """
     command = [str(find_java()), "-cp", distribution.classpath, str(_PROGRAM), distribution.version]
-    done = subprocess.run(
+    process = subprocess.run(
         command, stdin=subprocess.DEVNULL, env=java_environment(), capture_output=True, encoding="utf-8", check=False
     )
-    if done.returncode:
-        heading = f"Kafka {distribution.version} did not tell its facts (is this a JDK?):"
-        raise ImportReleaseError("\n".join([heading, *done.stderr.strip().splitlines()[:5]]))
-    response: ReleaseFacts = json.loads(done.stdout)
-    return response
+    if process.returncode:
+        heading = f"Kafka {distribution.version} did not report its facts (is this a JDK?):"
+        error_lines = process.stderr.strip().splitlines()[:_QUOTED_ERROR_LINES]
+        raise ImportReleaseError("\n".join([heading, *error_lines]))
+    facts: ReleaseFacts = json.loads(process.stdout)
+    return facts
 
 
 def read(file: Path) -> ReleaseFacts | None:
-    """The facts in a file; ``None`` where there is no file."""
+    """Return the facts in a file, or ``None`` if the file does not exist."""
     if not file.exists():
         return None
-    known: ReleaseFacts = json.loads(file.read_text(encoding="utf-8"))
-    return known
+    facts: ReleaseFacts = json.loads(file.read_text(encoding="utf-8"))
+    return facts
 
 
-def render(known: ReleaseFacts) -> str:
-    """The text of a facts file."""
-    lists = [
-        f'"{key}":[' + ",\n".join(_compact(row) for row in rows) + "]"
-        for key, rows in known.items()
-        if isinstance(rows, list)
-    ]
-    return f'{{"release":{_compact(known["release"])},' + ",\n".join(lists) + "}\n"
+def render(facts: ReleaseFacts) -> str:
+    """Return the text of a facts file."""
+    lists = []
+    for key, rows in facts.items():
+        if isinstance(rows, list):
+            lines = ",\n".join(map(_dump_compactly, rows))
+            lists.append(f'"{key}":[{lines}]')
+    release = _dump_compactly(facts["release"])
+    return f'{{"release":{release},' + ",\n".join(lists) + "}\n"
 
 
-def _compact(value: object) -> str:
+def _dump_compactly(value: object) -> str:
     return json.dumps(value, ensure_ascii=False, separators=(",", ":"))

@@ -1,4 +1,4 @@
-"""The definitions that a release's jars carry."""
+"""Reads the message definitions in a release's jars."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path, PurePosixPath
 
 
-def definition_texts(jars: Iterable[Path], release: str) -> Iterator[tuple[str, str, str]]:
-    """Every message definition in Kafka's own jars among ``jars``: ``(module, file name, text)``, jar by jar.
+def iter_definition_texts(jars: Iterable[Path], release: str) -> Iterator[tuple[str, str, str]]:
+    """Yield each message definition in Kafka's own jars among ``jars``, as ``(module, file name, text)``.
 
-    A module is the part of Kafka that owns the message: ``message`` for the clients' jar, which has the protocol's,
-    and for others the jar's name without ``kafka-``.  Jars keep definitions in ``common/message``,
-    ``common/metadata`` or ``message``.
+    A module is the part of Kafka that owns the message. It is ``message`` for the clients' jar, which has the protocol,
+    and otherwise the jar's name without ``kafka-``. Jars keep definitions in ``common/message``, ``common/metadata``
+    or ``message``.
     """
     for jar in sorted(jars):
         if not (jar.name.startswith("kafka-") and jar.name.endswith(f"-{release}.jar")):

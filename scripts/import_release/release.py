@@ -1,4 +1,4 @@
-"""One import, from jars to files: read, compare, write.
+"""The import of one release, from its jars to the files in ``schemas``.
 
 ``Import.prepare`` computes the changes and ``Import.write`` applies them. A dry run only prepares.
 """
@@ -13,89 +13,102 @@ from mockcontroller.real_kafka.distribution import KafkaDistribution, parse_vers
 from scripts.import_release import changes, definitions, facts
 from scripts.import_release.definitions import Abouts, Definition
 from scripts.import_release.facts import ReleaseFacts
-from scripts.import_release.jars import definition_texts
+from scripts.import_release.jars import iter_definition_texts
 
 
 @dataclass(frozen=True, slots=True)
 class Import:
-    """A release as its jars have it, beside what ``schemas`` has to compare with."""
+    """A release as its jars define it, and the directory ``schemas`` that it is compared with and written to."""
 
     schemas: Path
     release: str
     definitions: Mapping[str, Definition]
-    """By ``module/file name``, with the project's own texts."""
+    """The definitions by ``module/file name``, with the project's own texts."""
     facts: ReleaseFacts
     base: str | None
-    """The release compared with: the same one where it is present, else the newest present, else none."""
+    """The release that it is compared with, if ``schemas`` has any. See `choose_base`."""
 
     @classmethod
     def prepare(cls, release: str, schemas: Path) -> Import:
-        """Fetch the release and read it.
+        """Download the release and read it.
 
-        Texts come from what is present of the release, and where that has none, from the newest one present.
-        Raises ``ValueError`` for a malformed release, ``KafkaUnavailable``, ``ImportReleaseError``, ``SchemaError``.
+        Raises ``ValueError`` for a malformed release, ``KafkaUnavailable``, ``ImportReleaseError`` or ``SchemaError``.
         """
         distribution = KafkaDistribution.fetch(release)
-        found = definitions.from_texts(definition_texts(distribution.jars, release))
-        texts = texts_by_message(schemas, release)
-        texted = {
-            file: definitions.with_abouts(item, texts.get(str(item["name"]), {}))
-            for file, item in sorted(found.items())
-        }
-        return cls(schemas, release, texted, facts.ask(distribution), base_of(schemas, release))
+        bare_definitions = definitions.parse_texts(iter_definition_texts(distribution.jars, release))
+        texts_by_message = collect_own_texts(schemas, release)
+        described_definitions = {}
+        for file, definition in sorted(bare_definitions.items()):
+            texts = texts_by_message.get(str(definition["name"]), {})
+            described_definitions[file] = definitions.replace_abouts(definition, texts)
+        return cls(
+            schemas, release, described_definitions, facts=facts.query(distribution), base=choose_base(schemas, release)
+        )
 
     @property
-    def folder(self) -> Path:
-        """Where the definitions go."""
+    def directory(self) -> Path:
+        """The directory of the release's definitions."""
         return self.schemas / f"kafka-{self.release}"
 
     @property
     def facts_file(self) -> Path:
-        """Where the facts go."""
+        """The file of the release's facts."""
         return self.schemas / "releases" / f"kafka-{self.release}.json"
 
-    def changes(self) -> Iterator[str]:
-        """The differences from each existing baseline, by heading."""
+    def describe_changes(self) -> Iterator[str]:
+        """Yield the differences from the base's definitions, and from the stored facts of this release and the base."""
         if self.base is not None:
-            before = definitions.read_folder(self.schemas / f"kafka-{self.base}")
-            yield from _reported("Definitions", self.base, list(changes.in_definitions(before, self.definitions)))
+            base_definitions = definitions.read_directory(self.schemas / f"kafka-{self.base}")
+            lines = list(changes.compare_definitions(base_definitions, self.definitions))
+            yield from _format_section("Definitions", self.base, lines)
         for release in dict.fromkeys([self.release, self.base]):
-            known = facts.read(self.schemas / "releases" / f"kafka-{release}.json")
-            if known is not None:
-                yield from _reported("Facts", known["release"], list(changes.in_facts(known, self.facts)))
+            stored_facts = facts.read(self.schemas / "releases" / f"kafka-{release}.json")
+            if stored_facts is not None:
+                lines = list(changes.compare_facts(stored_facts, self.facts))
+                yield from _format_section("Facts", stored_facts["release"], lines)
 
     def write(self) -> None:
-        """Make the files equal to the release; definitions that it has no more are deleted."""
-        for gone in definitions.read_folder(self.folder).keys() - self.definitions.keys():
-            (self.folder / gone).unlink()
+        """Write the release's files, and delete the definitions that it does not have."""
+        for obsolete_file in definitions.read_directory(self.directory).keys() - self.definitions.keys():
+            (self.directory / obsolete_file).unlink()
         for file, definition in self.definitions.items():
-            path = self.folder / file
+            path = self.directory / file
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(definitions.render(definition), encoding="utf-8")
         self.facts_file.parent.mkdir(parents=True, exist_ok=True)
         self.facts_file.write_text(facts.render(self.facts), encoding="utf-8")
 
 
-def _reported(what: str, base: str, lines: list[str]) -> Iterator[str]:
-    yield f"{what}, against those of {base} in schemas: {'as below' if lines else 'no changes'}"
-    yield from (f"  {line}" for line in lines)
+def _format_section(title: str, base: str, lines: list[str]) -> Iterator[str]:
+    summary = "as below" if lines else "no changes"
+    yield f"{title}, against those of {base} in schemas: {summary}"
+    for line in lines:
+        yield f"  {line}"
 
 
-def present_releases(schemas: Path) -> list[str]:
-    """The releases whose definitions ``schemas`` has, oldest first."""
-    return sorted((path.name.removeprefix("kafka-") for path in schemas.glob("kafka-*.*.*")), key=parse_version)
+def list_present_releases(schemas: Path) -> list[str]:
+    """Return the releases whose definitions ``schemas`` has, oldest first."""
+    releases = [path.name.removeprefix("kafka-") for path in schemas.glob("kafka-*.*.*")]
+    return sorted(releases, key=parse_version)
 
 
-def base_of(schemas: Path, release: str) -> str | None:
-    """The release that an import of ``release`` is compared with."""
-    present = present_releases(schemas)
-    return release if release in present else (present[-1] if present else None)
+def choose_base(schemas: Path, release: str) -> str | None:
+    """Return the release to compare an import with: the same release if it is present, or else the newest one."""
+    present_releases = list_present_releases(schemas)
+    if release in present_releases:
+        return release
+    return present_releases[-1] if present_releases else None
 
 
-def texts_by_message(schemas: Path, release: str) -> dict[str, Abouts]:
-    """The project's own texts for an import of ``release``, by message name and path."""
-    texts: dict[str, Abouts] = {}
-    for source in dict.fromkeys([*present_releases(schemas)[-1:], release]):
-        for definition in definitions.read_folder(schemas / f"kafka-{source}").values():
-            texts.setdefault(str(definition["name"]), {}).update(definitions.abouts(definition))
-    return texts
+def collect_own_texts(schemas: Path, release: str) -> dict[str, Abouts]:
+    """Return the project's own texts for an import, by message name and path.
+
+    They are those of the newest present release, overridden by those that ``release`` already has.
+    """
+    newest_releases = list_present_releases(schemas)[-1:]
+    texts_by_message: dict[str, Abouts] = {}
+    for source in dict.fromkeys([*newest_releases, release]):
+        for definition in definitions.read_directory(schemas / f"kafka-{source}").values():
+            texts = texts_by_message.setdefault(str(definition["name"]), {})
+            texts.update(definitions.collect_abouts(definition))
+    return texts_by_message

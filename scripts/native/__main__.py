@@ -11,7 +11,7 @@ from scripts.native.compiling import BINARY, CannotBuildError, compile_native
 
 
 def main() -> int:
-    """The exit code: not 0 where the sources don't compile, nor where nothing can be built and CI is set."""
+    """Build the codec, and return the exit code. A machine that cannot build it is an error only in CI."""
     if is_unwanted():
         return 0
     try:

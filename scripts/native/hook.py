@@ -18,10 +18,10 @@ from scripts.native.compiling import BINARY, ROOT, CannotBuildError, compile_nat
 
 
 class NativeHook(BuildHookInterface[Any]):
-    """For an editable install it builds in place, as make does."""
+    """Adds the C codec to a wheel. For an editable install it builds the codec in the checkout, as make does."""
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
-        """Called by hatchling before it puts the wheel together."""
+        """Build the codec. Hatchling calls this before it assembles the wheel."""
         if is_unwanted():
             return
         platform = sysconfig.get_platform().replace("-", "_").replace(".", "_")

@@ -1,6 +1,6 @@
-"""``python -m scripts.native.wheels FOLDER``: a wheel for each platform, and the pure one for all others.
+"""``python -m scripts.native.wheels DIRECTORY``: builds a wheel for each platform, and a pure one for all others.
 
-The codec in C is compiled by Zig's C compiler, which brings the C libraries of all of these platforms along.
+The C codec is compiled by Zig's C compiler, which includes the C libraries of all these platforms.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from pathlib import Path
 from kafkaproto.native import is_unwanted
 from scripts.native.compiling import ROOT
 
-# The platform in the name of the wheel, and what Zig calls it.  The numbers are the oldest versions of the C library
+# The platform tag of each wheel, and Zig's name for that target. The numbers are the oldest versions of the C library
 # and of macOS that the wheel runs on.
 _TARGETS = {
     "manylinux_2_17_x86_64": "x86_64-linux-gnu.2.17",
@@ -28,7 +28,7 @@ _TARGETS = {
     "macosx_11_0_arm64": "aarch64-macos.11.0",
 }
 
-# Python's own pyconfig.h describes this machine.  Of all that it says, the stable ABI needs only these.
+# Python's own pyconfig.h describes this machine. The stable ABI needs only these of its definitions.
 _PYCONFIG = """\
 #define SIZEOF_VOID_P 8
 #define SIZEOF_SIZE_T 8
@@ -38,7 +38,7 @@ _PYCONFIG = """\
 
 
 def main() -> None:
-    """Writes all of them, or fails at the first that can't be built."""
+    """Build all wheels, or exit at the first that cannot be built."""
     directory = Path(sys.argv[1])
     _build(directory, "none-any", {"KAFKAPROTO_PURE": "1"})
     if is_unwanted():
@@ -57,7 +57,7 @@ def _build(directory: Path, platform: str, environment: dict[str, str]) -> None:
     command = [sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", str(directory.resolve())]
     subprocess.run(command, cwd=ROOT, env={**os.environ, **environment}, check=True)
     if not list(directory.glob(f"*-{platform}.whl")):
-        sys.exit(f"make: the wheel for {platform} has not become one")
+        sys.exit(f"make: the build wrote no wheel for {platform}")
 
 
 if __name__ == "__main__":

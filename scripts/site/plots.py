@@ -1,6 +1,6 @@
 """``python -m scripts.site.plots``: draws the codec's speed from ``docs/bench.json`` into ``docs/pictures``.
 
-``make pictures`` runs it. ``make bench FIGURES=docs/bench.json`` measures anew.
+``make pictures`` runs it. ``make bench FIGURES=docs/bench.json`` measures the figures again.
 """
 
 from __future__ import annotations
@@ -17,35 +17,50 @@ DOCS = Path(__file__).resolve().parents[2] / "docs"
 
 OPERATIONS = ("decode", "encode")
 OWN = "kafkaproto"
-_LEFT_OUT = "own reference path"
+_OMITTED_LIBRARY = "own reference path"
+
+_LABEL_WIDTH = 26
+_GROUP_HEIGHT = 0.8
+"""The share of a message's row that its bars fill together."""
 
 
 def main() -> None:
     """Draw a bar for each library and message, in a panel for each operation."""
-    rows = json.loads((DOCS / "bench.json").read_text("utf-8"))["rows"]
-    # Text stays text, so the picture is small and searchable. Its ids are reproducible.
+    all_rows = json.loads((DOCS / "bench.json").read_text("utf-8"))["rows"]
+    rows = [row for row in all_rows if row["against"] != _OMITTED_LIBRARY]
+    # Text stays text, so the picture is small and searchable. The salt makes its ids reproducible.
     mpl.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": OWN, "font.family": "sans-serif"})
     figure, panels = pyplot.subplots(1, len(OPERATIONS), sharey=True, figsize=(11, 6), layout="constrained")
     for panel, operation in zip(panels, OPERATIONS, strict=True):
-        _draw(panel, operation, [row for row in rows if row["operation"] == operation and row["against"] != _LEFT_OUT])
+        _draw_panel(panel, operation, [row for row in rows if row["operation"] == operation])
     panels[0].invert_yaxis()
     figure.legend(*panels[0].get_legend_handles_labels(), loc="outside lower center", ncols=5)
     figure.savefig(DOCS / "pictures/codec-speed.svg", metadata={"Date": None})
 
 
-def _draw(panel: pyplot.Axes, operation: str, rows: Sequence[Mapping[str, object]]) -> None:
-    times: dict[str, dict[str, float]] = {OWN: {}}
-    for row in rows:
-        case = textwrap.fill(str(row["what"]).removeprefix(f"{operation} {row['case']} "), 26)
-        times[OWN][case] = float(str(row["own"]))
-        times.setdefault(str(row["against"]), {})[case] = float(str(row["yardstick"]))
-    cases = list(times[OWN])
-    height = 0.8 / len(times)
-    for number, (library, found) in enumerate(times.items()):
-        places = [cases.index(case) + number * height for case in found]
-        panel.barh(places, list(found.values()), height, label=library)
+def _draw_panel(panel: pyplot.Axes, operation: str, rows: Sequence[Mapping[str, object]]) -> None:
+    times_by_library = _collect_times(operation, rows)
+    labels = list(times_by_library[OWN])
+    bar_height = _GROUP_HEIGHT / len(times_by_library)
+    for library_index, (library, times) in enumerate(times_by_library.items()):
+        positions = [labels.index(label) + library_index * bar_height for label in times]
+        panel.barh(positions, list(times.values()), bar_height, label=library)
+
     panel.set(title=f"{operation}: µs of processor time", xscale="log")
-    panel.set_yticks([position + 0.4 - height / 2 for position in range(len(cases))], cases)
+    group_center = (_GROUP_HEIGHT - bar_height) / 2
+    panel.set_yticks([index + group_center for index in range(len(labels))], labels)
+
+
+def _collect_times(operation: str, rows: Sequence[Mapping[str, object]]) -> dict[str, dict[str, float]]:
+    """Return the time in µs by library and by the message's label."""
+    times_by_library: dict[str, dict[str, float]] = {OWN: {}}
+    for row in rows:
+        message = str(row["what"]).removeprefix(f"{operation} {row['case']} ")
+        label = textwrap.fill(message, _LABEL_WIDTH)
+        times_by_library[OWN][label] = float(str(row["own"]))
+        library_times = times_by_library.setdefault(str(row["against"]), {})
+        library_times[label] = float(str(row["yardstick"]))
+    return times_by_library
 
 
 if __name__ == "__main__":

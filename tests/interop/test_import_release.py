@@ -14,7 +14,7 @@ from mockcontroller.real_kafka.distribution import KafkaDistribution
 from mockcontroller.real_kafka.errors import KafkaUnavailable
 from scripts.import_release import definitions, facts
 from scripts.import_release.__main__ import main
-from scripts.import_release.jars import definition_texts
+from scripts.import_release.jars import iter_definition_texts
 
 pytestmark = pytest.mark.interop
 
@@ -42,9 +42,9 @@ def files(folder: Path) -> dict[str, str]:
 def test_importing_the_bundled_release_into_nothing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     distribution("4.4.0")
     assert main(["4.4.0", "--schemas", str(tmp_path)]) == 0
-    assert capsys.readouterr().out.startswith("Kafka 4.4.0: 286 definitions, 95 api keys\nWritten to ")
-    bundled = definitions.read_folder(SCHEMAS / "kafka-4.4.0")
-    expected = {file: definitions.render(definitions.facts(one)) for file, one in bundled.items()}
+    assert capsys.readouterr().out.startswith("Kafka 4.4.0: 286 definitions, 95 API keys\nWritten to ")
+    bundled = definitions.read_directory(SCHEMAS / "kafka-4.4.0")
+    expected = {file: definitions.render(definitions.strip_abouts(one)) for file, one in bundled.items()}
     assert files(tmp_path / "kafka-4.4.0") == expected
 
 
@@ -65,7 +65,7 @@ def test_a_dry_run_of_another_release(tmp_path: Path, capsys: pytest.CaptureFixt
     assert main(["4.2.1", "--dry-run", "--schemas", str(tmp_path)]) == 0
     told = capsys.readouterr().out.splitlines()
     assert told[:2] == [
-        "Kafka 4.2.1: 279 definitions, 93 api keys",
+        "Kafka 4.2.1: 279 definitions, 93 API keys",
         "Definitions, against those of 4.4.0 in schemas: as below",
     ]
     assert "  - message/UnregisterControllerRequest" in told
@@ -77,7 +77,7 @@ def test_a_dry_run_of_another_release(tmp_path: Path, capsys: pytest.CaptureFixt
 
 @pytest.mark.parametrize("release", ["4.0.2", "4.2.1", "4.4.0"])
 def test_facts_of_a_release(release: str) -> None:
-    answer = facts.ask(distribution(release))
+    answer = facts.query(distribution(release))
     assert facts.render(answer) == (SCHEMAS / "releases" / f"kafka-{release}.json").read_text(encoding="utf-8")
 
 
@@ -85,14 +85,14 @@ def test_no_text_of_kafka_is_bundled() -> None:
     """The texts in ``schemas/`` are this project's own, to the word."""
     theirs = {
         text.strip(" .").lower()
-        for _, file, source in definition_texts(distribution("4.4.0").jars, "4.4.0")
-        for text in definitions.abouts(load_object(source, file)).values()
+        for _, file, source in iter_definition_texts(distribution("4.4.0").jars, "4.4.0")
+        for text in definitions.collect_abouts(load_object(source, file)).values()
     }
     assert len(theirs) > 500
     ours = {
         text
         for folder in ("kafka-4.4.0", "overlays/decommission", "overlays/static-configs")
         for path in (SCHEMAS / folder).rglob("*.json")
-        for text in definitions.abouts(load_object(path.read_text(encoding="utf-8"), path.name)).values()
+        for text in definitions.collect_abouts(load_object(path.read_text(encoding="utf-8"), path.name)).values()
     }
     assert {text for text in ours if text.strip(" .").lower() in theirs} == set()

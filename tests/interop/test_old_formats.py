@@ -12,7 +12,7 @@ from kafkaproto.records import Record, encode_batch
 from kafkaproto.removed_versions import DIRECTORY
 from kafkaproto.schema.directories import data_directory
 from kafkaproto.tools.inspect import dump_log
-from scripts.import_release.removed_versions import removed_definitions
+from scripts.import_release.removed_versions import iter_removed_definitions
 from tests.golden.corpora import structs
 from tests.property.random_messages import BUNDLED, random_message
 from tests.seeding import SEED
@@ -73,4 +73,4 @@ def test_every_coordinator_record(kafka_tools, tmp_path, capsys, option, topic):
 def test_removed_versions_are_those_of_3_9(kafka_tools):
     (jar,) = [jar for jar in kafka_tools("3.9.1").distribution.jars if jar.name == "kafka-clients-3.9.1.jar"]
     bundled = {path.name: path.read_text() for path in (data_directory() / DIRECTORY).iterdir()}
-    assert bundled == dict(removed_definitions(jar))
+    assert bundled == dict(iter_removed_definitions(jar))

@@ -13,7 +13,7 @@ from scripts.import_release import changes, definitions, facts, release
 from scripts.import_release.__main__ import main
 from scripts.import_release.errors import ImportReleaseError
 from scripts.import_release.facts import Api, ReleaseFacts
-from scripts.import_release.jars import definition_texts
+from scripts.import_release.jars import iter_definition_texts
 
 SCHEMAS = Path(__file__).resolve().parents[2] / "schemas"
 
@@ -63,19 +63,19 @@ TEXTS = {"": "Ours.", "Topics": "Our topics.", "State.Offset": "Our offset.", "T
 
 
 def sample() -> definitions.Definition:
-    return definitions.from_texts([("message", "Sample.json", SOURCE)])["message/Sample.json"]
+    return definitions.parse_texts([("message", "Sample.json", SOURCE)])["message/Sample.json"]
 
 
 def test_facts_only() -> None:
-    assert definitions.abouts(sample()) == {}
+    assert definitions.collect_abouts(sample()) == {}
     assert '"prose"' not in definitions.render(sample())
 
 
 def test_own_texts_are_put_in_and_read_back() -> None:
-    texted = definitions.with_abouts(sample(), TEXTS)
+    texted = definitions.replace_abouts(sample(), TEXTS)
     assert definitions.render(texted) == RENDERED
-    assert definitions.abouts(texted) == {path: text for path, text in TEXTS.items() if path != "Topics.Gone"}
-    assert definitions.facts(texted) == sample()
+    assert definitions.collect_abouts(texted) == {path: text for path, text in TEXTS.items() if path != "Topics.Gone"}
+    assert definitions.strip_abouts(texted) == sample()
 
 
 def test_a_definition_without_fields_is_one_line() -> None:
@@ -97,7 +97,7 @@ def test_every_bundled_file_has_the_one_form() -> None:
         known = load_object(text, file.name)
         assert definitions.render(known) == text, file
         # Texts stand where an import would put them, so that importing again moves none.
-        assert definitions.render(definitions.with_abouts(known, definitions.abouts(known))) == text, file
+        assert definitions.render(definitions.replace_abouts(known, definitions.collect_abouts(known))) == text, file
 
 
 def test_every_bundled_facts_file_has_the_one_form() -> None:
@@ -113,12 +113,12 @@ def test_every_bundled_facts_file_has_the_one_form() -> None:
 
 def test_no_jar_with_definitions() -> None:
     with pytest.raises(ImportReleaseError, match="no message definitions"):
-        definitions.from_texts([])
+        definitions.parse_texts([])
 
 
 def test_fields_that_are_no_list() -> None:
-    with pytest.raises(ImportReleaseError, match="Sample: fields is no list of objects"):
-        definitions.from_texts([("message", "Sample.json", '{"name": "Sample", "fields": {"name": "A"}}')])
+    with pytest.raises(ImportReleaseError, match="Sample: fields is not a list of objects"):
+        definitions.parse_texts([("message", "Sample.json", '{"name": "Sample", "fields": {"name": "A"}}')])
 
 
 def test_modules_and_folders_of_jars(tmp_path: Path) -> None:
@@ -132,7 +132,7 @@ def test_modules_and_folders_of_jars(tmp_path: Path) -> None:
         with zipfile.ZipFile(tmp_path / jar, "w") as archive:
             for member in members:
                 archive.writestr(member, member)
-    assert list(definition_texts(tmp_path.iterdir(), "4.4.0")) == [
+    assert list(iter_definition_texts(tmp_path.iterdir(), "4.4.0")) == [
         ("message", "A.json", "common/message/A.json"),
         ("metadata", "C.json", "common/metadata/C.json"),
         ("storage", "D.json", "message/D.json"),
@@ -148,8 +148,8 @@ def test_changes_of_definitions() -> None:
         "Sample.json",
     )
     after = {"message/Sample.json": newer, "message/New.json": sample()}
-    after["message/Same.json"] = definitions.with_abouts(sample(), TEXTS)
-    assert list(changes.in_definitions(before, after)) == [
+    after["message/Same.json"] = definitions.replace_abouts(sample(), TEXTS)
+    assert list(changes.compare_definitions(before, after)) == [
         "+ message/New (versions 0-1)",
         "- message/Old",
         "~ message/Sample",
@@ -162,9 +162,9 @@ def test_changes_of_definitions() -> None:
 
 
 def test_fields_in_another_order_are_a_change() -> None:
-    fields = definitions.parts(sample(), "fields")
+    fields = definitions.get_nested(sample(), "fields")
     turned = sample() | {"fields": fields[::-1]}
-    found = list(changes.in_definitions({"m/Sample.json": sample()}, {"m/Sample.json": turned}))
+    found = list(changes.compare_definitions({"m/Sample.json": sample()}, {"m/Sample.json": turned}))
     assert found == ["~ m/Sample", "    order of fields"]
 
 
@@ -188,8 +188,8 @@ def some_facts(*apis: Api, of: str = "4.4.0") -> ReleaseFacts:
 def test_changes_of_facts() -> None:
     before = some_facts(api(1, 2), api(2, 0), api(3, -1))
     after = some_facts(api(1, 3), api(3, -1, unstable=0), api(4, 0))
-    assert list(changes.in_facts(before, before)) == []
-    assert list(changes.in_facts(before, after)) == [
+    assert list(changes.compare_facts(before, before)) == []
+    assert list(changes.compare_facts(before, after)) == [
         "~ api 1 Api1: versions 0-2 → 0-3",
         "- api 2 Api2",
         "~ api 3 Api3: versions none → none (unstable up to 0)",
@@ -200,18 +200,20 @@ def test_changes_of_facts() -> None:
 def put(schemas: Path, number: str, text: str) -> None:
     file = schemas / f"kafka-{number}" / "message" / "Sample.json"
     file.parent.mkdir(parents=True)
-    file.write_text(definitions.render(definitions.with_abouts(sample(), {"": text, "State": text})), encoding="utf-8")
+    file.write_text(
+        definitions.render(definitions.replace_abouts(sample(), {"": text, "State": text})), encoding="utf-8"
+    )
 
 
 def test_base_and_texts_of_an_import(tmp_path: Path) -> None:
-    assert release.base_of(tmp_path, "4.4.0") is None
+    assert release.choose_base(tmp_path, "4.4.0") is None
     put(tmp_path, "4.9.0", "of 4.9")
     put(tmp_path, "4.10.0", "of 4.10")
-    assert release.present_releases(tmp_path) == ["4.9.0", "4.10.0"]
-    assert release.base_of(tmp_path, "4.9.0") == "4.9.0"
-    assert release.base_of(tmp_path, "4.11.0") == "4.10.0"
-    assert release.texts_by_message(tmp_path, "4.11.0")["Sample"] == {"": "of 4.10", "State": "of 4.10"}
-    assert release.texts_by_message(tmp_path, "4.9.0")["Sample"] == {"": "of 4.9", "State": "of 4.9"}
+    assert release.list_present_releases(tmp_path) == ["4.9.0", "4.10.0"]
+    assert release.choose_base(tmp_path, "4.9.0") == "4.9.0"
+    assert release.choose_base(tmp_path, "4.11.0") == "4.10.0"
+    assert release.collect_own_texts(tmp_path, "4.11.0")["Sample"] == {"": "of 4.10", "State": "of 4.10"}
+    assert release.collect_own_texts(tmp_path, "4.9.0")["Sample"] == {"": "of 4.9", "State": "of 4.9"}
 
 
 def test_writing_deletes_what_the_release_has_no_more(tmp_path: Path) -> None:
@@ -219,15 +221,15 @@ def test_writing_deletes_what_the_release_has_no_more(tmp_path: Path) -> None:
     imported = release.Import(
         tmp_path, "4.9.0", {"raft/Other.json": sample()}, some_facts(api(1, 0), of="4.9.0"), "4.9.0"
     )
-    assert list(imported.changes()) == [
+    assert list(imported.describe_changes()) == [
         "Definitions, against those of 4.9.0 in schemas: as below",
         "  - message/Sample",
         "  + raft/Other (versions 0-1)",
     ]
     imported.write()
-    assert list(definitions.read_folder(imported.folder)) == ["raft/Other.json"]
+    assert list(definitions.read_directory(imported.directory)) == ["raft/Other.json"]
     assert facts.read(imported.facts_file) == some_facts(api(1, 0), of="4.9.0")
-    assert list(imported.changes()) == [
+    assert list(imported.describe_changes()) == [
         "Definitions, against those of 4.9.0 in schemas: no changes",
         "Facts, against those of 4.9.0 in schemas: no changes",
     ]

@@ -1,4 +1,4 @@
-"""Python imports this at each start while the tests run sanitized: the codec in C is the build with the sanitizers."""
+"""Redirects the import of the C codec to its sanitized build, in every Python process that the tests start."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ from importlib.util import spec_from_file_location
 from types import ModuleType
 
 
-class _Sanitized:
-    """The first finder on the import path."""
+class _SanitizedCodecFinder:
+    """Finds the sanitized build at the path in ``$KAFKAPROTO_SANITIZED``, and leaves other modules alone."""
 
     @staticmethod
     def find_spec(name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:
@@ -20,4 +20,4 @@ class _Sanitized:
         return spec_from_file_location(name, os.environ["KAFKAPROTO_SANITIZED"])
 
 
-sys.meta_path.insert(0, _Sanitized)
+sys.meta_path.insert(0, _SanitizedCodecFinder)

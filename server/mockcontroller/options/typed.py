@@ -8,7 +8,7 @@ from typing import TypedDict
 
 
 class ServerOptions(TypedDict, total=False):
-    """Where a mock listens, and what it puts up with.  ``docs/options.md`` says what each does."""
+    """The listeners and limits of a mock, which ``docs/options.md`` describes."""
 
     listen: str
     advertise: str
@@ -32,7 +32,7 @@ class ServerOptions(TypedDict, total=False):
 
 
 class SharedOptions(TypedDict, total=False):
-    """What the nodes of a cluster have in common.  ``docs/options.md`` says what each does."""
+    """The options that all nodes share, which ``docs/options.md`` describes."""
 
     broker_rack: str
     api_versions: str | Iterable[str]
@@ -64,7 +64,7 @@ class SharedOptions(TypedDict, total=False):
 
 
 class NodeOptions(SharedOptions, total=False):
-    """What makes one node.  ``docs/options.md`` says what each does."""
+    """The options of one node, which ``docs/options.md`` describes."""
 
     node_id: int | str
     release: str
@@ -72,7 +72,7 @@ class NodeOptions(SharedOptions, total=False):
 
 
 class MockOptions(ServerOptions, NodeOptions, total=False):
-    """What `mockcontroller.running` takes.  ``docs/options.md`` says what each does."""
+    """The options of `mockcontroller.running`, which ``docs/options.md`` describes."""
 
     data_dir: str | PathLike[str]
     from_: str | PathLike[str]
@@ -88,13 +88,13 @@ class MockOptions(ServerOptions, NodeOptions, total=False):
 
 
 class ClusterOptions(ServerOptions, SharedOptions, total=False):
-    """What `mockcontroller.running_cluster` takes.  ``docs/options.md`` says what each does."""
+    """The options of `mockcontroller.running_cluster`, which ``docs/options.md`` describes."""
 
     nodes: str | Iterable[str]
     from_: str | PathLike[str]
 
 
 class AnyOptions(MockOptions, total=False):
-    """What a mock of one node or of several may take.  ``docs/options.md`` says what each does."""
+    """The options of a mock with one or several nodes, which ``docs/options.md`` describes."""
 
     nodes: str | Iterable[str]
