@@ -1,4 +1,4 @@
-"""A broker validates config changes, and forwards the valid ones to the controller.
+"""Validates config changes on a broker, and forwards the valid ones to the controller.
 
 A controller accepts almost any broker config value, since only brokers know what is dynamically updatable. Each of
 these checks rejects a resource with INVALID_REQUEST (42):
@@ -28,7 +28,7 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.state.node import NodeState
 
-_TWICE: Rejection = (ErrorCode.INVALID_REQUEST, "duplicate resource in the request")
+_DUPLICATE_RESOURCE: Rejection = (ErrorCode.INVALID_REQUEST, "duplicate resource in the request")
 
 
 def check_and_forward(
@@ -37,38 +37,55 @@ def check_and_forward(
     check: Callable[[Resource, Any], Rejection | None],
     respond: Callable[[Iterable[Result]], Message],
 ) -> ControllerResult | ForwardedRequest:
-    """Forward the resources for which ``check`` returns nothing. ``respond`` builds the whole response."""
-    requested: list[Any] = context.request.body.resources  # type: ignore[attr-defined]
-    resources = [Resource(entry.resource_type, entry.resource_name) for entry in requested]
+    """Validate the resources of an AlterConfigs or IncrementalAlterConfigs request, and forward the valid ones.
+
+    ``check`` receives a resource and its entry in the request. It returns ``None`` to have the resource forwarded, and
+    otherwise returns the resource's result or raises ``ApiError``. ``respond`` builds the response from the results of
+    all resources, in the order of the request.
+    """
+    entries: list[Any] = context.request.body.resources  # type: ignore[attr-defined]
+    resources = [Resource(entry.resource_type, entry.resource_name) for entry in entries]
     counts = Counter(resources)
-    answered: dict[int, Rejection] = {}
-    for place, (resource, entry) in enumerate(zip(resources, requested, strict=True)):
+
+    # Keyed by position in the request, since a resource may appear twice.
+    local_results: dict[int, Rejection] = {}
+    for position, (resource, entry) in enumerate(zip(resources, entries, strict=True)):
         try:
-            found = _TWICE if counts[resource] > 1 else check(resource, entry)
+            result = _DUPLICATE_RESOURCE if counts[resource] > 1 else check(resource, entry)
         except ApiError as error:
-            found = error.rejection
-        if found is not None:
-            answered[place] = found
+            result = error.rejection
+        if result is not None:
+            local_results[position] = result
 
-    def answer(forwarded: Mapping[Resource, Rejection]) -> Message:
-        found = [answered.get(place) or forwarded[resource] for place, resource in enumerate(resources)]
-        return respond((entry, int(code), text) for entry, (code, text) in zip(resources, found, strict=True))
+    def build_response(controller_results: Mapping[Resource, Rejection]) -> Message:
+        results: list[Result] = []
+        for position, resource in enumerate(resources):
+            code, message = local_results.get(position) or controller_results[resource]
+            results.append((resource, int(code), message))
+        return respond(results)
 
-    def wrap(body: Any, _: int) -> Message:
-        rows = {Resource(response.resource_type, response.resource_name): response for response in body.responses}
-        return answer({key: (row_result.error_code, row_result.error_message) for key, row_result in rows.items()})
+    def merge_results(controller_response: Any, _version: int) -> Message:
+        controller_results = {
+            Resource(result.resource_type, result.resource_name): (result.error_code, result.error_message)
+            for result in controller_response.responses
+        }
+        return build_response(controller_results)
 
-    if len(answered) == len(resources):
-        return ControllerResult.reject(answer({}))
+    if len(local_results) == len(resources):
+        return ControllerResult.reject(build_response({}))
+
     request: Any = copy(context.request.body)
-    request.resources = [entry for place, entry in enumerate(requested) if place not in answered]
-    return ForwardedRequest(build_forwarded_request(context, request), wrap, to_leader=True)
+    request.resources = [entry for position, entry in enumerate(entries) if position not in local_results]
+    return ForwardedRequest(build_forwarded_request(context, request), merge_results, to_leader=True)
 
 
 def check_names(
     resource: Resource, configs: Sequence[Any], *, deletes: Callable[[Any], bool] = lambda _: False
 ) -> None:
-    """Raise ``ApiError`` for what no broker forwards, whatever the values are."""
+    """Raise ``ApiError`` for an unknown resource type, a duplicate config or a null value.
+
+    ``deletes`` returns whether a config entry is a deletion, which needs no value.
+    """
     if resource.type not in KNOWN_TYPES:
         raise ApiError(ErrorCode.INVALID_REQUEST, f"unknown resource type {resource.type}")
     for name, count in Counter(config.name for config in configs).items():
@@ -80,26 +97,33 @@ def check_names(
 
 
 def check_broker(node: NodeState, resource: Resource, wanted: Callable[[], NewValues]) -> None:
-    """Raise ``ApiError`` for a type that the release lacks, another broker, and values that this broker rejects."""
+    """Raise ``ApiError`` if this broker must not forward the change of a resource.
+
+    The broker rejects a resource type that its release lacks, the configs of another broker, and invalid values of
+    broker configs. ``wanted`` returns the new values, and is called only for this broker or the cluster defaults.
+    """
     if not is_known_type(node, resource):
         raise ApiError(ErrorCode.INVALID_REQUEST, f"unknown resource type {resource.type}")
     if resource.type != ConfigResourceType.BROKER:
         return
-    if resource.name and whole_number(resource.name, 32) != node.node_id:
-        text = (
+    if resource.name and whole_number(resource.name, bits=32) != node.node_id:
+        message = (
             f"broker {node.node_id} can alter only its own configs and the cluster defaults, not those of broker "
             f"{resource.name!r}"
         )
-        raise ApiError(ErrorCode.INVALID_REQUEST, text)
+        raise ApiError(ErrorCode.INVALID_REQUEST, message)
+
     # Imported only here, because the definitions take time to read.
     from mockcontroller.broker_role.thread_counts import check_thread_counts
     from mockcontroller.decisions.configs.rules import rules_of
     from mockcontroller.decisions.configs.sources import check_dynamic_value
 
-    broker = rules_of(node.config.configs).broker
+    definitions = rules_of(node.config.configs).broker
     changes = wanted()
     for name, value in changes.items():
-        fault = None if value is None else check_dynamic_value(broker, name, value, for_all=not resource.name)
-        if fault is not None:
-            raise ApiError(ErrorCode.INVALID_REQUEST, f"{name}: {fault}")
+        if value is None:
+            continue
+        reason = check_dynamic_value(definitions, name, value, for_all=not resource.name)
+        if reason is not None:
+            raise ApiError(ErrorCode.INVALID_REQUEST, f"{name}: {reason}")
     check_thread_counts(node, resource, changes)

@@ -1,4 +1,7 @@
-"""The mock's coordinator, for groups without members. Their offsets are in ``BrokerState.group_offsets``."""
+"""Chooses the coordinator of a group or transactional id, and checks the requests that are sent to it.
+
+The mock's groups have no members. Their committed offsets are in ``BrokerState.group_offsets``.
+"""
 
 from __future__ import annotations
 
@@ -26,30 +29,45 @@ _RESOURCES = {
 
 
 def find_coordinator_id(node: NodeState, key: str, key_type: int = GROUP) -> int | None:
-    """The leader of the key's partition of the internal topic. Without a reachable one, mock brokers share the keys."""
+    """Return the id of the broker that coordinates the key, or ``None`` if no broker is available.
+
+    The coordinator is the leader of the key's partition of the internal topic. If that partition does not exist or has
+    no reachable leader, the keys are distributed among the unfenced mock brokers.
+    """
     # The absolute value of Java's hash code, and 0 for the lowest int.
-    unsigned = hash_string(key)
-    key_hash = min(unsigned, 2**32 - unsigned) % 2**31
-    brokers, topic = node.committed.brokers, node.committed.topics.find(TOPICS[key_type])
-    partition = topic.partitions.get(key_hash % len(topic.partitions)) if topic and topic.partitions else None
-    if partition is not None and partition.leader in brokers and not brokers[partition.leader].is_copied:
-        return partition.leader
-    registered = filter(None, map(brokers.get, sorted(node.raft.addresses)))
-    own = [broker.broker_id for broker in registered if not broker.fenced and node.is_own(broker)]
-    return own[key_hash % len(own)] if own else None
+    unsigned_hash = hash_string(key)
+    key_hash = min(unsigned_hash, 2**32 - unsigned_hash) % 2**31
+
+    brokers = node.committed.brokers
+    topic = node.committed.topics.find(TOPICS[key_type])
+    if topic and topic.partitions:
+        partition = topic.partitions.get(key_hash % len(topic.partitions))
+        if partition is not None and partition.leader in brokers and not brokers[partition.leader].is_copied:
+            return partition.leader
+
+    mock_broker_ids = []
+    for node_id in sorted(node.raft.addresses):
+        broker = brokers.get(node_id)
+        if broker is not None and not broker.fenced and node.is_own(broker):
+            mock_broker_ids.append(broker.broker_id)
+    if not mock_broker_ids:
+        return None
+    return mock_broker_ids[key_hash % len(mock_broker_ids)]
 
 
 def is_coordinator(node: NodeState, key: str, key_type: int = GROUP) -> bool:
-    """Whether this node coordinates the group or transactional id."""
+    """Return whether this node coordinates the group or transactional id."""
     return is_broker(node) and find_coordinator_id(node, key, key_type) == node.node_id
 
 
 def authorize_key(
     node: NodeState, context: RequestContext, key: str, operation: AclOperation, key_type: int = GROUP
 ) -> int:
-    """The error code if the client lacks this permission on the group or transactional id, or 0."""
+    """Return the error code if the client lacks this permission on the group or transactional id, and otherwise 0."""
     resource_type, code = _RESOURCES[key_type]
-    return 0 if node.permits(context, operation, AclPattern(resource_type, key)) else int(code)
+    if node.permits(context, operation, AclPattern(resource_type, key)):
+        return 0
+    return int(code)
 
 
 def check_key(
@@ -61,15 +79,28 @@ def check_key(
     *,
     if_empty: int = 0,
 ) -> int:
-    """Like ``authorize_key``. Then an empty key gets the code ``if_empty``, and the wrong broker NOT_COORDINATOR."""
-    code = authorize_key(node, context, key, operation, key_type) or (0 if key else int(if_empty))
-    return code or (0 if is_coordinator(node, key, key_type) else int(ErrorCode.NOT_COORDINATOR))
+    """Return the error code for a request about a group or transactional id, or 0 if this node can serve it.
+
+    The permission is checked first. Then an empty key gets the code ``if_empty``, unless that is 0. Finally, a key that
+    another broker coordinates gets NOT_COORDINATOR (16).
+    """
+    if code := authorize_key(node, context, key, operation, key_type):
+        return code
+    if not key and if_empty:
+        return int(if_empty)
+    if not is_coordinator(node, key, key_type):
+        return int(ErrorCode.NOT_COORDINATOR)
+    return 0
 
 
 def describe_missing_groups(
     node: NodeState, context: RequestContext, group_ids: Iterable[str], feature: str
 ) -> DeferredResult:
-    """Describe groups of the type that ``feature`` enables. None exist, since commits create classic groups."""
+    """Respond to a request to describe consumer, share or streams groups, with an error for each group.
+
+    ``feature`` is the feature that enables the group type. No group of these types exists, since an offset commit
+    creates a classic group.
+    """
     response_type: Any = node.schema_set.response(context.request.api_key)
 
     def describe(group_id: str) -> Any:
@@ -79,7 +110,8 @@ def describe_missing_groups(
             code = int(ErrorCode.UNSUPPORTED_VERSION)
         elif not code:
             reason = "is a classic group" if group_id in node.raft.broker_state.group_offsets else "does not exist"
-            code, message = int(ErrorCode.GROUP_ID_NOT_FOUND), f"group {group_id} {reason}"
+            code = int(ErrorCode.GROUP_ID_NOT_FOUND)
+            message = f"group {group_id} {reason}"
         return response_type.STRUCTS["DescribedGroup"](group_id=group_id, error_code=code, error_message=message)
 
     return respond_paced(map(describe, group_ids), lambda groups: response_type(groups=groups))

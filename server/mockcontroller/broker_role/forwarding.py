@@ -1,4 +1,4 @@
-"""The requests that a broker forwards to the active controller, and their principal."""
+"""Forwards requests from a broker listener to the active controller, under the principal of the client."""
 
 from __future__ import annotations
 
@@ -13,26 +13,37 @@ from mockcontroller.state.node import NodeState
 FORWARDED = frozenset(
     key for key, api in release_facts(RELEASES[-1]).apis.items() if api.forwardable and "broker" in api.listeners
 )
-"""The forwarded API keys of the newest release. They apply to all releases, since patched ones have key 94 too."""
+"""The keys of the APIs that a broker forwards.
+
+The list of the newest release applies to all releases, since patched older releases have API key 94 too.
+"""
 
 
 def forward_to_leader(node: NodeState, context: RequestContext) -> ForwardedRequest:
-    """The handler of forwarded APIs on a broker listener."""
-    return ForwardedRequest(
-        build_forwarded_request(context, context.request.body), lambda body, _: body, to_leader=True
-    )
+    """Forward a request unchanged, and return the controller's response unchanged.
+
+    This is the default handler of the forwarded APIs on a broker listener.
+    """
+    forwarded = build_forwarded_request(context, context.request.body)
+    return ForwardedRequest(forwarded, wrap=lambda response, _version: response, to_leader=True)
 
 
 def build_forwarded_request(context: RequestContext, body: Message, version: int | None = None) -> RequestContext:
-    """A request on behalf of a broker's client. The version defaults to that of the client's request."""
-    header = context.request.header
-    key = body.schema().api_key
-    assert key is not None
-    requested = RequestHeader(
-        request_api_key=key,
-        request_api_version=header.request_api_version if version is None else version,
-        correlation_id=header.correlation_id,
-        client_id=header.client_id,
+    """Build the request that a broker sends to the controller on behalf of its client.
+
+    ``version`` defaults to the version of the client's request.
+    """
+    client_header = context.request.header
+    if version is None:
+        version = client_header.request_api_version
+    api_key = body.schema().api_key
+    assert api_key is not None
+
+    header = RequestHeader(
+        request_api_key=api_key,
+        request_api_version=version,
+        correlation_id=client_header.correlation_id,
+        client_id=client_header.client_id,
     )
     client = context.client._replace(kind="controller", forwarded=True)
-    return RequestContext(Request(requested, context.request.header_version, body), client)
+    return RequestContext(Request(header, context.request.header_version, body), client)

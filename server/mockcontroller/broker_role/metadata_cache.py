@@ -20,33 +20,48 @@ from mockcontroller.state.node import NodeState
 
 INTERNAL_TOPICS = frozenset({"__consumer_offsets", "__transaction_state", "__share_group_state"})
 
-_ON_CLUSTER = (
-    AclOperation.CREATE, AclOperation.ALTER, AclOperation.DESCRIBE, AclOperation.CLUSTER_ACTION,
-    AclOperation.DESCRIBE_CONFIGS, AclOperation.ALTER_CONFIGS, AclOperation.IDEMPOTENT_WRITE,
-)  # fmt: skip
-_ON_TOPIC = (
-    AclOperation.READ, AclOperation.WRITE, AclOperation.CREATE, AclOperation.DELETE, AclOperation.ALTER,
-    AclOperation.DESCRIBE, AclOperation.DESCRIBE_CONFIGS, AclOperation.ALTER_CONFIGS,
-)  # fmt: skip
-"""The operations that an ACL on CLUSTER or on a topic can name."""
-_ALL_ON_CLUSTER, _ALL_ON_TOPIC = (sum(1 << operation for operation in group) for group in (_ON_CLUSTER, _ON_TOPIC))
+# The operations that an ACL on the cluster or on a topic can name.
+_CLUSTER_OPERATIONS = (
+    AclOperation.CREATE,
+    AclOperation.ALTER,
+    AclOperation.DESCRIBE,
+    AclOperation.CLUSTER_ACTION,
+    AclOperation.DESCRIBE_CONFIGS,
+    AclOperation.ALTER_CONFIGS,
+    AclOperation.IDEMPOTENT_WRITE,
+)
+_TOPIC_OPERATIONS = (
+    AclOperation.READ,
+    AclOperation.WRITE,
+    AclOperation.CREATE,
+    AclOperation.DELETE,
+    AclOperation.ALTER,
+    AclOperation.DESCRIBE,
+    AclOperation.DESCRIBE_CONFIGS,
+    AclOperation.ALTER_CONFIGS,
+)
+_ALL_CLUSTER_BITS = sum(1 << operation for operation in _CLUSTER_OPERATIONS)
+_ALL_TOPIC_BITS = sum(1 << operation for operation in _TOPIC_OPERATIONS)
 
 
 def authorized_operations(node: NodeState, context: RequestContext, resource: AclPattern = CLUSTER) -> int:
-    """The client's authorized operations, as a bit per operation id. Zero without DESCRIBE permission."""
+    """Return the client's authorized operations on the cluster or a topic, as a bit field indexed by operation id.
+
+    The result is 0 if the client lacks the DESCRIBE permission.
+    """
     if node.authorizer is None:
-        return _ALL_ON_CLUSTER if resource == CLUSTER else _ALL_ON_TOPIC
+        return _ALL_CLUSTER_BITS if resource == CLUSTER else _ALL_TOPIC_BITS
     if not node.permits(context, AclOperation.DESCRIBE, resource, quietly=True):
         return 0
-    operations = _ON_CLUSTER if resource == CLUSTER else _ON_TOPIC
+    operations = _CLUSTER_OPERATIONS if resource == CLUSTER else _TOPIC_OPERATIONS
     return sum(1 << operation for operation in operations if node.permits(context, operation, resource, quietly=True))
 
 
 def may_describe(node: NodeState, context: RequestContext, topic: str, *, quietly: bool = False) -> bool:
-    """Whether the client may know that there is such a topic."""
-    return node.authorizer is None or node.permits(
-        context, AclOperation.DESCRIBE, AclPattern(AclResourceType.TOPIC, topic), quietly=quietly
-    )
+    """Return whether the client has the DESCRIBE permission on the topic. A denial is logged unless ``quietly``."""
+    if node.authorizer is None:
+        return True
+    return node.permits(context, AclOperation.DESCRIBE, AclPattern(AclResourceType.TOPIC, topic), quietly=quietly)
 
 
 class Leader(NamedTuple):
@@ -57,10 +72,10 @@ class Leader(NamedTuple):
 
 
 class LiveBrokers(dict[int, frozenset[uuid.UUID]]):
-    """The online log directories of each broker that a client can reach."""
+    """Maps the id of each broker that a client can reach to its online log directories."""
 
     def offline(self, partition: PartitionRecord) -> list[int]:
-        """The replicas that cannot be reached."""
+        """Return the replicas whose broker is unreachable or whose log directory is offline."""
         return [
             replica
             for replica in partition.replicas
@@ -68,46 +83,71 @@ class LiveBrokers(dict[int, frozenset[uuid.UUID]]):
         ]
 
 
-# Equal values are one object, which is what ``Topic.derive`` compares.
+# ``Topic.derive`` compares by identity, so equal values must be the same object.
 _intern_live_brokers = lru_cache(maxsize=64)(LiveBrokers)
 
 
 class MetadataCache:
-    """``brokers`` are the registered brokers with an endpoint for this listener, and ``alive`` the unfenced ones."""
+    """The brokers and partition leaders that the client of one request can reach.
+
+    * ``brokers`` maps the id of each registered broker to its endpoint for the client's listener. Brokers without such
+      an endpoint are omitted.
+    * ``alive`` is the unfenced subset of ``brokers``.
+    * ``live`` holds the online log directories of the brokers in ``alive``.
+    """
 
     def __init__(self, node: NodeState, context: RequestContext) -> None:
         self._node = node
-        registered, ours = node.committed.brokers, node.raft.broker_state.endpoints.get(node.node_id, ())
-        listener = next((listener for listener in ours if listener.name == context.client.listener), None)
-        endpoints = {broker_id: _endpoint(broker, listener) for broker_id, broker in registered.items()}
-        self.brokers = {broker_id: endpoint for broker_id, endpoint in endpoints.items() if endpoint is not None}
-        self.alive = {broker_id: there for broker_id, there in self.brokers.items() if not registered[broker_id].fenced}
-        self.live = _intern_live_brokers(tuple((key, frozenset(registered[key].log_dirs)) for key in self.alive))
+        registrations = node.committed.brokers
+        local_endpoints = node.raft.broker_state.endpoints.get(node.node_id, ())
+        listener = next((endpoint for endpoint in local_endpoints if endpoint.name == context.client.listener), None)
+
+        self.brokers: dict[int, Endpoint] = {}
+        self.alive: dict[int, Endpoint] = {}
+        for broker_id, broker in registrations.items():
+            endpoint = _choose_endpoint(broker, listener)
+            if endpoint is None:
+                continue
+            self.brokers[broker_id] = endpoint
+            if not broker.fenced:
+                self.alive[broker_id] = endpoint
+
+        log_dirs = tuple((broker_id, frozenset(registrations[broker_id].log_dirs)) for broker_id in self.alive)
+        self.live = _intern_live_brokers(log_dirs)
 
     @property
     def controller_id(self) -> int:
         """The broker reported as the controller. Any broker will do, since all of them forward."""
-        return self._node.node_id if self._node.node_id in self.alive else next(iter(self.alive), NO_LEADER)
+        if self._node.node_id in self.alive:
+            return self._node.node_id
+        return next(iter(self.alive), NO_LEADER)
 
     def leader(self, partition: PartitionRecord) -> Leader:
-        """The leader of a partition."""
+        """Return the leader of a partition, or LEADER_NOT_AVAILABLE (5) if the client cannot reach it."""
         if partition.leader in self.alive:
-            return Leader(partition.leader, 0)
-        return Leader(NO_LEADER, int(ErrorCode.LEADER_NOT_AVAILABLE))
+            return Leader(partition.leader, error_code=0)
+        return Leader(NO_LEADER, error_code=int(ErrorCode.LEADER_NOT_AVAILABLE))
 
     def offline(self, partition: PartitionRecord) -> list[int]:
-        """The replicas that can't be reached."""
+        """Return the replicas whose broker is unreachable or whose log directory is offline."""
         return self.live.offline(partition)
 
 
-def _endpoint(broker: BrokerRegistration, ours: Endpoint | None) -> Endpoint | None:
-    """Where clients of one of our listeners reach the broker.
+def _choose_endpoint(broker: BrokerRegistration, listener: Endpoint | None) -> Endpoint | None:
+    """Return the endpoint of ``broker`` to advertise to the clients of a listener of this node, if it has any.
 
-    A real broker without a listener of that name is reported with its first one of the same security protocol. Brokers
-    of a copied cluster are never reported, since clients would write to that cluster.
+    A real broker without a listener of the same name is advertised with its first endpoint of the same security
+    protocol. Brokers of a copied cluster, whose hosts are redacted, are never advertised, since clients would write to
+    that cluster.
     """
-    reached = [endpoint for endpoint in broker.endpoints if endpoint.host != LEFT_OUT_HOST]
-    if ours is None:
-        return next(iter(reached), None)
-    alike = [endpoint for endpoint in reached if endpoint.security_protocol == ours.security_protocol]
-    return next((endpoint for endpoint in reached if endpoint.name == ours.name), next(iter(alike), None))
+    reachable = [endpoint for endpoint in broker.endpoints if endpoint.host != LEFT_OUT_HOST]
+    if listener is None:
+        return next(iter(reachable), None)
+
+    for endpoint in reachable:
+        if endpoint.name == listener.name:
+            return endpoint
+    for endpoint in reachable:
+        if endpoint.security_protocol == listener.security_protocol:
+            return endpoint
+    return None

@@ -7,7 +7,7 @@ Once a real broker is unfenced, it takes over the replicas of the mock nodes, wh
 would get new partitions, on which producers and consumers would wait forever. They register again when no real broker
 is left.
 
-A killed mock leaves its registration in the log. The next one recognizes the incarnation id and removes it.
+A killed mock leaves its registration in the log. The next mock recognizes it by the incarnation id, and removes it.
 """
 
 from __future__ import annotations
@@ -37,135 +37,156 @@ from mockcontroller.metadata.registrations import Endpoint, FeatureRange
 from mockcontroller.state.node import NodeState
 
 MOVES_PER_BATCH = 5000
-"""More partitions are moved in several batches, so that other clients are served in between."""
+"""The most partitions that one batch moves. Other clients are served between batches."""
 
 
 def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
-    """The next batch that reconciles the broker registrations and the ISRs, if any is needed."""
+    """Return the next batch that reconciles the broker registrations and the ISRs, or no batch if nothing is left."""
     brokers = node.pending.brokers
-    own = {broker_id for broker_id, broker in brokers.items() if node.is_own(broker)}
-    real = list_real_brokers(node)
-    if own and real:
-        return [data_batch(node, *_handed_over(node, own, real))]
-    for broker_id, endpoints in node.raft.broker_state.endpoints.items() if not real else ():
-        records = list(_joining(node, broker_id, endpoints))
-        if records:
-            return [data_batch(node, *records)]
-    # A node that was killed is fenced when its session is over, as any broker is.
-    stopped = own - node.raft.broker_state.endpoints.keys() - node.raft.dead
+    broker_state = node.raft.broker_state
+    mock_ids = {broker_id for broker_id, broker in brokers.items() if node.is_own(broker)}
+    real_ids = list_real_brokers(node)
+    if mock_ids and real_ids:
+        return [data_batch(node, *_hand_over_replicas(node, mock_ids, real_ids))]
+
+    if not real_ids:
+        for broker_id, endpoints in broker_state.endpoints.items():
+            records = list(_register_or_unfence(node, broker_id, endpoints))
+            if records:
+                return [data_batch(node, *records)]
+
+    # A killed node is not unregistered: it is fenced when its session expires, like any broker.
+    stopped_ids = mock_ids - broker_state.endpoints.keys() - node.raft.dead
     # Without background changes these are nodes of a fork that have yet to start, and they keep their partitions.
-    for broker_id in sorted(stopped) if node.raft.background_changes else ():
-        return [data_batch(node, *handle_broker_fenced(node, broker_id), _unregistered(node, broker_id))]
-    replicating = (own & node.raft.broker_state.endpoints.keys()) - node.raft.broker_state.lagging
-    running = frozenset(broker_id for broker_id in replicating if brokers[broker_id].active)
-    records = list(_expand_isrs(node, running))
+    if stopped_ids and node.raft.background_changes:
+        broker_id = min(stopped_ids)
+        return [data_batch(node, *handle_broker_fenced(node, broker_id), _build_unregistration(node, broker_id))]
+
+    replicating_ids = (mock_ids & broker_state.endpoints.keys()) - broker_state.lagging
+    caught_up_ids = frozenset(broker_id for broker_id in replicating_ids if brokers[broker_id].active)
+    records = list(_expand_isrs(node, caught_up_ids))
     return [data_batch(node, *records)] if records else []
 
 
 def list_real_brokers(node: NodeState) -> list[int]:
-    """The other brokers that clients can use. Those of a copied cluster run elsewhere."""
+    """Return the ids of the unfenced brokers that are not mock nodes.
+
+    The brokers of a copied cluster do not count, since they run elsewhere.
+    """
     brokers = node.pending.brokers.values()
     return [broker.broker_id for broker in brokers if not (broker.fenced or broker.is_copied or node.is_own(broker))]
 
 
-def _expand_isrs(node: NodeState, running: frozenset[int]) -> Iterator[Message]:
-    """The changes that real leaders request with AlterPartition once their followers have caught up."""
+def _expand_isrs(node: NodeState, caught_up_ids: frozenset[int]) -> Iterator[Message]:
+    """Yield the changes that real leaders request with AlterPartition once their followers have caught up."""
     changes = None
-    for partition in islice(node.pending.topics.catching_up(running), BATCH_SIZE):
-        changes = changes or PartitionChanges(node)
-        joining = [replica for replica in partition.replicas if replica in running and replica not in partition.isr]
+    for partition in islice(node.pending.topics.catching_up(caught_up_ids), BATCH_SIZE):
+        if changes is None:
+            changes = PartitionChanges(node)
+        joining = [
+            replica for replica in partition.replicas if replica in caught_up_ids and replica not in partition.isr
+        ]
         change = PartitionChange(isr=[*partition.isr, *joining], recovery_state=RECOVERED)
         if record := changes.change(TopicPartitionState(partition.topic_id, partition), change):
             yield record
 
 
-def _joining(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Iterator[Message]:
-    """The next records needed to make that node an unfenced broker with these endpoints."""
-    before = node.pending.brokers.get(broker_id)
-    if before is None or before.is_copied or (node.is_own(before) and _is_outdated(node, before, endpoints)):
-        # A fork has new ports. Where only clients may change the state, that must not move the leaders.
-        if before is not None and (before.is_copied or node.raft.background_changes):
+def _register_or_unfence(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> Iterator[Message]:
+    """Yield the records of the next step that makes a mock node an unfenced broker with these endpoints."""
+    broker = node.pending.brokers.get(broker_id)
+    if broker is None or broker.is_copied or (node.is_own(broker) and _is_outdated(node, broker, endpoints)):
+        # A fork has new ports. Without background changes, registering those ports must not move the leaders.
+        if broker is not None and (broker.is_copied or node.raft.background_changes):
             yield from handle_broker_fenced(node, broker_id)
-        yield _registration(node, broker_id, endpoints).record(node.pending.features.metadata_version or 0)
-    elif before.fenced and node.is_own(before):
+        registration = _build_registration(node, broker_id, endpoints)
+        yield registration.record(node.pending.features.metadata_version or 0)
+    elif broker.fenced and node.is_own(broker):
         # Topics that the log began with have no replicas, as there was no broker yet.
-        unassigned = list(islice(iter_partitions(node, lambda partition: not partition.replicas), MOVES_PER_BATCH))
-        if len(unassigned) < MOVES_PER_BATCH:
-            yield fencing_record(before, UNFENCED)
+        unassigned = iter_partitions(node, lambda partition: not partition.replicas)
+        to_assign = list(islice(unassigned, MOVES_PER_BATCH))
+        # The broker stays fenced until the last batch, so that the next call continues here.
+        if len(to_assign) < MOVES_PER_BATCH:
+            yield fencing_record(broker, UNFENCED)
             yield from handle_broker_unfenced(node, broker_id)
-        for found in unassigned:
-            yield build_replica_move(node, found, [broker_id], [broker_id])
+        for state in to_assign:
+            yield build_replica_move(node, state, replicas=[broker_id], alive=[broker_id])
 
 
 def _is_outdated(node: NodeState, broker: BrokerRegistration, endpoints: tuple[Endpoint, ...]) -> bool:
-    """Whether the node has restarted with other endpoints, another rack or another release since it registered."""
-    current = endpoints, node.raft.broker_state.racks.get(broker.broker_id), _list_features(node, broker.broker_id)
-    return (broker.endpoints, broker.rack, broker.features) != current
+    """Return whether the node has restarted with other endpoints, rack or release since it registered."""
+    rack = node.raft.broker_state.racks.get(broker.broker_id)
+    features = _list_features(node, broker.broker_id)
+    return broker.endpoints != endpoints or broker.rack != rack or broker.features != features
 
 
 def _list_features(node: NodeState, broker_id: int) -> tuple[FeatureRange, ...]:
-    """The ranges of the broker's own release. ``node`` is the leader, which may run another."""
+    """Return the feature ranges of the broker's release. ``node`` is the leader, which may run another release."""
     facts = node.raft.broker_state.releases.get(broker_id, node.facts)
     return _list_release_features(facts.release)
 
 
+# Cached, since the registrations are compared with these ranges after every commit.
 @cache
 def _list_release_features(release: str) -> tuple[FeatureRange, ...]:
-    """Cached, since the registrations are compared with these after every commit."""
     ranges = release_facts(release).feature_ranges()
     return tuple(FeatureRange(name, lowest, highest) for name, (lowest, highest) in ranges.items())
 
 
-def _registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> BrokerRegistration:
+def _build_registration(node: NodeState, broker_id: int, endpoints: tuple[Endpoint, ...]) -> BrokerRegistration:
     incarnation_id = own_incarnation(broker_id)
     return BrokerRegistration(
-        broker_id,
-        node.pending.end_offset,
-        incarnation_id,
-        endpoints,
-        _list_features(node, broker_id),
+        broker_id=broker_id,
+        epoch=node.pending.end_offset,
+        incarnation_id=incarnation_id,
+        endpoints=endpoints,
+        features=_list_features(node, broker_id),
         rack=node.raft.broker_state.racks.get(broker_id),
         log_dirs=(incarnation_id,),
     )
 
 
-def _unregistered(node: NodeState, broker_id: int) -> UnregisterBrokerRecord:
+def _build_unregistration(node: NodeState, broker_id: int) -> UnregisterBrokerRecord:
     return UnregisterBrokerRecord(broker_id=broker_id, broker_epoch=node.pending.brokers[broker_id].epoch)
 
 
-def _handed_over(node: NodeState, own: set[int], real: Sequence[int]) -> Iterator[Message]:
-    """Move the replicas of mock nodes to real brokers."""
-    owned = iter_partitions(node, lambda partition: not own.isdisjoint(partition.replicas))
-    for number, found in enumerate(owned):
-        if number == MOVES_PER_BATCH:
+def _hand_over_replicas(node: NodeState, mock_ids: set[int], real_ids: Sequence[int]) -> Iterator[Message]:
+    """Yield the records that move the replicas of mock nodes to real brokers, and then unregister the mock nodes."""
+    on_mock_nodes = iter_partitions(node, lambda partition: not mock_ids.isdisjoint(partition.replicas))
+    for move_count, state in enumerate(on_mock_nodes):
+        if move_count == MOVES_PER_BATCH:
             # The next batch continues, after other clients had their turn.
             return
-        replicas = [replica for replica in found.partition.replicas if replica not in own] or [real[number % len(real)]]
-        yield build_replica_move(node, found, replicas, real)
-    for broker_id in sorted(own):
-        yield _unregistered(node, broker_id)
+        replicas = [replica for replica in state.partition.replicas if replica not in mock_ids]
+        if not replicas:
+            replicas = [real_ids[move_count % len(real_ids)]]
+        yield build_replica_move(node, state, replicas, alive=real_ids)
+
+    for broker_id in sorted(mock_ids):
+        yield _build_unregistration(node, broker_id)
 
 
 def build_replica_move(
-    node: NodeState, found: TopicPartitionState, replicas: Sequence[int], alive: Collection[int]
+    node: NodeState, state: TopicPartitionState, replicas: Sequence[int], alive: Collection[int]
 ) -> PartitionChangeRecord:
-    """The change to these replicas. The partition has no records, so any live replica is in sync."""
-    topic_id, old = found
-    isr = [replica for replica in old.isr if replica in replicas] or [
-        replica for replica in replicas if replica in alive
-    ]
+    """Build the record that assigns a partition to ``replicas``, with a leader among the ``alive`` brokers."""
+    topic_id, partition = state
+    isr = [replica for replica in partition.isr if replica in replicas]
+    if not isr:
+        # The partition has no records, so any live replica is in sync.
+        isr = [replica for replica in replicas if replica in alive]
+
     change = PartitionChangeRecord(
         topic_id=topic_id,
-        partition_id=old.partition_id,
+        partition_id=partition.partition_id,
         replicas=list(replicas),
         isr=isr,
         leader=next((replica for replica in isr if replica in alive), NO_LEADER),
     )
-    if old.removing_replicas or old.adding_replicas:
+    if partition.removing_replicas or partition.adding_replicas:
         change.removing_replicas = change.adding_replicas = []
-    if old.eligible_leader_replicas or old.last_known_elr:
+    if partition.eligible_leader_replicas or partition.last_known_elr:
         change.eligible_leader_replicas = change.last_known_elr = []
     if node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL):
-        known = dict(zip(old.replicas, old.directories, strict=False))
-        change.directories = [known.get(replica) or choose_directory(node, replica) for replica in replicas]
+        directories = dict(zip(partition.replicas, partition.directories, strict=False))
+        change.directories = [directories.get(replica) or choose_directory(node, replica) for replica in replicas]
     return change

@@ -21,6 +21,7 @@ T = TypeVar("T")
 LOG_DIR = "/tmp/kafka-logs"
 """The default of log.dir, which DescribeConfigs reports too. Nothing is written there."""
 NO_EPOCH = -1
+"""The leader epoch of a request that does not state an epoch."""
 
 
 def respond_paced(results: Iterable[T], build: Callable[[list[T]], Message]) -> DeferredResult:
@@ -29,22 +30,24 @@ def respond_paced(results: Iterable[T], build: Callable[[list[T]], Message]) -> 
 
 
 def is_broker(node: NodeState) -> bool:
-    """Whether this node is registered as a broker, which ends when a real broker joins."""
+    """Return whether this node is registered as a broker. The registration ends when a real broker joins."""
     broker = node.committed.brokers.get(node.node_id)
     return broker is not None and node.is_own(broker)
 
 
 def find_dynamic_config(node: NodeState, name: str) -> str:
-    """The value that was set for this broker, or else for all brokers. Empty if there is none."""
+    """Return the dynamic value of a config for this broker, or else the cluster default, or else an empty string."""
     configs = node.committed.configs
-    own = configs.get(Resource(ConfigResourceType.BROKER, str(node.node_id)), {})
-    return own.get(name, configs.get(ALL_BROKERS, {}).get(name, ""))
+    broker_configs = configs.get(Resource(ConfigResourceType.BROKER, str(node.node_id)), {})
+    cluster_defaults = configs.get(ALL_BROKERS, {})
+    return broker_configs.get(name, cluster_defaults.get(name, ""))
 
 
 class TopicAccess:
-    """A client's access to the partitions of a topic. ``operation`` is the required permission, if any.
+    """Checks a client's access to the partitions of a topic on this broker.
 
-    ``name`` is ``None`` for an unknown topic id. The checks return an error code, or 0.
+    ``name`` is ``None`` for an unknown topic id. ``operation`` is the required permission on the topic, if any.
+    ``error_code`` is the error that applies to all partitions, or 0.
     """
 
     def __init__(
@@ -60,17 +63,30 @@ class TopicAccess:
             self.error_code = int(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 
     def check_exists(self, index: int) -> int:
-        """Check the permission, and that the partition exists."""
-        return self.error_code or (0 if index in self.partitions else int(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
+        """Return the error code if the client lacks the permission or the partition is unknown, and otherwise 0."""
+        if self.error_code:
+            return self.error_code
+        if index not in self.partitions:
+            return int(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        return 0
 
     def check_replica(self, index: int, epoch: int = NO_EPOCH, *, leader_only: bool = True) -> int:
-        """Also check that this broker serves the partition, and the client's leader epoch."""
+        """Return the error code if this broker cannot serve the partition to the client, and otherwise 0.
+
+        In addition to the checks of ``check_exists``, the broker must have a replica, and the client's leader ``epoch``
+        must be current or ``NO_EPOCH``. With ``leader_only``, the broker must also be the leader.
+        """
         if code := self.check_exists(index):
             return code
+
         partition = self.partitions[index]
         if self._broker_id not in partition.replicas:
             return int(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-        if epoch not in (NO_EPOCH, partition.leader_epoch):
-            is_stale = epoch < partition.leader_epoch
-            return int(ErrorCode.FENCED_LEADER_EPOCH if is_stale else ErrorCode.UNKNOWN_LEADER_EPOCH)
-        return int(ErrorCode.NOT_LEADER_OR_FOLLOWER) if leader_only and partition.leader != self._broker_id else 0
+        if epoch != NO_EPOCH:
+            if epoch < partition.leader_epoch:
+                return int(ErrorCode.FENCED_LEADER_EPOCH)
+            if epoch > partition.leader_epoch:
+                return int(ErrorCode.UNKNOWN_LEADER_EPOCH)
+        if leader_only and partition.leader != self._broker_id:
+            return int(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+        return 0

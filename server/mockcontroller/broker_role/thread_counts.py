@@ -1,4 +1,7 @@
-"""A running broker at most doubles or halves a thread pool in one change (kafka-behaviour § 14)."""
+"""Validates the resizing of a running broker's thread pools.
+
+One change may at most double or halve a pool (kafka-behaviour § 14).
+"""
 
 from __future__ import annotations
 
@@ -26,21 +29,38 @@ _THREAD_COUNTS = (
 
 
 def check_thread_counts(node: NodeState, resource: Resource, changes: NewValues) -> None:
-    """Raise ``ApiError`` if a count in effect changes too much. ``resource`` is this broker or the cluster default."""
-    own = Resource(resource.type, str(node.node_id))
-    layers = {owner: node.committed.configs.get(owner, {}) for owner in (own, ALL_BROKERS)}
-    broker = rules_of(node.config.configs).broker
-    before = NodeConfigs(broker, layers[own], layers[ALL_BROKERS], {})
-    altered = own if resource.name else ALL_BROKERS
-    layers[altered] = {name: value for name, value in {**layers[altered], **changes}.items() if value is not None}
-    after = NodeConfigs(broker, layers[own], layers[ALL_BROKERS], {})
-    pools = [(name, name) for name in _THREAD_COUNTS if name in broker.keys]
+    """Raise ``ApiError`` if the changes would more than double or halve the effective size of a thread pool.
+
+    ``resource`` is this broker or the cluster default.
+    """
+    this_broker = Resource(resource.type, str(node.node_id))
+    layers = {owner: node.committed.configs.get(owner, {}) for owner in (this_broker, ALL_BROKERS)}
+    definitions = rules_of(node.config.configs).broker
+    before = NodeConfigs(definitions, layers[this_broker], layers[ALL_BROKERS], static={})
+
+    altered = this_broker if resource.name else ALL_BROKERS
+    merged = {**layers[altered], **changes}
+    layers[altered] = {name: value for name, value in merged.items() if value is not None}
+    after = NodeConfigs(definitions, layers[this_broker], layers[ALL_BROKERS], static={})
+
+    for name in _THREAD_COUNTS:
+        if name in definitions.keys:
+            _check_resize(before, after, name)
     # Each listener has its own network threads.
-    listeners = node.raft.broker_state.endpoints.get(node.node_id, ())
-    pools += [(build_config_prefix(listener.name) + _NETWORK_THREADS, _NETWORK_THREADS) for listener in listeners]
-    for specific, name in pools:
-        old, new = (int(configs.in_force(specific) or configs.in_force(name) or 0) for configs in (before, after))
-        lowest, highest = max(old // 2, 1), old * 2
-        if old > 0 and not lowest <= new <= highest:
-            text = f"{name}: expected {lowest} to {highest}, since a change may at most halve or double it"
-            raise ApiError(ErrorCode.INVALID_REQUEST, text)
+    for listener in node.raft.broker_state.endpoints.get(node.node_id, ()):
+        _check_resize(before, after, _NETWORK_THREADS, prefix=build_config_prefix(listener.name))
+
+
+def _check_resize(before: NodeConfigs, after: NodeConfigs, name: str, prefix: str = "") -> None:
+    old_count = _find_thread_count(before, name, prefix)
+    new_count = _find_thread_count(after, name, prefix)
+    lowest = max(old_count // 2, 1)
+    highest = old_count * 2
+    if old_count > 0 and not lowest <= new_count <= highest:
+        message = f"{name}: expected {lowest} to {highest}, since a change may at most halve or double it"
+        raise ApiError(ErrorCode.INVALID_REQUEST, message)
+
+
+def _find_thread_count(configs: NodeConfigs, name: str, prefix: str) -> int:
+    """Return the effective value of a config, or 0 if it has none. A value with the listener ``prefix`` comes first."""
+    return int(configs.in_force(prefix + name) or configs.in_force(name) or 0)

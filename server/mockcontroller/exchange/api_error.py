@@ -12,9 +12,10 @@ Rejection = tuple[ErrorCode, str | None]
 
 
 class ApiError(Exception):
-    """One item of a request is rejected. The others may succeed.
+    """Rejects one item of a request, while the other items may succeed.
 
-    There is no message where a real controller sends none.
+    ``text`` is the error message, which is truncated to ``TEXT_MAX`` characters. It is ``None`` where a real controller
+    sends no message.
     """
 
     def __init__(self, code: ErrorCode, text: str | None = None) -> None:
@@ -30,5 +31,5 @@ class ApiError(Exception):
         """The error code and the message."""
         return self.code, self.text
 
-    # Released names.
+    # A deprecated alias, kept because it was released.
     refusal = rejection

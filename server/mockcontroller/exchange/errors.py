@@ -1,6 +1,6 @@
 """Builds an error response for any API, and summarizes the errors of a response.
 
-Both are done by the schemas, so that a new API needs nothing here.
+Both functions work from the message schemas, so a new API needs no code here.
 """
 
 from __future__ import annotations
@@ -21,12 +21,16 @@ from kafkaproto.schema.model import ArrayType, FieldSpec, MessageSchema, Primiti
 from kafkaproto.sets import SchemaSet
 
 _ERROR_MESSAGE = "ErrorMessage"
+_ERROR_NAMES = {code.value: code.name for code in ErrorCode}
+
+_HAS_SINGLE_CODE: dict[type[Message], bool] = {}
+"""Caches ``_has_single_error_code`` by response type."""
 
 
 def error_response(
     schema_set: SchemaSet, request: Request, code: ErrorCode, message: str | None = None, *, per_item: bool = False
 ) -> Message:
-    """The response that rejects ``request`` with ``code``.
+    """Build the response that rejects ``request`` with ``code``.
 
     If the response has a top-level error code in that version, the code goes there. Otherwise there is one result for
     each item that the request names, with the fields copied that request and response have in common. A request that
@@ -37,49 +41,56 @@ def error_response(
 
 
 def build_timeout_response(schema_set: SchemaSet, request: Request) -> Message:
-    """The response to a write whose timeout is not positive: REQUEST_TIMED_OUT (7) at the top and for each item."""
-    builder = ErrorResponseBuilder(schema_set, request, ErrorCode.REQUEST_TIMED_OUT, None)
+    """Build the response to a write whose timeout is not positive.
+
+    It has REQUEST_TIMED_OUT (7) both at the top level and in the result of each item.
+    """
+    builder = ErrorResponseBuilder(schema_set, request, ErrorCode.REQUEST_TIMED_OUT, message=None)
     response = builder.build()
     builder.fill_items(response, response.NAME, request.body, request.body.NAME)
     return response
 
 
 def summarize_errors(response: Message) -> str:
-    """``NONE``, or the names of the errors, for a log line."""
-    kind = type(response)
-    simple = _SIMPLE.get(kind)
-    if simple is None:
-        simple = _SIMPLE[kind] = _has_one_code(kind)
-    if simple:
-        return _name(response.error_code)  # type: ignore[attr-defined]
-    return ",".join(_name(code) for code in errors_of(response)) or ErrorCode.NONE.name
+    """Return the comma-separated names of the errors in a response, or ``NONE``, for a log line."""
+    response_type = type(response)
+    has_single_code = _HAS_SINGLE_CODE.get(response_type)
+    if has_single_code is None:
+        has_single_code = _has_single_error_code(response_type)
+        _HAS_SINGLE_CODE[response_type] = has_single_code
+
+    # Most responses have only a top-level error code, and need no search.
+    if has_single_code:
+        return _format_error_code(response.error_code)  # type: ignore[attr-defined]
+    return ",".join(_format_error_code(code) for code in errors_of(response)) or ErrorCode.NONE.name
 
 
-def _name(code: int) -> str:
-    return _NAMES.get(code) or str(code)
+def _format_error_code(code: int) -> str:
+    return _ERROR_NAMES.get(code) or str(code)
 
 
-_NAMES = {code.value: code.name for code in ErrorCode}
+def _has_single_error_code(response_type: type[Message]) -> bool:
+    """Return whether the top-level error code is the only error code of this response type."""
+    error_fields = fields_with_errors(response_type.schema(), response_type.NAME)
+    return [field.name for field in error_fields] == [ERROR_CODE]
 
 
-_SIMPLE: dict[type[Message], bool] = {}
-
-
-def _has_one_code(response: type[Message]) -> bool:
-    """Whether the only error code is at the top. That is so for most responses, and they need no search."""
-    schema = response.schema()
-    return [field.name for field in fields_with_errors(schema, response.NAME)] == [ERROR_CODE]
-
-
-def _content(value: object) -> Hashable:
-    """Equal for equal values that were made here, and found in a dict at once."""
+def _to_hashable(value: object) -> Hashable:
+    """Convert structs and lists to tuples recursively, so that equal results have the same dict key."""
     if isinstance(value, Struct):
-        return tuple(_content(getattr(value, name)) for name in value.FIELDS)
-    return tuple(map(_content, value)) if isinstance(value, list) else value
+        return tuple(_to_hashable(getattr(value, name)) for name in value.FIELDS)
+    if isinstance(value, list):
+        return tuple(map(_to_hashable, value))
+    return value
 
 
 class ErrorResponseBuilder:
-    """Builds the response of `error_response`. Faults extend it."""
+    """Builds the response that `error_response` describes. Fault injection subclasses it.
+
+    The methods walk the response and the request side by side. ``result`` is the response or a struct inside it, and
+    ``requested`` is the corresponding part of the request. ``result_struct`` and ``requested_struct`` are their names
+    in the schemas.
+    """
 
     def __init__(self, schema_set: SchemaSet, request: Request, code: ErrorCode, message: str | None) -> None:
         self.request = request
@@ -91,119 +102,136 @@ class ErrorResponseBuilder:
         self.message = message
 
     def build(self, *, per_item: bool = False) -> Message:
-        """See `error_response`."""
+        """Build the response. With ``per_item``, the top-level error code is left unset."""
         response = self.response_type()
         fill = self.fill_items if per_item else self.fill
         fill(response, response.NAME, self.request.body, self.request.body.NAME)
         return response
 
-    def fill(self, made: Struct, struct: str, asked: Struct, asked_struct: str) -> None:
-        """Put the code into ``made``, or into its items, one for each item of ``asked``."""
-        fields = self._fields(self.schema, struct)
-        by_name = {field.name: field for field in fields}
+    def fill(self, result: Struct, result_struct: str, requested: Struct, requested_struct: str) -> None:
+        """Set the error in ``result`` if it has an error code field, and otherwise in a result for each item."""
+        fields = self._fields(self.schema, result_struct)
         for field in fields:
             if field.type is Primitive.RECORDS and self.version not in field.nullable:
-                setattr(made, field.attribute, b"")
-        if ERROR_CODE in by_name:
-            made.error_code = int(self.code)  # type: ignore[attr-defined]
-            if _ERROR_MESSAGE in by_name:
-                nullable = self.version in by_name[_ERROR_MESSAGE].nullable
-                made.error_message = self.message if nullable else self.message or ""  # type: ignore[attr-defined]
-        elif PARTITION_ERROR_CODE in by_name:
-            made.partition_error_code = int(self.code)  # type: ignore[attr-defined]
-        else:
-            self.fill_items(made, struct, asked, asked_struct)
+                setattr(result, field.attribute, b"")
 
-    def fill_items(self, made: Struct, struct: str, asked: Struct, asked_struct: str) -> None:
-        """Give ``made`` a result with the code for each item of ``asked``."""
-        for field in self._fields(self.schema, struct):
-            child = self.schema.struct_of(field)
-            if child is not None and isinstance(field.type, ArrayType) and leads_to_error(field, self.schema):
-                setattr(made, field.attribute, self._items(child, asked, asked_struct))
+        fields_by_name = {field.name: field for field in fields}
+        if ERROR_CODE in fields_by_name:
+            result.error_code = int(self.code)  # type: ignore[attr-defined]
+            if _ERROR_MESSAGE in fields_by_name:
+                message = self.message
+                if message is None and self.version not in fields_by_name[_ERROR_MESSAGE].nullable:
+                    message = ""
+                result.error_message = message  # type: ignore[attr-defined]
+        elif PARTITION_ERROR_CODE in fields_by_name:
+            result.partition_error_code = int(self.code)  # type: ignore[attr-defined]
+        else:
+            self.fill_items(result, result_struct, requested, requested_struct)
+
+    def fill_items(self, result: Struct, result_struct: str, requested: Struct, requested_struct: str) -> None:
+        """Fill the arrays of ``result`` that can hold errors, with one failed result for each item of ``requested``."""
+        for field in self._fields(self.schema, result_struct):
+            item_spec = self.schema.struct_of(field)
+            if item_spec is not None and isinstance(field.type, ArrayType) and leads_to_error(field, self.schema):
+                setattr(result, field.attribute, self._items(item_spec, requested, requested_struct))
 
     def _is_copied(self, field: FieldSpec) -> bool:
-        """Whether a result takes this field from the request's field of the same name."""
+        """Return whether a result takes this field from the request's field of the same name."""
         return not leads_to_error(field, self.schema)
 
-    def _items(self, child: StructSpec, requested: Struct, requested_struct: str) -> list[Struct]:
+    def _items(self, item_spec: StructSpec, requested: Struct, requested_struct: str) -> list[Struct]:
+        """Build a failed result for each distinct item of ``requested``."""
         items: dict[Hashable, Struct] = {}
-        nameless = self._nameless(child)
-        for field in self._sources(child, requested_struct):
-            for element in getattr(requested, field.attribute) or ():
-                item = self._item(child, field, element)
-                # A result that names nothing belongs to its request by its place alone.
-                items.setdefault(len(items) if item == nameless else _content(item), item)
+        anonymous_item = self._build_anonymous_item(item_spec)
+        for source in self._sources(item_spec, requested_struct):
+            for element in getattr(requested, source.attribute) or ():
+                item = self._build_item(item_spec, source, element)
+                # A result that names nothing is matched to the request by its position, so it is never a duplicate.
+                key = len(items) if item == anonymous_item else _to_hashable(item)
+                items.setdefault(key, item)
         return list(items.values())
 
-    def _nameless(self, child: StructSpec) -> Struct | None:
-        """A result with nothing but the error."""
-        if all(field.name != ERROR_CODE for field in self._fields(self.schema, child.name)):
+    def _build_anonymous_item(self, item_spec: StructSpec) -> Struct | None:
+        """Build a result with nothing but the error, or return ``None`` if the struct has no error code field."""
+        if all(field.name != ERROR_CODE for field in self._fields(self.schema, item_spec.name)):
             return None
-        item = self.response_type.STRUCTS[child.name]()
-        self.fill(item, child.name, item, child.name)
+        item = self.response_type.STRUCTS[item_spec.name]()
+        self.fill(item, item_spec.name, item, item_spec.name)
         return item
 
-    def _sources(self, child: StructSpec, requested_struct: str) -> list[FieldSpec]:
-        """The arrays of the request that have most fields in common with the results."""
-        names = {field.name for field in self._fields(self.schema, child.name)}
+    def _sources(self, item_spec: StructSpec, requested_struct: str) -> list[FieldSpec]:
+        """Return the request's arrays whose elements have the most field names in common with the result struct."""
+        result_names = {field.name for field in self._fields(self.schema, item_spec.name)}
         arrays = [
-            candidate
-            for candidate in self._fields(self.request_schema, requested_struct)
-            if isinstance(candidate.type, ArrayType)
+            field for field in self._fields(self.request_schema, requested_struct) if isinstance(field.type, ArrayType)
         ]
-        common = {}
-        for array in arrays:
-            element = self.request_schema.struct_of(array)
-            own = self._fields(self.request_schema, element.name) if element is not None else ()
-            common[array.name] = len(names & {field.name for field in own})
-        return [array for array in arrays if common[array.name] == max(common.values())]
 
-    def _item(self, child: StructSpec, source: FieldSpec, one: object) -> Struct:
-        item = self.response_type.STRUCTS[child.name]()
-        if isinstance(one, Struct):
-            element = self.request_schema.struct_of(source)
-            assert element is not None
-            self._copy(item, child.name, one, element.name)
-            self.fill(item, child.name, one, element.name)
+        shared_counts = {}
+        for array in arrays:
+            element_spec = self.request_schema.struct_of(array)
+            element_names = set()
+            if element_spec is not None:
+                element_names = {field.name for field in self._fields(self.request_schema, element_spec.name)}
+            shared_counts[array.name] = len(result_names & element_names)
+        return [array for array in arrays if shared_counts[array.name] == max(shared_counts.values())]
+
+    def _build_item(self, item_spec: StructSpec, source: FieldSpec, element: object) -> Struct:
+        """Build the failed result for one element of the request's array ``source``."""
+        item = self.response_type.STRUCTS[item_spec.name]()
+        if isinstance(element, Struct):
+            element_spec = self.request_schema.struct_of(source)
+            assert element_spec is not None
+            self._copy_fields(item, item_spec.name, element, element_spec.name)
+            self.fill(item, item_spec.name, element, element_spec.name)
         else:
-            self._name(item, child, source, one)
-            self.fill(item, child.name, item, child.name)
+            self._set_identifier(item, item_spec, source, element)
+            self.fill(item, item_spec.name, item, item_spec.name)
         return item
 
-    def _copy(self, made: Struct, struct: str, requested: Struct, requested_struct: str) -> None:
-        """Copy the fields that have the same name and kind in both.
+    def _copy_fields(self, result: Struct, result_struct: str, requested: Struct, requested_struct: str) -> None:
+        """Copy the fields that have the same name and type in the request and the result.
 
-        If there are none, the first field of the request names the item.
+        If there are no such fields, the first field of the request identifies the item.
         """
-        theirs = {field.name: field for field in self._fields(self.request_schema, requested_struct)}
-        copied = False
-        for field in self._fields(self.schema, struct):
-            other = theirs.get(field.name)
-            if other is None or not self._is_copied(field):
+        request_fields = {field.name: field for field in self._fields(self.request_schema, requested_struct)}
+        has_copied = False
+        for field in self._fields(self.schema, result_struct):
+            request_field = request_fields.get(field.name)
+            if request_field is None or not self._is_copied(field):
                 continue
-            child, other_child = self.schema.struct_of(field), self.request_schema.struct_of(other)
-            value = getattr(requested, other.attribute)
-            if child is None and field.type == other.type:
-                setattr(made, field.attribute, value)
-                copied = True
-            elif child is not None and other_child is not None and isinstance(value, list):
-                setattr(made, field.attribute, [self._twin(child, element, other_child) for element in value])
-                copied = True
-        if not copied and theirs:
-            first = next(iter(theirs.values()))
-            self._name(made, self.schema.struct(struct), first, getattr(requested, first.attribute))
 
-    def _twin(self, child: StructSpec, element: Struct, other_child: StructSpec) -> Struct:
-        twin = self.response_type.STRUCTS[child.name]()
-        self._copy(twin, child.name, element, other_child.name)
-        return twin
+            result_spec = self.schema.struct_of(field)
+            request_spec = self.request_schema.struct_of(request_field)
+            value = getattr(requested, request_field.attribute)
+            if result_spec is None and field.type == request_field.type:
+                setattr(result, field.attribute, value)
+                has_copied = True
+            elif result_spec is not None and request_spec is not None and isinstance(value, list):
+                elements = [self._convert_element(element, request_spec, result_spec) for element in value]
+                setattr(result, field.attribute, elements)
+                has_copied = True
 
-    def _name(self, made: Struct, spec: StructSpec, source: FieldSpec, value: object) -> None:
-        kind = source.type.element if isinstance(source.type, ArrayType) else source.type
-        for field in self._fields(self.schema, spec.name):
-            if field.type == kind and isinstance(kind, Primitive) and field.name not in (ERROR_CODE, _ERROR_MESSAGE):
-                setattr(made, field.attribute, value)
+        if not has_copied and request_fields:
+            first_field = next(iter(request_fields.values()))
+            identifier = getattr(requested, first_field.attribute)
+            self._set_identifier(result, self.schema.struct(result_struct), first_field, identifier)
+
+    def _convert_element(self, element: Struct, request_spec: StructSpec, result_spec: StructSpec) -> Struct:
+        """Convert an element of a request array to the corresponding struct of the response."""
+        converted = self.response_type.STRUCTS[result_spec.name]()
+        self._copy_fields(converted, result_spec.name, element, request_spec.name)
+        return converted
+
+    def _set_identifier(self, result: Struct, result_spec: StructSpec, source: FieldSpec, identifier: object) -> None:
+        """Store a primitive from the request's field ``source`` in the result's first non-error field of that type."""
+        value_type = source.type.element if isinstance(source.type, ArrayType) else source.type
+        if not isinstance(value_type, Primitive):
+            return
+        for field in self._fields(self.schema, result_spec.name):
+            if field.type == value_type and field.name not in (ERROR_CODE, _ERROR_MESSAGE):
+                setattr(result, field.attribute, identifier)
                 return
 
     def _fields(self, schema: MessageSchema, struct: str) -> list[FieldSpec]:
+        """Return the fields that a struct has in the version of the request."""
         return [field for field in schema.struct(struct).fields if self.version in field.versions]

@@ -1,4 +1,4 @@
-"""How a client distinguishes this mock from real Kafka without any permission.
+"""The tagged field by which a client can distinguish this mock from real Kafka without needing any permission.
 
 An ApiVersions request that carries `MOCK_TAG` gets the tag back from the mock. Real Kafka ignores unknown tags.
 """
@@ -6,3 +6,4 @@ An ApiVersions request that carries `MOCK_TAG` gets the tag back from the mock. 
 from kafkaproto.messages.base import UnknownTag
 
 MOCK_TAG = UnknownTag(0x6D6F636B, b"mock-controller")
+"""The tag number is ``mock`` in ASCII, which is far above the tags that Kafka assigns."""

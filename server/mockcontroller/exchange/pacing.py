@@ -11,10 +11,14 @@ import trio
 T = TypeVar("T")
 
 _SLICE_S = 0.002
+"""The time in seconds after which other tasks get a turn."""
 
 
 async def collect_paced(items: Iterable[T]) -> list[T]:
-    """Like ``list(items)``. The iterable must tolerate changes that other tasks make meanwhile."""
+    """Collect the items into a list, and let other tasks run after each time slice.
+
+    The iterable must tolerate the changes that those tasks make.
+    """
     collected = []
     deadline = perf_counter() + _SLICE_S
     for item in items:

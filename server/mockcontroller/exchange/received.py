@@ -1,4 +1,4 @@
-"""A request that arrived, as tests see it."""
+"""The entries of the request history, which tests inspect."""
 
 from __future__ import annotations
 
@@ -16,35 +16,45 @@ if TYPE_CHECKING:
 
 
 class Completion:
-    """When a request arrived, and how it ended. The response itself is not kept.
+    """Records when a request arrived and how it ended. The response itself is not kept.
 
-    ``time`` is in seconds since 1970, and ``duration`` in seconds, or ``None`` while the request is pending.
-    ``outcome`` is that of `Reply`, or ``None`` without a complete response.
+    * ``time`` is the time of arrival, in seconds since 1970.
+    * ``duration`` is in seconds, or ``None`` while the request is pending.
+    * ``outcome`` is `Reply.outcome`, or ``None`` if no complete response was sent.
     """
 
     __slots__ = ("_started", "duration", "outcome", "time")
 
     def __init__(self) -> None:
-        self.time, self._started = time.time(), time.perf_counter()
+        self.time = time.time()
+        self._started = time.perf_counter()
         self.duration: float | None = None
         self.outcome: str | None = None
 
     def finish(self, reply: Reply | None) -> None:
-        """Record the response. A successful Envelope has the outcome of the request inside it."""
+        """Record the end of the request. ``reply`` is ``None`` if the connection ended without a response."""
         self.duration = time.perf_counter() - self._started
-        if reply is not None and not (isinstance(reply, FaultyResponse) and reply.reason):
-            self.outcome = reply.outcome
-            if reply.forwarded is not None and self.outcome == "NONE":
-                self.outcome = reply.forwarded[1].outcome
+        if reply is None:
+            return
+        if isinstance(reply, FaultyResponse) and reply.reason:
+            # A response that closes the connection does not count as complete.
+            return
+
+        self.outcome = reply.outcome
+        if reply.forwarded is not None and self.outcome == "NONE":
+            # A successful Envelope has the outcome of the request inside it.
+            _, inner_reply = reply.forwarded
+            self.outcome = inner_reply.outcome
 
 
 @dataclass(frozen=True, slots=True)
 class ReceivedRequest:
     """A received request, whether or not it got a response.
 
-    ``body`` is the typed message. ``client_id`` is None where the client sent null. ``peer`` is the client's address,
-    as ``127.0.0.1:40123``: equal for the requests of one connection. ``node_id`` is the receiving node, at its
-    ``listener`` for controllers or for brokers.
+    * ``body`` is the typed message.
+    * ``client_id`` is ``None`` if the client sent null.
+    * ``peer`` is the client's address, such as ``127.0.0.1:40123``. It is equal for all requests of a connection.
+    * ``node_id`` is the receiving node, and ``listener`` the kind of listener at which the request arrived.
     """
 
     api_key: int
@@ -61,10 +71,17 @@ class ReceivedRequest:
     def of(
         cls, request: Request, client: Client, node_id: int, completion: Completion | None = None
     ) -> ReceivedRequest:
-        """That request, which the client sent to that node."""
-        key, version, client_id = request.api_key, request.api_version, request.client_id
+        """Create the history entry for a request that ``client`` sent to node ``node_id``."""
         return cls(
-            key, version, client_id, request.body, client.peer, client.principal, node_id, client.kind, completion
+            request.api_key,
+            request.api_version,
+            request.client_id,
+            request.body,
+            client.peer,
+            client.principal,
+            node_id,
+            client.kind,
+            completion,
         )
 
     @property
@@ -74,7 +91,9 @@ class ReceivedRequest:
 
     @property
     def json(self) -> dict[str, Any]:
-        """The body in Kafka's JSON form; empty for a version that no release has, since it can't be read."""
+        """The body in Kafka's JSON form. It is empty for a version that no release has, which cannot be decoded."""
         from kafkaproto import to_json
 
-        return to_json(self.body, self.api_version) if self.api_version in self.body.schema().valid_versions else {}
+        if self.api_version not in self.body.schema().valid_versions:
+            return {}
+        return to_json(self.body, self.api_version)

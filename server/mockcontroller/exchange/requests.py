@@ -1,7 +1,7 @@
 """A request as the controller receives it, and its response.
 
-Both are made for every request, so they have to be fast to make. Objects with slots take two thirds of the time of a
-named tuple, and frozen ones three times as much as that.
+Both objects are created for every request, so they are mutable dataclasses with slots. Creating such an object takes
+two thirds of the time of a named tuple, whereas a frozen dataclass takes three times as long as a mutable one.
 """
 
 from __future__ import annotations
@@ -23,18 +23,19 @@ ANONYMOUS = "User:ANONYMOUS"
 """The principal of every PLAINTEXT client."""
 
 POLLING_APIS = frozenset({ApiKey.FETCH, ApiKey.FETCH_SNAPSHOT, ApiKey.BROKER_HEARTBEAT})
+"""The APIs that nodes call periodically, even when nothing changes."""
 SASL_APIS = frozenset({ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE})
 PRE_AUTHENTICATION_APIS = SASL_APIS | {ApiKey.API_VERSIONS}
 """A SASL listener serves only these until its client has authenticated."""
 
 RequestCheck = Callable[[Any], str | None]
-"""Gets the body of a request. Returns the reason why it must not be handled, as one line for a log, or ``None``."""
+"""A check of a request body. It returns a one-line reason for the log if the request is rejected, or else ``None``."""
 
 
 class Client(NamedTuple):
     """The client of a connection, and its listener.
 
-    * ``peer`` is the client as logs name it, and ``host`` its address in the form that ACLs have.
+    * ``peer`` identifies the client in logs, and ``host`` is its address in the form that ACLs use.
     * ``listener`` is the listener's name, and ``kind`` is controller or broker.
     * ``principal`` is a string such as ``User:alice``, or ``User:ANONYMOUS`` on PLAINTEXT.
     * ``forwarded`` is set if a broker sent the request on the client's behalf.
@@ -51,7 +52,7 @@ class Client(NamedTuple):
 
 
 def format_api(key: int) -> str:
-    """An API's name and key: ``METADATA (3)``, or ``API key 999`` for an unknown one."""
+    """Format an API's name and key as ``METADATA (3)``, or as ``API key 999`` if the key is unknown."""
     try:
         return f"{ApiKey(key).name} ({key})"
     except ValueError:
@@ -94,13 +95,14 @@ class Reply:
     _outcome: str = field(default="", init=False, repr=False)
 
     def is_polling(self, api_key: int) -> bool:
-        """Whether this responds to a routine fetch or heartbeat that changed nothing."""
+        """Return whether this is the response to a routine fetch or heartbeat that changed nothing."""
         return api_key in POLLING_APIS and not self.records and self.outcome == "NONE"
 
     @property
     def outcome(self) -> str:
-        """``NONE``, or the names of the body's errors, computed once for the log and the request history."""
-        self._outcome = self._outcome or summarize_errors(self.body)
+        """The names of the body's errors, or ``NONE``. It is computed once for the log and the request history."""
+        if not self._outcome:
+            self._outcome = summarize_errors(self.body)
         return self._outcome
 
 
