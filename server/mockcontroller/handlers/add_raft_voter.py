@@ -1,13 +1,29 @@
 """AddRaftVoter, key 80, versions 0–1, controller listener. KIP-853; version 1 is KIP-1186.
 
-Errors, in this order: 31 without ALTER on CLUSTER; 104 another cluster's id; 6 where the node does not lead; 42 without
-a valid id and directory id, or without an endpoint for the leader's listener; 7 while another change waits; 35 at
-kraft.version 0; 7 while another change is uncommitted; 126 the id is a voter already, whatever its directory. Then the
-leader sends the new voter ApiVersions: 7 without a response in time, 42 where it can't run the finalized kraft.version;
-and 7 where no majority of the larger set is alive. Success carries no message, and is sent after the commit, or
-(version 1 with AckWhenCommitted false) before it. A real leader crashes on a listener without a name, or an endpoint to
-dial without a host; the mock does not. Left out: whether the new voter has caught up with the log. From its first fetch
-on it counts for the majority by what it has; one that never fetches is simulated, and has everything at once.
+Errors, in this order:
+
+1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
+2. INCONSISTENT_CLUSTER_ID (104) for the id of another cluster.
+3. NOT_LEADER_OR_FOLLOWER (6) if the node is not the leader.
+4. INVALID_REQUEST (42) without a valid voter id and directory id, or without an endpoint for the leader's listener.
+5. REQUEST_TIMED_OUT (7) while another voter change is waiting for its new voter.
+6. UNSUPPORTED_VERSION (35) at kraft.version 0.
+7. REQUEST_TIMED_OUT (7) while another voter change is uncommitted.
+8. DUPLICATE_VOTER (126) if the id belongs to a voter, whatever its directory id is.
+
+The leader then sends ApiVersions to the new voter, which can lead to further errors:
+
+9. REQUEST_TIMED_OUT (7) if the new voter does not respond in time.
+10. INVALID_REQUEST (42) if the new voter does not support the finalized kraft.version.
+11. REQUEST_TIMED_OUT (7) if no majority of the enlarged voter set is alive.
+
+A successful response has no error message. It is sent after the commit, or before the commit if a version 1 request
+sets AckWhenCommitted to false.
+
+A real leader crashes on a listener without a name, or if the endpoint that it connects to has no host. The mock does
+not crash. It also does not check that the new voter has caught up with the log. From its first fetch on, the voter
+counts towards the majority with the offset that it has reached. A voter that never fetches is simulated, and
+acknowledges every record at once.
 """
 
 from __future__ import annotations
@@ -30,7 +46,7 @@ QUORUM_REQUEST_TIMEOUT_MS = 2_000
 
 @decides_itself(ApiKey.ADD_RAFT_VOTER, operation=AclOperation.ALTER)
 def add_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
-    """Dial the new voter, then write the voters with the new one."""
+    """Probe the new voter with ApiVersions, and then write the enlarged voter set."""
     request = context.request.body
     assert isinstance(request, AddRaftVoterRequest)
     rejection = changes.find_first_error(
@@ -41,67 +57,80 @@ def add_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult
         changes.check_no_pending_change(node),
         changes.check_dynamic_quorum(node),
         changes.check_voters_committed(node),
-        _known(node, request.voter_id),
+        _check_not_voter(node, request.voter_id),
     )
     if rejection is not None:
-        return _refuses(*rejection)
-    epoch, dial = node.epoch, node.dial
+        return _reject(*rejection)
+
+    epoch = node.epoch
+    dial = node.dial
     address = changes.endpoint_of(node, changes.endpoints(request.listeners))
     assert address is not None
-    seconds = max(0, min(request.timeout_ms, QUORUM_REQUEST_TIMEOUT_MS)) / 1000
+    timeout_s = max(0, min(request.timeout_ms, QUORUM_REQUEST_TIMEOUT_MS)) / 1000
 
-    async def step() -> ApiVersionsResponse | None:
-        return None if dial is None else await dial(*address, seconds)
+    async def probe_voter() -> ApiVersionsResponse | None:
+        if dial is None:
+            return None
+        return await dial(*address, timeout_s)
 
-    def then(node: NodeState, found: ApiVersionsResponse | None) -> ControllerResult:
+    def finish(node: NodeState, api_versions: ApiVersionsResponse | None) -> ControllerResult:
+        # The node may have lost its leadership while it waited for the new voter.
         if node.epoch != epoch or not node.leads:
-            return _refuses(ErrorCode.NOT_LEADER_OR_FOLLOWER, "")
-        return _decide(node, request, found)
+            return _reject(ErrorCode.NOT_LEADER_OR_FOLLOWER, message="")
+        return _add_voter(node, request, api_versions)
 
-    return DeferredResult(step, then, changes_voters=True)
+    return DeferredResult(probe_voter, finish, changes_voters=True)
 
 
-def _decide(node: NodeState, request: AddRaftVoterRequest, found: ApiVersionsResponse | None) -> ControllerResult:
-    if found is None or found.error_code:
-        return _refuses(ErrorCode.REQUEST_TIMED_OUT, f"controller {request.voter_id} does not respond at that endpoint")
-    lowest, highest = next(
-        (
-            (feature.min_version, feature.max_version)
-            for feature in found.supported_features
-            if feature.name == KRAFT_VERSION
-        ),
-        (0, 0),
-    )
+def _add_voter(
+    node: NodeState, request: AddRaftVoterRequest, api_versions: ApiVersionsResponse | None
+) -> ControllerResult:
+    """Check the new voter's ApiVersions response, which is ``None`` if it sent none, and write the voter set."""
+    if api_versions is None or api_versions.error_code:
+        return _reject(ErrorCode.REQUEST_TIMED_OUT, f"controller {request.voter_id} does not respond at that endpoint")
+
+    lowest, highest = _find_kraft_versions(api_versions)
     level = node.pending.quorum.kraft_version
     if not lowest <= level <= highest:
-        return _refuses(
+        return _reject(
             ErrorCode.INVALID_REQUEST,
             f"controller {request.voter_id} supports kraft.version {lowest} to {highest}, and {level} is finalized",
         )
-    voter = Voter(request.voter_id, request.voter_directory_id, changes.endpoints(request.listeners), (lowest, highest))
+
+    endpoints = changes.endpoints(request.listeners)
+    voter = Voter(request.voter_id, request.voter_directory_id, endpoints, kraft_versions=(lowest, highest))
     voters = [*node.live_voters(), voter]
     rejection = changes.report_no_majority(node, voters)
     if rejection is not None:
-        return _refuses(*rejection)
+        return _reject(*rejection)
+
     node.raft.becomes_voter(voter)
     return ControllerResult(
         AddRaftVoterResponse(error_message=None),
-        (changes.voters_batch(voters),),
+        batches=(changes.voters_batch(voters),),
         waits=request.ack_when_committed,
-        lost=_response(ErrorCode.NOT_LEADER_OR_FOLLOWER, ""),
+        lost=_build_error_response(ErrorCode.NOT_LEADER_OR_FOLLOWER, message=""),
     )
 
 
-def _known(node: NodeState, voter_id: int) -> changes.Rejection | None:
+def _find_kraft_versions(api_versions: ApiVersionsResponse) -> tuple[int, int]:
+    """Return the lowest and highest kraft.version that a node supports. Both are 0 if it does not list the feature."""
+    for feature in api_versions.supported_features:
+        if feature.name == KRAFT_VERSION:
+            return feature.min_version, feature.max_version
+    return 0, 0
+
+
+def _check_not_voter(node: NodeState, voter_id: int) -> changes.Rejection | None:
     voters = node.live_voters()
     if all(voter.voter_id != voter_id for voter in voters):
         return None
     return ErrorCode.DUPLICATE_VOTER, f"{voter_id} is a voter already; the voters are {changes.format_voters(voters)}"
 
 
-def _refuses(code: ErrorCode, text: str) -> ControllerResult:
-    return ControllerResult.reject(_response(code, text))
+def _reject(code: ErrorCode, message: str) -> ControllerResult:
+    return ControllerResult.reject(_build_error_response(code, message))
 
 
-def _response(code: ErrorCode, text: str) -> AddRaftVoterResponse:
-    return AddRaftVoterResponse(error_code=int(code), error_message=text)
+def _build_error_response(code: ErrorCode, message: str) -> AddRaftVoterResponse:
+    return AddRaftVoterResponse(error_code=int(code), error_message=message)

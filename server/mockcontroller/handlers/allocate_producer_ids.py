@@ -1,6 +1,6 @@
 """AllocateProducerIds, key 67, version 0, controller listener. KIP-730.
 
-Gives the broker the next 1000 ids, beginning with 0. Errors, in this order:
+Allocates the next block of 1000 producer ids to a broker. The first block begins at 0. Errors, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION.
 2. NOT_CONTROLLER (41) if the node is not active.
@@ -26,21 +26,22 @@ PRODUCER_ID_MAX = 2**63 - 1
 
 @writes(ApiKey.ALLOCATE_PRODUCER_IDS, operation=AclOperation.CLUSTER_ACTION)
 def allocate_producer_ids(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Hand out the next block."""
+    """Allocate the next block of producer ids."""
     request = context.request.body
     assert isinstance(request, AllocateProducerIdsRequest)
     if current_broker(node, request.broker_id, request.broker_epoch) is None:
-        return _error(ErrorCode.STALE_BROKER_EPOCH)
-    first = max(node.pending.producer_ids.next_id, 0)
-    if first > PRODUCER_ID_MAX - BLOCK_SIZE:
-        return _error(ErrorCode.UNKNOWN_SERVER_ERROR)
+        return _reject(ErrorCode.STALE_BROKER_EPOCH)
+
+    first_id = max(node.pending.producer_ids.next_id, 0)
+    if first_id > PRODUCER_ID_MAX - BLOCK_SIZE:
+        return _reject(ErrorCode.UNKNOWN_SERVER_ERROR)
+
     record = ProducerIdsRecord(
-        broker_id=request.broker_id, broker_epoch=request.broker_epoch, next_producer_id=first + BLOCK_SIZE
+        broker_id=request.broker_id, broker_epoch=request.broker_epoch, next_producer_id=first_id + BLOCK_SIZE
     )
-    return ControllerResult.writes(
-        AllocateProducerIdsResponse(producer_id_start=first, producer_id_len=BLOCK_SIZE), data_batch(node, record)
-    )
+    response = AllocateProducerIdsResponse(producer_id_start=first_id, producer_id_len=BLOCK_SIZE)
+    return ControllerResult.writes(response, data_batch(node, record))
 
 
-def _error(code: ErrorCode) -> ControllerResult:
+def _reject(code: ErrorCode) -> ControllerResult:
     return ControllerResult.reject(AllocateProducerIdsResponse(error_code=int(code)))

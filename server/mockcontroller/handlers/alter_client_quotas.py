@@ -2,7 +2,7 @@
 
 Errors of one entity are all INVALID_REQUEST (42):
 
-* The entity is empty, has an empty name or an unknown type, or is an address together with anything else.
+* The entity is empty, has an empty name or an unknown type, or combines an IP address with another type.
 * An operation is duplicated, or names a quota that the entity type lacks.
 * A value is not positive, or for an integer quota is fractional or too large.
 * The entity is duplicated. As in Kafka, the first change is still applied, but only the error is reported.
@@ -14,10 +14,14 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Mapping
 
-from kafkaproto.messages import AlterClientQuotasRequest, AlterClientQuotasResponse, ClientQuotaRecord
-from kafkaproto.messages import alter_client_quotas_response as response
-from kafkaproto.messages import client_quota_record as record
-from kafkaproto.messages.alter_client_quotas_request import EntityData, EntryData, OpData
+from kafkaproto.messages import (
+    AlterClientQuotasRequest,
+    AlterClientQuotasResponse,
+    ClientQuotaRecord,
+    alter_client_quotas_response,
+    client_quota_record,
+)
+from kafkaproto.messages.alter_client_quotas_request import EntryData, OpData
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -30,22 +34,32 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
 
-USER, CLIENT_ID, IP = "user", "client-id", "ip"
-INT32, INT64 = 2**31 - 1, 2**63 - 1
-_OF_CLIENTS: Mapping[str, int | None] = {
+USER = "user"
+CLIENT_ID = "client-id"
+IP = "ip"
+
+# The largest values of integer quotas.
+INT32 = 2**31 - 1
+INT64 = 2**63 - 1
+
+_CLIENT_QUOTAS: Mapping[str, int | None] = {
     "producer_byte_rate": INT64,
     "consumer_byte_rate": INT64,
     "request_percentage": None,
     "controller_mutation_rate": None,
 }
 QUOTAS: Mapping[frozenset[str], Mapping[str, int | None]] = {
-    frozenset({USER}): _OF_CLIENTS,
-    frozenset({CLIENT_ID}): _OF_CLIENTS,
-    frozenset({USER, CLIENT_ID}): _OF_CLIENTS,
+    frozenset({USER}): _CLIENT_QUOTAS,
+    frozenset({CLIENT_ID}): _CLIENT_QUOTAS,
+    frozenset({USER, CLIENT_ID}): _CLIENT_QUOTAS,
     frozenset({IP}): {"connection_creation_rate": INT32},
 }
-"""By the types that an entity is made of: its quotas, and for whole numbers the highest one."""
+"""The quota keys of each valid combination of entity types.
+
+Each key maps to its maximum if it is an integer quota, and to ``None`` if it may be fractional.
+"""
 NEARLY = 1e-6
+"""How far a value may be from a whole number and still count as an integer. Values are sent as doubles."""
 
 
 @writes(ApiKey.ALTER_CLIENT_QUOTAS, left_out="enforcement: no client is throttled; host names are not resolved")
@@ -53,77 +67,84 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerR
     """Apply the valid quota changes."""
     request = context.request.body
     assert isinstance(request, AlterClientQuotasRequest)
-    results: dict[Hashable, response.EntryData] = {}
+
+    results: dict[Hashable, alter_client_quotas_response.EntryData] = {}
     records: list[Message] = []
     for entry in request.entries:
-        identity = frozenset((component.entity_type, component.entity_name) for component in entry.entity)
-        result = response.EntryData(
-            error_message=None,
-            entity=[
-                response.EntityData(entity_type=component.entity_type, entity_name=component.entity_name)
-                for component in entry.entity
-            ],
-        )
+        entity_key = frozenset((component.entity_type, component.entity_name) for component in entry.entity)
+        result = _build_result(entry)
         try:
-            _check(entry, again=identity in results)
-            records += _records(node, entry)
+            _validate_entry(entry, is_duplicate=entity_key in results)
+            records += _build_records(node, entry)
         except ApiError as error:
             result.error_code = int(error.code)
             result.error_message = error.text
-        results[identity] = result
+        results[entity_key] = result
+
     if len(records) > RECORDS_MAX:
         return ControllerResult.reject(error_response(node.schema_set, context.request, *TOO_MANY_RECORDS))
-    answer = AlterClientQuotasResponse(entries=list(results.values()))
+    response = AlterClientQuotasResponse(entries=list(results.values()))
     if not records or request.validate_only:
-        return ControllerResult.nothing_to_write(answer)
-    return ControllerResult.writes(answer, data_batch(node, *records))
+        return ControllerResult.nothing_to_write(response)
+    return ControllerResult.writes(response, data_batch(node, *records))
 
 
-def _check(entry: EntryData, *, again: bool) -> None:
-    types = frozenset(component.entity_type for component in entry.entity)
-    known = QUOTAS.get(types)
-    fault = ""
-    if again:
-        fault = "duplicate entity in the request"
-    elif known is None:
-        fault = f"invalid quota entity: {' and '.join(sorted(types)) or 'empty'}"
-    elif any(component.entity_name == "" for component in entry.entity):
-        fault = "a name is empty"
-    elif len({op.key for op in entry.ops}) < len(entry.ops):
-        fault = "duplicate quota key"
-    else:
-        fault = next(_wrong(entry.ops, known), "")
-    if fault:
-        raise ApiError(ErrorCode.INVALID_REQUEST, fault)
+def _build_result(entry: EntryData) -> alter_client_quotas_response.EntryData:
+    """Build a successful result that repeats the entity of the entry."""
+    entity = [
+        alter_client_quotas_response.EntityData(entity_type=component.entity_type, entity_name=component.entity_name)
+        for component in entry.entity
+    ]
+    return alter_client_quotas_response.EntryData(error_message=None, entity=entity)
 
 
-def _wrong(ops: list[OpData], known: Mapping[str, int | None]) -> Iterator[str]:
-    for op in ops:
-        if op.remove:
-            continue
-        if op.key not in known:
-            yield f"invalid quota key {op.key} for this entity type"
-        elif op.value <= 0:
-            yield f"{op.key} must be positive"
-        elif (highest := known[op.key]) is not None:
-            if op.value > highest:
-                yield f"{op.key} must be at most {highest}"
-            if abs(round(op.value) - op.value) > NEARLY:
-                yield f"{op.key} must be an integer"
+def _validate_entry(entry: EntryData, *, is_duplicate: bool) -> None:
+    """Raise ``ApiError`` if the entity or one of its operations is invalid."""
+    if is_duplicate:
+        raise ApiError(ErrorCode.INVALID_REQUEST, "duplicate entity in the request")
 
+    entity_types = frozenset(component.entity_type for component in entry.entity)
+    quotas = QUOTAS.get(entity_types)
+    if quotas is None:
+        type_names = " and ".join(sorted(entity_types)) or "empty"
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"invalid quota entity: {type_names}")
+    if any(component.entity_name == "" for component in entry.entity):
+        raise ApiError(ErrorCode.INVALID_REQUEST, "a name is empty")
 
-def _records(node: NodeState, entry: EntryData) -> Iterator[ClientQuotaRecord]:
+    if len({op.key for op in entry.ops}) < len(entry.ops):
+        raise ApiError(ErrorCode.INVALID_REQUEST, "duplicate quota key")
     for op in entry.ops:
-        made = ClientQuotaRecord(
-            entity=[_entity(part) for part in entry.entity],
-            key=op.key,
-            value=0.0 if op.remove else op.value,
-            remove=op.remove,
-        )
-        before = node.pending.quotas.get(node.pending.quotas.key(made))
-        if before != (None if op.remove else made):
-            yield made
+        if not op.remove:
+            _validate_value(op, quotas)
 
 
-def _entity(part: EntityData) -> record.EntityData:
-    return record.EntityData(entity_type=part.entity_type, entity_name=part.entity_name)
+def _validate_value(op: OpData, quotas: Mapping[str, int | None]) -> None:
+    """Raise ``ApiError`` unless the operation sets one of ``quotas`` to a valid value."""
+    if op.key not in quotas:
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"invalid quota key {op.key} for this entity type")
+    if op.value <= 0:
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"{op.key} must be positive")
+
+    integer_maximum = quotas[op.key]
+    if integer_maximum is None:
+        return
+    if op.value > integer_maximum:
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"{op.key} must be at most {integer_maximum}")
+    if abs(round(op.value) - op.value) > NEARLY:
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"{op.key} must be an integer")
+
+
+def _build_records(node: NodeState, entry: EntryData) -> Iterator[ClientQuotaRecord]:
+    """Yield a record for each operation that changes a quota."""
+    for op in entry.ops:
+        entity = [
+            client_quota_record.EntityData(entity_type=component.entity_type, entity_name=component.entity_name)
+            for component in entry.entity
+        ]
+        value = 0.0 if op.remove else op.value
+        record = ClientQuotaRecord(entity=entity, key=op.key, value=value, remove=op.remove)
+
+        current_record = node.pending.quotas.get(node.pending.quotas.key(record))
+        target_record = None if op.remove else record
+        if current_record != target_record:
+            yield record

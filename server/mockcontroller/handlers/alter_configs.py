@@ -1,7 +1,7 @@
 """AlterConfigs, key 33, versions 0–2, both listeners. KIP-133; superseded by key 44.
 
-The request replaces all configs of a resource; null deletes one, and the last duplicate wins. With validation on, a
-null value or a duplicate gets INVALID_REQUEST (42).
+The request replaces all configs of a resource. A null value deletes a config, and the last duplicate wins. With
+validation on, a null value or a duplicate gets INVALID_REQUEST (42) instead.
 
 The other errors of a resource are those of ``configs.changes``. Resources without an error are written in one batch. At
 a broker's listener, the errors of ``config_validation`` come before all others.
@@ -36,38 +36,38 @@ def alter_configs(node: NodeState, context: RequestContext) -> ControllerResult:
     assert isinstance(request, AlterConfigsRequest)
     resources = [Resource(resource.resource_type, resource.resource_name) for resource in request.resources]
 
-    def wanted(place: int) -> NewValues:
-        return _values(node, resources[place], request.resources[place].configs)
+    def compute_values(position: int) -> NewValues:
+        return _compute_new_values(node, resources[position], request.resources[position].configs)
 
-    decision = decide(node, context, resources, wanted, validate_only=request.validate_only)
-    return build_result(node, resources, decision, _response)
+    decision = decide(node, context, resources, compute_values, validate_only=request.validate_only)
+    return build_result(node, resources, decision, _build_response)
 
 
 @decides_itself(ApiKey.ALTER_CONFIGS, listener="broker")
 def check_and_forward(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
-    """Validate and forward, as a broker does."""
+    """Validate the resources as a broker does, and forward the valid ones to the controller."""
 
-    def check(resource: Resource, requested: AlterConfigsResource) -> None:
+    def validate_resource(resource: Resource, entry: AlterConfigsResource) -> None:
         if resource.type == ConfigResourceType.BROKER_LOGGER:
             raise ApiError(ErrorCode.INVALID_REQUEST, "this API cannot alter logger levels")
-        check_names(resource, requested.configs)
-        check_broker(node, resource, lambda: _values(node, resource, requested.configs))
+        check_names(resource, entry.configs)
+        check_broker(node, resource, lambda: _compute_new_values(node, resource, entry.configs))
 
-    return config_validation.check_and_forward(node, context, check, _response)
+    return config_validation.check_and_forward(node, context, validate_resource, _build_response)
 
 
-def _response(results: Iterable[Result]) -> AlterConfigsResponse:
-    made = AlterConfigsResponse()
-    for resource, code, text in results:
-        made.responses.append(
-            AlterConfigsResourceResponse(
-                error_code=code, error_message=text, resource_type=resource.type, resource_name=resource.name
-            )
+def _build_response(results: Iterable[Result]) -> AlterConfigsResponse:
+    responses = [
+        AlterConfigsResourceResponse(
+            error_code=code, error_message=message, resource_type=resource.type, resource_name=resource.name
         )
-    return made
+        for resource, code, message in results
+    ]
+    return AlterConfigsResponse(responses=responses)
 
 
-def _values(node: NodeState, resource: Resource, configs: Sequence[AlterableConfig]) -> NewValues:
+def _compute_new_values(node: NodeState, resource: Resource, configs: Sequence[AlterableConfig]) -> NewValues:
+    """Return the requested values, and ``None`` for each existing config that the request omits."""
     if node.config.configs.validation:
         counts = Counter(config.name for config in configs)
         for config in configs:
@@ -75,6 +75,8 @@ def _values(node: NodeState, resource: Resource, configs: Sequence[AlterableConf
                 raise ApiError(ErrorCode.INVALID_REQUEST, f"duplicate config {config.name}")
             if config.value is None:
                 raise ApiError(ErrorCode.INVALID_REQUEST, f"no value for {config.name}")
-    named: dict[str, str | None] = {config.name: config.value for config in configs}
-    gone = [name for name in node.pending.configs.get(resource, {}) if name not in named]
-    return {**named, **dict.fromkeys(gone)}
+
+    new_values: dict[str, str | None] = {config.name: config.value for config in configs}
+    for name in node.pending.configs.get(resource, {}):
+        new_values.setdefault(name, None)
+    return new_values

@@ -3,12 +3,12 @@
 The whole request gets REQUEST_TIMED_OUT (7) unless its timeout is positive. Errors of one partition, in this order:
 
 1. UNKNOWN_TOPIC_OR_PARTITION (3).
-2. NO_REASSIGNMENT_IN_PROGRESS (85) if there is none to cancel.
+2. NO_REASSIGNMENT_IN_PROGRESS (85) if there is no reassignment to cancel.
 3. INVALID_REPLICA_ASSIGNMENT (39) if cancelling would leave no replica in sync, and the topic forbids unclean
    elections.
 4. INVALID_REPLICA_ASSIGNMENT (39) for no replicas, and for brokers that aren't registered, or are duplicated.
-5. INVALID_REPLICATION_FACTOR (38) for another number of replicas, unless the request allows that. Below version 1 it
-   always does.
+5. INVALID_REPLICATION_FACTOR (38) if the number of replicas changes, unless the request allows that. Version 0 always
+   allows it.
 
 New replicas are added first, and old ones leave once the new ones are in sync (kafka-behaviour § 12). A reassignment
 that only removes or reorders replicas completes at once.
@@ -50,11 +50,13 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
     request = context.request.body
     assert isinstance(request, AlterPartitionReassignmentsRequest)
     if not request.topics:
-        # Unlike the others, this error has an empty message.
+        # This response has an empty error message, whereas other successful responses have null.
         return ControllerResult.nothing_to_write(AlterPartitionReassignmentsResponse())
     if request.timeout_ms <= 0:
         return ControllerResult.reject(build_timeout_response(node.schema_set, context.request))
-    changes, placer = PartitionChanges(node), ReplicaPlacer(node)
+
+    changes = PartitionChanges(node)
+    placer = ReplicaPlacer(node)
     response = AlterPartitionReassignmentsResponse(
         error_message=None, allow_replication_factor_change=request.allow_replication_factor_change
     )
@@ -64,39 +66,43 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
         for requested in topic.partitions:
             result = ReassignablePartitionResponse(partition_index=requested.partition_index, error_message=None)
             try:
-                found = find_partition(node, topic.name, requested.partition_index)
+                state = find_partition(node, topic.name, requested.partition_index)
                 if requested.replicas is None:
-                    change = _given_up(found.partition, changes.election_of(found.topic_id))
+                    change = _build_cancellation(state.partition, changes.election_of(state.topic_id))
                 else:
                     placer.check(requested.partition_index, requested.replicas, leads=False)
                     if not request.allow_replication_factor_change:
-                        _check_number(found.partition, requested.replicas)
-                    change = reassign(found.partition, requested.replicas)
-                record = changes.change(found, change)
-                records += [] if record is None else [record]
+                        _check_replication_factor(state.partition, requested.replicas)
+                    change = reassign(state.partition, requested.replicas)
+                record = changes.change(state, change)
+                if record is not None:
+                    records.append(record)
             except ApiError as error:
                 result.error_code = int(error.code)
                 result.error_message = error.text
             results.append(result)
         response.responses.append(ReassignableTopicResponse(name=topic.name, partitions=results))
-    return (
-        ControllerResult.writes(response, data_batch(node, *records))
-        if records
-        else ControllerResult.nothing_to_write(response)
-    )
+
+    if not records:
+        return ControllerResult.nothing_to_write(response)
+    return ControllerResult.writes(response, data_batch(node, *records))
 
 
-def _given_up(partition: PartitionRecord, election: Election) -> PartitionChange:
+def _build_cancellation(partition: PartitionRecord, election: Election) -> PartitionChange:
+    """Build the change that cancels a reassignment, or raise ``ApiError`` if it cannot be cancelled."""
     if not is_reassigning(partition):
         raise ApiError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
     if set(partition.isr) <= set(partition.adding_replicas) and election is not Election.UNCLEAN:
-        text = "only new replicas are in sync, and unclean.leader.election.enable is false"
-        raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, text)
+        message = "only new replicas are in sync, and unclean.leader.election.enable is false"
+        raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
     return cancel_reassignment(partition, election)
 
 
-def _check_number(partition: PartitionRecord, replicas: Sequence[int]) -> None:
-    now = len(set(partition.replicas) - set(partition.removing_replicas))
-    if len(replicas) != now:
-        text = f"the partition has {now} replicas, and the request forbids changing the replication factor"
-        raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, text)
+def _check_replication_factor(partition: PartitionRecord, replicas: Sequence[int]) -> None:
+    """Raise ``ApiError`` if ``replicas`` would change the replication factor. Replicas being removed do not count."""
+    current_factor = len(set(partition.replicas) - set(partition.removing_replicas))
+    if len(replicas) != current_factor:
+        message = (
+            f"the partition has {current_factor} replicas, and the request forbids changing the replication factor"
+        )
+        raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, message)

@@ -1,4 +1,12 @@
-"""AlterReplicaLogDirs, key 34, broker listener."""
+"""AlterReplicaLogDirs, key 34, broker listener.
+
+A mock broker has a single log directory, so a valid move changes nothing. Errors of one partition, in this order:
+
+1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
+2. LOG_DIR_NOT_FOUND (57) for any other directory.
+3. UNKNOWN_TOPIC_OR_PARTITION (3).
+4. REPLICA_NOT_AVAILABLE (9) if this broker has no replica of the partition.
+"""
 
 from __future__ import annotations
 
@@ -19,30 +27,37 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.ALTER_REPLICA_LOG_DIRS, listener="broker")
 def alter_replica_log_dirs(node: NodeState, context: RequestContext) -> DeferredResult:
-    """A broker has one directory, so a valid move changes nothing."""
+    """Validate the requested moves of replicas."""
     request = context.request.body
     assert isinstance(request, AlterReplicaLogDirsRequest)
-    authorized = node.permits(context, AclOperation.ALTER)
-    paths: dict[str, dict[int, str]] = {}
+    is_authorized = node.permits(context, AclOperation.ALTER)
+
+    # The request is grouped by directory, but the response by topic. The last directory named for a partition wins.
+    paths_by_topic: dict[str, dict[int, str]] = {}
     for directory in request.dirs:
         for topic in directory.topics:
-            paths.setdefault(topic.name, {}).update(dict.fromkeys(topic.partitions, directory.path))
+            paths = paths_by_topic.setdefault(topic.name, {})
+            for index in topic.partitions:
+                paths[index] = directory.path
 
-    def check(access: TopicAccess, index: int, path: str) -> int:
-        if not authorized:
+    def check_move(access: TopicAccess, index: int, path: str) -> int:
+        if not is_authorized:
             return int(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
         if path != LOG_DIR:
             return int(ErrorCode.LOG_DIR_NOT_FOUND)
         code = access.check_replica(index, leader_only=False)
-        return int(ErrorCode.REPLICA_NOT_AVAILABLE) if code == ErrorCode.NOT_LEADER_OR_FOLLOWER else code
+        if code == ErrorCode.NOT_LEADER_OR_FOLLOWER:
+            return int(ErrorCode.REPLICA_NOT_AVAILABLE)
+        return code
 
-    def move(name: str) -> AlterReplicaLogDirTopicResult:
-        access = TopicAccess(node, context, name, None)
-        results = [
-            AlterReplicaLogDirPartitionResult(partition_index=index, error_code=check(access, index, path))
-            for index, path in paths[name].items()
+    def build_topic_result(name: str) -> AlterReplicaLogDirTopicResult:
+        access = TopicAccess(node, context, name, operation=None)
+        partitions = [
+            AlterReplicaLogDirPartitionResult(partition_index=index, error_code=check_move(access, index, path))
+            for index, path in paths_by_topic[name].items()
         ]
-        return AlterReplicaLogDirTopicResult(topic_name=name, partitions=results)
+        return AlterReplicaLogDirTopicResult(topic_name=name, partitions=partitions)
 
-    results = (move(name) for name in paths if paths[name] or not authorized)
+    # A topic without partitions is listed only in the response to an unauthorized request.
+    results = (build_topic_result(name) for name in paths_by_topic if paths_by_topic[name] or not is_authorized)
     return respond_paced(results, lambda topics: AlterReplicaLogDirsResponse(results=topics))

@@ -5,18 +5,15 @@ Errors of one user, in this order:
 1. UNSUPPORTED_VERSION (35) below metadata.version 11.
 2. UNACCEPTABLE_CREDENTIAL (93) for an empty name.
 3. UNSUPPORTED_SASL_MECHANISM (33).
-4. RESOURCE_NOT_FOUND (91) for a credential to delete that isn't there.
+4. RESOURCE_NOT_FOUND (91) for the deletion of a credential that does not exist.
 5. UNACCEPTABLE_CREDENTIAL (93) for fewer than 4,096 or more than 16,384 iterations.
 
 A duplicate user gets the error of its first entry, or DUPLICATE_RESOURCE (92).
 
-The log has keys that are made from the salted password, not that itself.
+The log stores only the keys that are derived from the salted password, never the salted password itself.
 """
 
 from __future__ import annotations
-
-from collections.abc import Callable, Iterable
-from functools import partial
 
 from kafkaproto.messages import (
     AlterUserScramCredentialsRequest,
@@ -44,56 +41,57 @@ def alter_user_scram_credentials(node: NodeState, context: RequestContext) -> Co
     """Apply the valid deletions and upsertions."""
     request = context.request.body
     assert isinstance(request, AlterUserScramCredentialsRequest)
-    wanted: Iterable[tuple[str, Callable[[], Message]]] = [
-        *((deletion.name, partial(_deleted, node, deletion)) for deletion in request.deletions),
-        *((upsertion.name, partial(_set, upsertion)) for upsertion in request.upsertions),
-    ]
+    alterations: list[ScramCredentialDeletion | ScramCredentialUpsertion] = [*request.deletions, *request.upsertions]
+
     results: dict[str, AlterUserScramCredentialsResult] = {}
-    made: dict[str, Message] = {}
-    for name, make in wanted:
-        result = results.setdefault(name, AlterUserScramCredentialsResult(user=name, error_message=None))
+    records: dict[str, Message] = {}
+    for alteration in alterations:
+        user = alteration.name
+        result = results.setdefault(user, AlterUserScramCredentialsResult(user=user, error_message=None))
         if result.error_code:
             continue
+        if user in records:
+            # Neither alteration of a duplicate user is applied.
+            del records[user]
+            result.error_code = int(ErrorCode.DUPLICATE_RESOURCE)
+            result.error_message = "duplicate user in the request"
+            continue
         try:
-            _check(node, name, made.pop(name, None))
-            made[name] = make()
+            records[user] = _build_record(node, alteration)
         except ApiError as error:
             result.error_code = int(error.code)
             result.error_message = error.text
-    response, records = AlterUserScramCredentialsResponse(results=list(results.values())), made.values()
-    return (
-        ControllerResult.writes(response, data_batch(node, *records))
-        if records
-        else ControllerResult.nothing_to_write(response)
-    )
+
+    response = AlterUserScramCredentialsResponse(results=list(results.values()))
+    if not records:
+        return ControllerResult.nothing_to_write(response)
+    return ControllerResult.writes(response, data_batch(node, *records.values()))
 
 
-def _check(node: NodeState, name: str, before: Message | None) -> None:
-    if before is not None:
-        raise ApiError(ErrorCode.DUPLICATE_RESOURCE, "duplicate user in the request")
+def _build_record(node: NodeState, alteration: ScramCredentialDeletion | ScramCredentialUpsertion) -> Message:
+    """Build the record of a deletion or upsertion, or raise ``ApiError`` if it is invalid."""
     if not node.pending.features.at_least(SCRAM_LEVEL):
         raise ApiError(ErrorCode.UNSUPPORTED_VERSION, f"SCRAM credentials require metadata.version {SCRAM_LEVEL}")
-    if not name:
+    if not alteration.name:
         raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, "the name is empty")
+    if alteration.mechanism not in HASHES:
+        raise ApiError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, f"unknown SCRAM mechanism {alteration.mechanism}")
+
+    if isinstance(alteration, ScramCredentialDeletion):
+        return _build_deletion_record(node, alteration)
+    return _build_upsertion_record(alteration)
 
 
-def _check_mechanism(mechanism: int) -> None:
-    if mechanism not in HASHES:
-        raise ApiError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, f"unknown SCRAM mechanism {mechanism}")
-
-
-def _deleted(node: NodeState, deletion: ScramCredentialDeletion) -> Message:
-    _check_mechanism(deletion.mechanism)
+def _build_deletion_record(node: NodeState, deletion: ScramCredentialDeletion) -> Message:
     record = RemoveUserScramCredentialRecord(name=deletion.name, mechanism=deletion.mechanism)
     if node.pending.credentials.key(record) not in node.pending.credentials:
         raise ApiError(ErrorCode.RESOURCE_NOT_FOUND, "the user has no such credential")
     return record
 
 
-def _set(upsertion: ScramCredentialUpsertion) -> Message:
-    _check_mechanism(upsertion.mechanism)
+def _build_upsertion_record(upsertion: ScramCredentialUpsertion) -> Message:
     if upsertion.iterations not in ITERATIONS:
-        text = f"expected {ITERATIONS.start} to {ITERATIONS.stop - 1} iterations, got {upsertion.iterations}"
-        raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, text)
+        message = f"expected {ITERATIONS.start} to {ITERATIONS.stop - 1} iterations, got {upsertion.iterations}"
+        raise ApiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, message)
     keys = ScramKeys.of_salted(upsertion.salted_password, upsertion.mechanism, upsertion.salt, upsertion.iterations)
     return UserScramCredentialRecord(name=upsertion.name, mechanism=upsertion.mechanism, **keys._asdict())

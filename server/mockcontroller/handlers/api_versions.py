@@ -4,13 +4,14 @@ Errors:
 
 * UNSUPPORTED_VERSION (35) for a version outside the range. The response is in version 0, and lists only ApiVersions.
 * INVALID_REQUEST (42) if the name or version of the client's software is invalid (from version 3 on), or if only one of
-  ClusterId and NodeId is there (version 5).
+  ClusterId and NodeId is set (version 5).
 
 A broker's listener has some differences:
 
 * REBOOTSTRAP_REQUIRED (129) if ClusterId or NodeId is that of another node. Controllers don't compare them.
-* Produce is listed from version 0 on, though it is taken from 3 on. Old clients would give up otherwise.
-* The epoch of the finalized features moves with each record.
+* Produce is advertised from version 0, although it is accepted only from version 3. Old clients would give up
+  otherwise.
+* The epoch of the finalized features advances with each record.
 
 The response comes from the committed image. Finalized features are sorted by name after metadata.version; Kafka uses
 hash order. Supported features are the release's, so the decommission marker never appears.
@@ -19,6 +20,7 @@ hash order. Supported features are the release's, so the decommission marker nev
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.api_versions_response import ApiVersion, FinalizedFeatureKey, SupportedFeatureKey
@@ -33,59 +35,84 @@ from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 SOFTWARE_FIRST_VERSION = 3
+"""From this version on, the request names the client's software."""
 MINIMUM_ZERO_FIRST_VERSION = 4
 """Features with a minimum level of 0 are listed from this version on; older clients fail on them (KAFKA-17492)."""
 DESTINATION_FIRST_VERSION = 5
+"""From this version on, the request may name the cluster and the node that the client expects to reach."""
 
-_SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9.-]*[a-zA-Z0-9])?")
+_NO_NODE_ID = -1
+_OLDEST_ACCEPTED_PRODUCE_VERSION = 3
+_SOFTWARE_PATTERN = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9.-]*[a-zA-Z0-9])?")
 
 
 @reads(ApiKey.API_VERSIONS)
 @reads(ApiKey.API_VERSIONS, listener="broker")
 def api_versions(node: NodeState, context: RequestContext) -> ReadResult:
-    """The node's APIs and supported features, and the cluster's finalized features."""
-    request, version = context.request.body, context.request.api_version
+    """Return the node's APIs and supported features, and the cluster's finalized features."""
+    request = context.request.body
     assert isinstance(request, ApiVersionsRequest)
+    version = context.request.api_version
     at_broker = context.client.kind == "broker"
-    gate = node.gates[context.client.kind]
+    version_ranges = node.gates[context.client.kind]
+
     if context.unsupported_version:
-        lowest, highest = gate[ApiKey.API_VERSIONS]
-        own = ApiVersion(api_key=int(ApiKey.API_VERSIONS), min_version=lowest, max_version=highest)
-        return ReadResult(ApiVersionsResponse(error_code=int(ErrorCode.UNSUPPORTED_VERSION), api_keys=[own]), version=0)
+        lowest, highest = version_ranges[ApiKey.API_VERSIONS]
+        supported = ApiVersion(api_key=int(ApiKey.API_VERSIONS), min_version=lowest, max_version=highest)
+        response = ApiVersionsResponse(error_code=int(ErrorCode.UNSUPPORTED_VERSION), api_keys=[supported])
+        return ReadResult(response, version=0)
     if not _is_valid(request, version):
         return ReadResult(ApiVersionsResponse(error_code=int(ErrorCode.INVALID_REQUEST)))
-    if at_broker and request.node_id != -1 and (request.cluster_id, request.node_id) != (node.cluster_id, node.node_id):
-        return ReadResult(ApiVersionsResponse(error_code=int(ErrorCode.REBOOTSTRAP_REQUIRED)))
-    return ReadResult(
-        ApiVersionsResponse(
-            api_keys=[
-                ApiVersion(api_key=key, min_version=0 if (key, low) == (ApiKey.PRODUCE, 3) else low, max_version=high)
-                for key, (low, high) in gate.items()
-            ],
-            supported_features=[
-                SupportedFeatureKey(name=name, min_version=low, max_version=high)
-                for name, (low, high) in node.facts.feature_ranges().items()
-                if low > 0 or version >= MINIMUM_ZERO_FIRST_VERSION
-            ],
-            finalized_features_epoch=node.committed.end_offset - 1 if at_broker else node.committed.features.epoch,
-            finalized_features=[
-                FinalizedFeatureKey(name=name, max_version_level=level, min_version_level=level)
-                for name, level in _finalized(node).items()
-            ],
-            unknown_tagged_fields=(MOCK_TAG,) if MOCK_TAG in request.unknown_tagged_fields else (),
-        )
+    if at_broker and request.node_id != _NO_NODE_ID:
+        is_expected_node = request.cluster_id == node.cluster_id and request.node_id == node.node_id
+        if not is_expected_node:
+            return ReadResult(ApiVersionsResponse(error_code=int(ErrorCode.REBOOTSTRAP_REQUIRED)))
+
+    supported_features = [
+        SupportedFeatureKey(name=name, min_version=lowest, max_version=highest)
+        for name, (lowest, highest) in node.facts.feature_ranges().items()
+        if lowest > 0 or version >= MINIMUM_ZERO_FIRST_VERSION
+    ]
+    finalized_features = [
+        FinalizedFeatureKey(name=name, max_version_level=level, min_version_level=level)
+        for name, level in _collect_finalized_levels(node).items()
+    ]
+    features_epoch = node.committed.end_offset - 1 if at_broker else node.committed.features.epoch
+    echoed_tags = (MOCK_TAG,) if MOCK_TAG in request.unknown_tagged_fields else ()
+    response = ApiVersionsResponse(
+        api_keys=_list_advertised_apis(version_ranges),
+        supported_features=supported_features,
+        finalized_features_epoch=features_epoch,
+        finalized_features=finalized_features,
+        unknown_tagged_fields=echoed_tags,
     )
+    return ReadResult(response)
 
 
 def _is_valid(request: ApiVersionsRequest, version: int) -> bool:
-    if version >= SOFTWARE_FIRST_VERSION and not (
-        _SOFTWARE.fullmatch(request.client_software_name) and _SOFTWARE.fullmatch(request.client_software_version)
-    ):
-        return False
-    return version < DESTINATION_FIRST_VERSION or (request.cluster_id is None) == (request.node_id == -1)
+    if version >= SOFTWARE_FIRST_VERSION:
+        if not _SOFTWARE_PATTERN.fullmatch(request.client_software_name):
+            return False
+        if not _SOFTWARE_PATTERN.fullmatch(request.client_software_version):
+            return False
+    if version >= DESTINATION_FIRST_VERSION:
+        has_cluster_id = request.cluster_id is not None
+        has_node_id = request.node_id != _NO_NODE_ID
+        return has_cluster_id == has_node_id
+    return True
 
 
-def _finalized(node: NodeState) -> dict[str, int]:
+def _list_advertised_apis(version_ranges: Mapping[int, tuple[int, int]]) -> list[ApiVersion]:
+    apis = []
+    for key, (lowest, highest) in version_ranges.items():
+        if lowest == _OLDEST_ACCEPTED_PRODUCE_VERSION and key == ApiKey.PRODUCE:
+            # Old clients give up unless Produce is advertised from version 0.
+            lowest = 0
+        apis.append(ApiVersion(api_key=key, min_version=lowest, max_version=highest))
+    return apis
+
+
+def _collect_finalized_levels(node: NodeState) -> dict[str, int]:
     if node.committed.features.metadata_version is None:
         # A node that has read no metadata.version knows nothing of features, kraft.version included.
         return {}

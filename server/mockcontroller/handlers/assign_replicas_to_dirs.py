@@ -10,7 +10,7 @@ A broker with several log directories reports where its replicas are. Errors of 
 Errors of one partition: UNKNOWN_TOPIC_ID (100), UNKNOWN_TOPIC_OR_PARTITION (3) for a partition that the topic doesn't
 have, and NOT_LEADER_OR_FOLLOWER (6) if the broker has no replica of it.
 
-If the broker has lost the directory, others lead what is in there.
+A replica that is assigned to an offline directory leaves the ISR, and another replica takes over its leadership.
 """
 
 from __future__ import annotations
@@ -34,53 +34,54 @@ from mockcontroller.state.node import NodeState
 
 @writes(ApiKey.ASSIGN_REPLICAS_TO_DIRS)
 def assign_replicas_to_dirs(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Record where the replicas are."""
+    """Record the log directory of each replica of a broker."""
     request = context.request.body
     assert isinstance(request, AssignReplicasToDirsRequest)
     if not node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL):
-        return _rejected(ErrorCode.UNSUPPORTED_VERSION)
+        return _reject(ErrorCode.UNSUPPORTED_VERSION)
     broker = current_broker(node, request.broker_id, request.broker_epoch)
     if broker is None:
-        return _rejected(ErrorCode.STALE_BROKER_EPOCH)
+        return _reject(ErrorCode.STALE_BROKER_EPOCH)
+
     changes = PartitionChanges(node)
     records: list[Message] = []
-    lost: list[TopicPartitionState] = []
-    directories = []
+    offline_partitions: list[TopicPartitionState] = []
+
+    def assign_replica(topic_id: uuid.UUID, index: int, directory_id: uuid.UUID) -> ErrorCode:
+        """Add the assignment of one replica to ``records``, and return the partition's error code."""
+        if topic_id not in node.pending.topics:
+            return ErrorCode.UNKNOWN_TOPIC_ID
+        partition = node.pending.topics.partitions(topic_id).get(index)
+        if partition is None:
+            return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        if broker.broker_id not in partition.replicas:
+            return ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+        state = TopicPartitionState(topic_id, partition)
+        record = changes.change(state, PartitionChange(directories={broker.broker_id: directory_id}))
+        if record is not None:
+            records.append(record)
+        if directory_id not in broker.log_dirs:
+            offline_partitions.append(state)
+        return ErrorCode.NONE
+
+    response = AssignReplicasToDirsResponse()
     for directory in request.directories:
-        topics = []
+        topic_results = []
         for topic in directory.topics:
-            partitions = []
+            partition_results = []
             for requested in topic.partitions:
-                found = _found(node, broker.broker_id, topic.topic_id, requested.partition_index)
-                code = 0 if isinstance(found, TopicPartitionState) else int(found)
-                partitions.append(PartitionData(partition_index=requested.partition_index, error_code=code))
-                if isinstance(found, TopicPartitionState):
-                    record = changes.change(found, PartitionChange(directories={broker.broker_id: directory.id}))
-                    records += [] if record is None else [record]
-                    lost += [] if directory.id in broker.log_dirs else [found]
-            topics.append(TopicData(topic_id=topic.topic_id, partitions=partitions))
-        directories.append(DirectoryData(id=directory.id, topics=topics))
-    records += PartitionChanges(node, gone=broker.broker_id).of(lost)
-    response = AssignReplicasToDirsResponse(directories=directories)
-    return (
-        ControllerResult.writes(response, data_batch(node, *records))
-        if records
-        else ControllerResult.nothing_to_write(response)
-    )
+                code = assign_replica(topic.topic_id, requested.partition_index, directory.id)
+                partition_results.append(PartitionData(partition_index=requested.partition_index, error_code=int(code)))
+            topic_results.append(TopicData(topic_id=topic.topic_id, partitions=partition_results))
+        response.directories.append(DirectoryData(id=directory.id, topics=topic_results))
+
+    # For the partitions in offline directories, the broker is treated as if it had been fenced.
+    records += PartitionChanges(node, gone=broker.broker_id).of(offline_partitions)
+    if not records:
+        return ControllerResult.nothing_to_write(response)
+    return ControllerResult.writes(response, data_batch(node, *records))
 
 
-def _found(node: NodeState, broker_id: int, topic_id: uuid.UUID, index: int) -> TopicPartitionState | ErrorCode:
-    if topic_id not in node.pending.topics:
-        return ErrorCode.UNKNOWN_TOPIC_ID
-    partition = node.pending.topics.partitions(topic_id).get(index)
-    if partition is None:
-        return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    return (
-        TopicPartitionState(topic_id, partition)
-        if broker_id in partition.replicas
-        else ErrorCode.NOT_LEADER_OR_FOLLOWER
-    )
-
-
-def _rejected(code: ErrorCode) -> ControllerResult:
+def _reject(code: ErrorCode) -> ControllerResult:
     return ControllerResult.reject(AssignReplicasToDirsResponse(error_code=int(code)))

@@ -2,18 +2,24 @@
 
 A new leader announces itself to the voters that do not fetch from it.
 
-Errors of the whole request: CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER;
-INCONSISTENT_CLUSTER_ID (104); INVALID_REQUEST (42) for anything but partition 0 of __cluster_metadata.  Errors of the
-partition: FENCED_LEADER_EPOCH (74) for an epoch that is over; 42 where another node leads in that epoch, and for one
-close to the last that an int32 can name.
+Errors of the whole request:
 
-From then on this node names that leader, with the address that the request has for its own listener.
+* CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER.
+* INCONSISTENT_CLUSTER_ID (104) for the id of another cluster.
+* INVALID_REQUEST (42) for anything but partition 0 of __cluster_metadata.
+
+Errors of the partition:
+
+* FENCED_LEADER_EPOCH (74) for an older epoch.
+* INVALID_REQUEST (42) if another node is the leader of that epoch, or if the epoch is close to the int32 maximum.
+
+After a successful request, this node reports the new leader, at the endpoint that matches this node's listener name.
 """
 
 from __future__ import annotations
 
 from kafkaproto.messages import BeginQuorumEpochRequest, BeginQuorumEpochResponse
-from kafkaproto.messages.begin_quorum_epoch_request import PartitionData as Leader
+from kafkaproto.messages.begin_quorum_epoch_request import PartitionData as Announcement
 from kafkaproto.messages.begin_quorum_epoch_response import PartitionData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -27,24 +33,34 @@ from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 
 @decides_itself(ApiKey.BEGIN_QUORUM_EPOCH)
 def begin_quorum_epoch(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Follow the leader that sent this."""
+    """Follow the leader that the request announces."""
     request = context.request.body
     assert isinstance(request, BeginQuorumEpochRequest)
-    listener = node.config.listener_name
-    address = next(
-        ((endpoint.host, endpoint.port) for endpoint in request.leader_endpoints if endpoint.name == listener), None
-    )
 
-    def decide(leader: Leader) -> PartitionData:
-        # The request doesn't have the leader's directory; none but a voter's can lead.
+    def follow_leader(announcement: Announcement) -> PartitionData:
+        leader_id = announcement.leader_id
+        # The request lacks the leader's directory id. Only a voter can lead, so the voter's directory id is used.
         for voter in node.live_voters():
-            if voter.voter_id == leader.leader_id:
+            if voter.voter_id == leader_id:
                 node.raft.record_voter_contact(voter.voter_id, voter.directory_id, [voter])
-        rejection = check_new_epoch(node, leader.leader_epoch)
-        if rejection is None and leader.leader_id not in (NO_LEADER, *node.raft.members):
-            node.raft.adopt_leader(LeaderAndEpoch(leader.leader_epoch, leader.leader_id, address))
-        if rejection is None and leader.leader_id != node.leader_id:
-            rejection = ErrorCode.INVALID_REQUEST
-        return PartitionData(error_code=int(rejection or ErrorCode.NONE))
 
-    return respond_as_voter(node, context, BeginQuorumEpochResponse, decide)
+        code = check_new_epoch(node, announcement.leader_epoch)
+        if code is not None:
+            return PartitionData(error_code=int(code))
+
+        # Only a leader that runs outside this mock has to be adopted.
+        if leader_id != NO_LEADER and leader_id not in node.raft.members:
+            address = _find_leader_address(request, node.config.listener_name)
+            node.raft.adopt_leader(LeaderAndEpoch(announcement.leader_epoch, leader_id, address))
+        if leader_id != node.leader_id:
+            return PartitionData(error_code=int(ErrorCode.INVALID_REQUEST))
+        return PartitionData(error_code=int(ErrorCode.NONE))
+
+    return respond_as_voter(node, context, BeginQuorumEpochResponse, follow_leader)
+
+
+def _find_leader_address(request: BeginQuorumEpochRequest, listener_name: str) -> tuple[str, int] | None:
+    for endpoint in request.leader_endpoints:
+        if endpoint.name == listener_name:
+            return endpoint.host, endpoint.port
+    return None

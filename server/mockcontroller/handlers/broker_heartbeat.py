@@ -6,12 +6,13 @@ Errors, in this order:
 2. NOT_CONTROLLER (41) if the node is not active.
 3. STALE_BROKER_EPOCH (77) if the broker is not registered, or not with this epoch.
 
-A broker that has read its own registration is unfenced if it wants, and leads the leaderless partitions it can.
+A broker that has read its own registration is unfenced unless it asks to stay fenced. It then becomes the leader of the
+leaderless partitions for which it is eligible.
 
 A broker that leads nothing may shut down at once. Otherwise its partitions get new leaders, and it may shut down when
 the heartbeats of all other brokers show that they have read those changes (kafka-behaviour § 12).
 
-Log directories that went offline, and cordoned ones, are recorded if the finalized metadata.version knows them.
+Offline and cordoned log directories are recorded if the finalized metadata.version supports them.
 
 A broker without a heartbeat for broker.session.timeout.ms is fenced.
 """
@@ -42,6 +43,8 @@ from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.state.node import NodeState
 
+_UNKNOWN_OFFSET = -1
+
 
 class BrokerControlState(Enum):
     """A broker's state after a heartbeat."""
@@ -61,87 +64,113 @@ def broker_heartbeat(node: NodeState, context: RequestContext) -> ControllerResu
     """Extend the broker's session, and fence or unfence it."""
     request = context.request.body
     assert isinstance(request, BrokerHeartbeatRequest)
+    # Checked first, since a large leadership change is written before the heartbeat is decided.
     was_leader = request.want_shut_down and is_leader(node, request.broker_id)
-    return decide_after(node, lambda: _find_event(node, request), lambda: _decide(node, request, was_leader))
+    return decide_after(
+        node, lambda: _find_event(node, request), lambda: _process_heartbeat(node, request, was_leader=was_leader)
+    )
 
 
 def _find_event(node: NodeState, request: BrokerHeartbeatRequest) -> PartitionEvent | None:
-    """The effect that the heartbeat has on partitions, if any."""
+    """Extend the broker's session, and return the effect that the heartbeat has on partitions, if any."""
     broker = current_broker(node, request.broker_id, request.broker_epoch)
     if broker is None:
         return None
-    # The broker sends no other heartbeat while it waits for this one.
+    # The broker sends no other heartbeat while it waits for this response, so its session must not expire meanwhile.
     node.sessions.extend(broker)
+
     if request.want_shut_down or request.want_fence:
         return PartitionEvent.leaving(broker.broker_id) if broker.active else None
     if broker.fenced and request.current_metadata_offset >= node.pending.brokers.record_offset(broker.broker_id):
         return PartitionEvent.returning(broker.broker_id)
-    lost = set(request.offline_log_dirs).intersection(broker.log_dirs)
-    return PartitionEvent.directories_offline(broker.broker_id, lost) if lost else None
+    failed_dirs = set(request.offline_log_dirs).intersection(broker.log_dirs)
+    if failed_dirs:
+        return PartitionEvent.directories_offline(broker.broker_id, failed_dirs)
+    return None
 
 
-def _decide(node: NodeState, request: BrokerHeartbeatRequest, was_leader: bool) -> ControllerResult:
+def _process_heartbeat(node: NodeState, request: BrokerHeartbeatRequest, *, was_leader: bool) -> ControllerResult:
     broker = current_broker(node, request.broker_id, request.broker_epoch)
     if broker is None:
         return ControllerResult.reject(BrokerHeartbeatResponse(error_code=int(ErrorCode.STALE_BROKER_EPOCH)))
-    caught_up = request.current_metadata_offset >= node.pending.brokers.record_offset(broker.broker_id)
-    control_state = _control_state(node, broker, request, caught_up, was_leader)
-    records = [*_moves(node, broker, control_state), *_directories(node, broker, request)]
+
+    is_caught_up = request.current_metadata_offset >= node.pending.brokers.record_offset(broker.broker_id)
+    state = _choose_next_state(node, broker, request, is_caught_up=is_caught_up, was_leader=was_leader)
+    records = [*_build_transition_records(node, broker, state), *_build_directory_records(node, broker, request)]
+
     # As in Kafka, how far a broker has read is forgotten when its registration changes, until its next heartbeat.
-    session = node.sessions.touch(broker, node.epoch, -1 if records else request.current_metadata_offset)
-    if control_state is not BrokerControlState.LEAVING:
+    metadata_offset = _UNKNOWN_OFFSET if records else request.current_metadata_offset
+    session = node.sessions.touch(broker, node.epoch, metadata_offset)
+    if state is not BrokerControlState.LEAVING:
         session.leaves_at = None
     elif session.leaves_at is None:
+        # The broker may shut down once the other brokers have read the last of these records.
         session.leaves_at = node.pending.end_offset + len(records) - 1
+
     response = BrokerHeartbeatResponse(
-        is_caught_up=caught_up,
-        is_fenced=control_state in (BrokerControlState.OUT, BrokerControlState.GONE),
-        should_shut_down=control_state is BrokerControlState.GONE,
+        is_caught_up=is_caught_up,
+        is_fenced=state in (BrokerControlState.OUT, BrokerControlState.GONE),
+        should_shut_down=state is BrokerControlState.GONE,
     )
     if not records:
         return ControllerResult.nothing_to_write(response)
     return ControllerResult.writes(response, data_batch(node, *records))
 
 
-def _control_state(
-    node: NodeState, broker: BrokerRegistration, request: BrokerHeartbeatRequest, caught_up: bool, was_leader: bool
+def _choose_next_state(
+    node: NodeState,
+    broker: BrokerRegistration,
+    request: BrokerHeartbeatRequest,
+    *,
+    is_caught_up: bool,
+    was_leader: bool,
 ) -> BrokerControlState:
+    """Return the broker's state after this heartbeat. ``was_leader`` is whether it led any partition beforehand."""
     session = node.sessions.of(broker, node.epoch)
     if session is not None and session.leaves_at is not None:
-        others = node.sessions.lowest_offset(node.pending.brokers, node.epoch)
-        return (
-            BrokerControlState.LEAVING
-            if is_leader(node, broker.broker_id) or others < session.leaves_at
-            else BrokerControlState.GONE
-        )
+        # A controlled shutdown is in progress.
+        lowest_offset = node.sessions.lowest_offset(node.pending.brokers, node.epoch)
+        if is_leader(node, broker.broker_id) or lowest_offset < session.leaves_at:
+            return BrokerControlState.LEAVING
+        return BrokerControlState.GONE
+
     if request.want_shut_down:
-        stays = not broker.fenced and not request.want_fence and was_leader
-        return BrokerControlState.LEAVING if stays else BrokerControlState.GONE
-    return BrokerControlState.OUT if request.want_fence or (broker.fenced and not caught_up) else BrokerControlState.IN
+        must_hand_over = was_leader and not broker.fenced and not request.want_fence
+        return BrokerControlState.LEAVING if must_hand_over else BrokerControlState.GONE
+    if request.want_fence or (broker.fenced and not is_caught_up):
+        return BrokerControlState.OUT
+    return BrokerControlState.IN
 
 
-def _moves(node: NodeState, broker: BrokerRegistration, control_state: BrokerControlState) -> Iterator[Message]:
-    """The records of the state transition, with its partition changes."""
+def _build_transition_records(
+    node: NodeState, broker: BrokerRegistration, state: BrokerControlState
+) -> Iterator[Message]:
+    """Yield the records that move the broker to ``state``, including the partition changes."""
     # A broker that may shut down gets a fencing record even if it is already fenced.
-    if control_state is BrokerControlState.GONE or (control_state is BrokerControlState.OUT and not broker.fenced):
+    if state is BrokerControlState.GONE or (state is BrokerControlState.OUT and not broker.fenced):
         yield from handle_broker_fenced(node, broker.broker_id)
         yield fencing_record(broker, FENCED)
-    elif control_state is BrokerControlState.IN and broker.fenced:
+    elif state is BrokerControlState.IN and broker.fenced:
         yield fencing_record(broker, UNFENCED)
         yield from handle_broker_unfenced(node, broker.broker_id)
-    elif control_state is BrokerControlState.LEAVING and not broker.in_controlled_shutdown:
+    elif state is BrokerControlState.LEAVING and not broker.in_controlled_shutdown:
         yield BrokerRegistrationChangeRecord(
             broker_id=broker.broker_id, broker_epoch=broker.epoch, in_controlled_shutdown=1
         )
         yield from handle_broker_fenced(node, broker.broker_id)
 
 
-def _directories(node: NodeState, broker: BrokerRegistration, request: BrokerHeartbeatRequest) -> Iterator[Message]:
-    features, offline = node.pending.features, set(request.offline_log_dirs)
+def _build_directory_records(
+    node: NodeState, broker: BrokerRegistration, request: BrokerHeartbeatRequest
+) -> Iterator[Message]:
+    """Yield the records for log directories that went offline, and for a change of the cordoned directories."""
+    features = node.pending.features
+    offline = set(request.offline_log_dirs)
     if features.at_least(DIRECTORY_ASSIGNMENT_LEVEL) and not offline.isdisjoint(broker.log_dirs):
         yield from handle_directories_offline(node, broker.broker_id, offline & set(broker.log_dirs))
         online = [directory for directory in broker.log_dirs if directory not in offline]
         yield BrokerRegistrationChangeRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch, log_dirs=online)
+
     cordoned = request.cordoned_log_dirs
     if cordoned is None or not features.at_least(CORDONED_LOG_DIRS_LEVEL):
         return

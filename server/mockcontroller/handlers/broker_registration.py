@@ -14,13 +14,13 @@ Errors, in this order:
    duplicated, or belongs to another broker.
 7. UNKNOWN_SERVER_ERROR (-1) for an invalid endpoint. A real controller also resigns; the mock does not.
 8. UNSUPPORTED_VERSION (35) for a feature whose range excludes the finalized level, which is 0 if there is none.
-9. INVALID_REGISTRATION (119) if metadata.version is not named.
-10. UNSUPPORTED_VERSION (35) if another finalized feature is not named.
+9. INVALID_REGISTRATION (119) if the request does not list metadata.version.
+10. UNSUPPORTED_VERSION (35) if the request does not list another finalized feature.
 
-So brokers, unlike controllers, are checked against what is finalized.
+Unlike controllers, brokers are thus checked against the finalized feature levels.
 
-The same incarnation keeps its epoch; any other gets the offset of its batch. A duplicate listener name keeps its first
-position and takes the later address.
+A broker that registers again with the same incarnation id keeps its epoch. A new incarnation gets the offset of its
+batch as its epoch. A duplicate listener name keeps its first position and takes the later address.
 
 A broker that does not report its previous epoch had an unclean shutdown and may have lost data. Its partitions then
 change in the same batch, before its registration (kafka-behaviour § 12).
@@ -28,8 +28,7 @@ change in the same batch, before its registration (kafka-behaviour § 12).
 
 from __future__ import annotations
 
-import uuid
-from collections.abc import Iterator
+from collections.abc import Callable
 from typing import cast
 
 from kafkaproto.constants import AclOperation
@@ -59,110 +58,124 @@ CORDONED_LOG_DIRS_VERSION = 5
 
 @writes(ApiKey.BROKER_REGISTRATION, operation=AclOperation.CLUSTER_ACTION)
 def broker_registration(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
-    """Write a RegisterBrokerRecord."""
-    request = context.request.body
-    # With --static-configs it is the overlay's class, which has the same fields and more.
-    request = cast("BrokerRegistrationRequest", request)
+    """Register a broker, and update the partitions of its previous incarnation."""
+    # With --static-configs the body is of the overlay's class, which has the same fields and more.
+    request = cast("BrokerRegistrationRequest", context.request.body)
 
     def register(*_: object) -> ControllerResult | DeferredResult:
         return decide_after(node, lambda: _find_event(node, request), lambda: _register(node, context, request))
 
-    absent = node.sessions.list_absent(node.pending.brokers, node.epoch)
-    absent = [broker for broker in absent if broker.broker_id != request.broker_id]
-    if absent and not any(_faults(node, request)):
-        # The absent brokers of a copied cluster leave first, so that this one is the last in sync and can lead.
-        return DeferredResult(lambda: fence_brokers(node, absent), register)
+    sessionless = node.sessions.list_absent(node.pending.brokers, node.epoch)
+    absent_brokers = [broker for broker in sessionless if broker.broker_id != request.broker_id]
+    if absent_brokers and _find_error(node, request) is None:
+        # The absent brokers of a copied cluster leave first, so that this broker is the last in sync and can lead.
+        return DeferredResult(lambda: fence_brokers(node, absent_brokers), register)
     return register()
 
 
 def _register(node: NodeState, context: RequestContext, request: BrokerRegistrationRequest) -> ControllerResult:
-    code = next(_faults(node, request), None)
+    # The response class depends on the overlay too.
+    response_type: Callable[..., Message] = node.schema_set.response(ApiKey.BROKER_REGISTRATION)
+    code = _find_error(node, request)
     if code is not None:
-        return ControllerResult.reject(_response(node, error_code=int(code)))
-    registration = _registration(node, request, context.request.api_version)
-    level = node.pending.features.metadata_version or 0
+        return ControllerResult.reject(response_type(error_code=int(code)))
+
+    registration = _build_registration(node, request, context.request.api_version)
+    records: list[Message] = []
     event = _find_event(node, request)
-    records = [*(event.build_records(node) if event else ()), registration.record(level)]
-    return ControllerResult.writes(_response(node, broker_epoch=registration.epoch), data_batch(node, *records))
+    if event is not None:
+        records += event.build_records(node)
+    records.append(registration.record(node.pending.features.metadata_version or 0))
+    return ControllerResult.writes(response_type(broker_epoch=registration.epoch), data_batch(node, *records))
 
 
 def _find_event(node: NodeState, request: BrokerRegistrationRequest) -> PartitionEvent | None:
-    """The effect on the partitions of the previous incarnation, if any."""
-    before = node.pending.brokers.get(request.broker_id)
-    if (before is not None and before.incarnation_id == request.incarnation_id) or any(_faults(node, request)):
+    """Return the effect of the registration on the partitions of the previous incarnation, if any."""
+    previous = node.pending.brokers.get(request.broker_id)
+    if previous is not None and previous.incarnation_id == request.incarnation_id:
         return None
-    clean = before is not None and request.previous_broker_epoch == before.epoch
-    return PartitionEvent.leaving(request.broker_id, crashed=not clean)
+    if _find_error(node, request) is not None:
+        return None
+    was_clean_shutdown = previous is not None and request.previous_broker_epoch == previous.epoch
+    return PartitionEvent.leaving(request.broker_id, crashed=not was_clean_shutdown)
 
 
-def _response(node: NodeState, **fields: int) -> Message:
-    return node.schema_set.response(ApiKey.BROKER_REGISTRATION)(**fields)
+def _build_registration(node: NodeState, request: BrokerRegistrationRequest, version: int) -> BrokerRegistration:
+    features = tuple(
+        FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
+        for feature in request.features
+    )
+    # Only the overlay's request class has these two fields.
+    cordoned_log_dirs = None
+    if version >= CORDONED_LOG_DIRS_VERSION:
+        cordoned_log_dirs = tuple(getattr(request, "cordoned_log_dirs", ()))
+    static_configs = tuple((config.name, config.value) for config in getattr(request, "static_configs", ()))
 
-
-def _registration(node: NodeState, request: BrokerRegistrationRequest, version: int) -> BrokerRegistration:
-    before = node.pending.brokers.get(request.broker_id)
-    amended = before if before is not None and before.incarnation_id == request.incarnation_id else None
-    return BrokerRegistration(
-        request.broker_id,
-        node.pending.end_offset if amended is None else amended.epoch,
-        request.incarnation_id,
-        endpoints_of(request.listeners),
-        tuple(
-            FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
-            for feature in request.features
-        ),
-        request.rack,
-        fenced=amended is None or amended.fenced,
-        in_controlled_shutdown=amended is not None and amended.in_controlled_shutdown,
+    registration = BrokerRegistration(
+        broker_id=request.broker_id,
+        epoch=node.pending.end_offset,
+        incarnation_id=request.incarnation_id,
+        endpoints=endpoints_of(request.listeners),
+        features=features,
+        rack=request.rack,
+        fenced=True,
+        in_controlled_shutdown=False,
         log_dirs=tuple(request.log_dirs),
-        cordoned_log_dirs=(
-            tuple(getattr(request, "cordoned_log_dirs", ())) if version >= CORDONED_LOG_DIRS_VERSION else None
-        ),
-        static_configs=tuple((config.name, config.value) for config in getattr(request, "static_configs", ())),
+        cordoned_log_dirs=cordoned_log_dirs,
+        static_configs=static_configs,
+    )
+
+    previous = node.pending.brokers.get(request.broker_id)
+    if previous is None or previous.incarnation_id != request.incarnation_id:
+        return registration
+    # The same incarnation amends its registration, and keeps its epoch and state.
+    return registration._replace(
+        epoch=previous.epoch, fenced=previous.fenced, in_controlled_shutdown=previous.in_controlled_shutdown
     )
 
 
-def _faults(node: NodeState, request: BrokerRegistrationRequest) -> Iterator[ErrorCode]:
-    """The request's errors in the order of the checks. The first is returned."""
+def _find_error(node: NodeState, request: BrokerRegistrationRequest) -> ErrorCode | None:
+    """Return the first error of the request, or ``None`` if the broker may register."""
     if request.cluster_id != node.cluster_id:
-        yield ErrorCode.INCONSISTENT_CLUSTER_ID
-    before = node.pending.brokers.get(request.broker_id)
+        return ErrorCode.INCONSISTENT_CLUSTER_ID
+    previous = node.pending.brokers.get(request.broker_id)
     if (
-        before is not None
-        and before.incarnation_id != request.incarnation_id
-        and node.sessions.alive(before, node.epoch)
+        previous is not None
+        and previous.incarnation_id != request.incarnation_id
+        and node.sessions.alive(previous, node.epoch)
     ):
-        yield ErrorCode.DUPLICATE_BROKER_REGISTRATION
+        return ErrorCode.DUPLICATE_BROKER_REGISTRATION
     if request.is_migrating_zk_broker:
-        yield ErrorCode.BROKER_ID_NOT_REGISTERED
-    if node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL) and not _valid_directories(node, request):
-        yield ErrorCode.INVALID_REGISTRATION
+        return ErrorCode.BROKER_ID_NOT_REGISTERED
+    if node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL) and not _has_valid_directories(node, request):
+        return ErrorCode.INVALID_REGISTRATION
     if unrecordable_listener(request.listeners) is not None:
-        yield ErrorCode.UNKNOWN_SERVER_ERROR
+        return ErrorCode.UNKNOWN_SERVER_ERROR
+    return _find_feature_error(node, request)
+
+
+def _find_feature_error(node: NodeState, request: BrokerRegistrationRequest) -> ErrorCode | None:
+    """Return the error if the broker does not support every finalized feature level."""
     finalized = {**node.pending.features, KRAFT_VERSION: node.pending.quorum.kraft_version}
     for feature in request.features:
         if not feature.min_supported_version <= finalized.get(feature.name, 0) <= feature.max_supported_version:
-            yield ErrorCode.UNSUPPORTED_VERSION
-    named = {feature.name for feature in request.features}
-    if METADATA_VERSION not in named and is_since(node.config.release, KRAFT_ONLY):
+            return ErrorCode.UNSUPPORTED_VERSION
+
+    listed_names = {feature.name for feature in request.features}
+    if METADATA_VERSION not in listed_names and is_since(node.config.release, KRAFT_ONLY):
         # Kafka 3.9 assumes level 1 instead, which the next check rejects.
-        yield ErrorCode.INVALID_REGISTRATION
-    if any(level > 0 and name not in named for name, level in finalized.items()):
-        yield ErrorCode.UNSUPPORTED_VERSION
+        return ErrorCode.INVALID_REGISTRATION
+    if any(level > 0 and name not in listed_names for name, level in finalized.items()):
+        return ErrorCode.UNSUPPORTED_VERSION
+    return None
 
 
-def _valid_directories(node: NodeState, request: BrokerRegistrationRequest) -> bool:
+def _has_valid_directories(node: NodeState, request: BrokerRegistrationRequest) -> bool:
+    """Return whether the broker has log directories, none of which is duplicated, reserved or another broker's."""
     directories = set(request.log_dirs)
-    return (
-        bool(directories)
-        and all(_number(directory) not in RESERVED_DIRECTORY_IDS for directory in directories)
-        and len(directories) == len(request.log_dirs)
-        and all(
-            other.broker_id == request.broker_id or directories.isdisjoint(other.log_dirs)
-            for other in node.pending.brokers.values()
-        )
-    )
-
-
-def _number(directory: uuid.UUID) -> int:
-    return directory.int
+    if not directories or len(directories) < len(request.log_dirs):
+        return False
+    if any(directory.int in RESERVED_DIRECTORY_IDS for directory in directories):
+        return False
+    other_brokers = (broker for broker in node.pending.brokers.values() if broker.broker_id != request.broker_id)
+    return all(directories.isdisjoint(broker.log_dirs) for broker in other_brokers)

@@ -13,7 +13,7 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.CONSUMER_GROUP_DESCRIBE, listener="broker")
 def consumer_group_describe(node: NodeState, context: RequestContext) -> DeferredResult:
-    """No group uses this protocol, so clients fall back to DescribeGroups."""
+    """Return an error for each group. No group uses this protocol, so clients fall back to DescribeGroups."""
     request = context.request.body
     assert isinstance(request, ConsumerGroupDescribeRequest)
-    return describe_missing_groups(node, context, request.group_ids, "group.version")
+    return describe_missing_groups(node, context, request.group_ids, feature="group.version")

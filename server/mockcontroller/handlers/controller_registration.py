@@ -15,7 +15,8 @@ As in Kafka, all of these are accepted:
 * Inverted ranges, and ranges that exclude the finalized levels.
 * A feature that has the name of the decommission marker.
 
-Every registration replaces the previous one, so a controller that registers again counts for upgrades again.
+Every registration replaces the previous one. A decommissioned controller that registers again therefore counts in the
+checks of feature upgrades again.
 
 A duplicate listener name keeps its first position and takes the later address, as in Kafka.
 """
@@ -49,57 +50,59 @@ def controller_registration(node: NodeState, context: RequestContext) -> Control
     request = context.request.body
     assert isinstance(request, ControllerRegistrationRequest)
     node.registered_by[request.controller_id] = context.client.peer
+
     if not node.pending.features.at_least(CONTROLLER_REGISTRATION_LEVEL):
-        return _error(
+        return _reject(
             ErrorCode.UNSUPPORTED_VERSION,
             f"controller registration requires metadata.version {CONTROLLER_REGISTRATION_LEVEL} (3.7-IV0); it is "
             f"{node.pending.features.metadata_version}",
         )
-    unrecordable = unrecordable_listener(request.listeners)
-    if unrecordable is not None:
-        return _error(
+    invalid_listener = unrecordable_listener(request.listeners)
+    if invalid_listener is not None:
+        return _reject(
             ErrorCode.UNKNOWN_SERVER_ERROR,
-            f"invalid listener {unrecordable.name}: security protocol {unrecordable.security_protocol}, host "
-            f"{unrecordable.host!r}, port {unrecordable.port}",
+            f"invalid listener {invalid_listener.name}: security protocol {invalid_listener.security_protocol}, host "
+            f"{invalid_listener.host!r}, port {invalid_listener.port}",
         )
+
+    features = tuple(
+        FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
+        for feature in request.features
+    )
     registration = ControllerRegistration(
-        request.controller_id,
-        request.incarnation_id,
-        request.zk_migration_ready,
-        endpoints_of(request.listeners),
-        tuple(
-            FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
-            for feature in request.features
-        ),
+        controller_id=request.controller_id,
+        incarnation_id=request.incarnation_id,
+        zk_migration_ready=request.zk_migration_ready,
+        endpoints=endpoints_of(request.listeners),
+        features=features,
     )
-    return ControllerResult.writes(
-        ControllerRegistrationResponse(error_message=""), PendingBatch.data(registration.record())
-    )
+    response = ControllerRegistrationResponse(error_message="")
+    return ControllerResult.writes(response, PendingBatch.data(registration.record()))
 
 
 def endpoints_of(listeners: Sequence[AnyListener]) -> tuple[Endpoint, ...]:
-    """The endpoints of a registration, without duplicate names."""
-    return tuple(
-        {
-            listener.name: Endpoint(listener.name, listener.host, listener.port, listener.security_protocol)
-            for listener in listeners
-        }.values()
-    )
+    """Convert listeners to endpoints. A duplicate name keeps its first position and takes the last address."""
+    endpoints_by_name = {
+        listener.name: Endpoint(listener.name, listener.host, listener.port, listener.security_protocol)
+        for listener in listeners
+    }
+    return tuple(endpoints_by_name.values())
 
 
 def unrecordable_listener(listeners: Sequence[AnyListener]) -> AnyListener | None:
-    """The first listener that real controllers can't write.
+    """Return the first listener that a real controller cannot write to the log, or ``None`` if all are valid.
 
-    It has no host, no port or an unknown security protocol. Of duplicates, only the later address is checked.
+    Such a listener has no host, no port or an unknown security protocol. If a name is duplicated, only its last address
+    is checked, since that address replaces the earlier ones.
     """
-    last = {listener.name: listener for listener in listeners}
+    last_by_name = {listener.name: listener for listener in listeners}
     for listener in listeners:
         if listener.security_protocol not in _SECURITY_PROTOCOLS:
             return listener
-        if listener is last[listener.name] and (not listener.host or not listener.port):
+        if listener is last_by_name[listener.name] and (not listener.host or not listener.port):
             return listener
     return None
 
 
-def _error(code: ErrorCode, text: str) -> ControllerResult:
-    return ControllerResult.reject(ControllerRegistrationResponse(error_code=int(code), error_message=text))
+def _reject(code: ErrorCode, message: str) -> ControllerResult:
+    return ControllerResult.reject(ControllerRegistrationResponse(error_code=int(code), error_message=message))

@@ -5,11 +5,10 @@ Errors of one topic, in this order:
 1. INVALID_REQUEST (42) for a duplicate name.
 2. TOPIC_AUTHORIZATION_FAILED (29) without ALTER on the topic.
 3. UNKNOWN_TOPIC_OR_PARTITION (3).
-4. INVALID_PARTITIONS (37) unless there will be more partitions than now.
-5. INVALID_REPLICA_ASSIGNMENT (39) for an assignment that doesn't fit the new partitions, the replicas of the others, or
-   the brokers.
-6. INVALID_REPLICATION_FACTOR (38) without an assignment, if there are too few brokers for as many replicas as the topic
-   has.
+4. INVALID_PARTITIONS (37) unless the partition count increases.
+5. INVALID_REPLICA_ASSIGNMENT (39) for an assignment that does not match the number of new partitions or the topic's
+   replication factor, or that names unusable brokers.
+6. INVALID_REPLICATION_FACTOR (38) without an assignment, if there are fewer brokers than the topic has replicas.
 
 If a topic passes the first two checks and the timeout is not positive, all topics get REQUEST_TIMED_OUT (7).
 On an inactive node, the remaining topics get NOT_CONTROLLER (41). New partitions are written in one batch.
@@ -38,62 +37,70 @@ from mockcontroller.state.node import NodeState
 
 @writes(ApiKey.CREATE_PARTITIONS, left_out="mutation quotas")
 def create_partitions(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Add partitions to the topics that can have more."""
+    """Add partitions to each topic that passes validation."""
     request = context.request.body
     assert isinstance(request, CreatePartitionsRequest)
-    counts = Counter(topic.name for topic in request.topics)
+    name_counts = Counter(topic.name for topic in request.topics)
+    topics_by_name = {topic.name: topic for topic in request.topics}
     placer = ReplicaPlacer(node)
+
     results = []
     records: list[Message] = []
-    for topic in {topic.name: topic for topic in request.topics}.values():
+    for topic in topics_by_name.values():
         result = CreatePartitionsTopicResult(name=topic.name, error_message=None)
         try:
-            _check(node, context, topic.name, counts[topic.name])
+            _check_topic(node, context, topic.name, is_duplicate=name_counts[topic.name] > 1)
             if request.timeout_ms <= 0:
-                return ControllerResult.reject(_time_out(request))
-            records += _added(node, placer, topic)
+                return ControllerResult.reject(_build_timeout_response(request))
+            records += _build_partition_records(node, placer, topic)
         except ApiError as error:
             result.error_code = int(error.code)
             result.error_message = error.text
         results.append(result)
+
     response = CreatePartitionsResponse(results=results)
     if not records or request.validate_only:
         return ControllerResult.nothing_to_write(response)
     return ControllerResult.writes(response, data_batch(node, *records))
 
 
-def _time_out(request: CreatePartitionsRequest) -> CreatePartitionsResponse:
+def _build_timeout_response(request: CreatePartitionsRequest) -> CreatePartitionsResponse:
     code = int(ErrorCode.REQUEST_TIMED_OUT)
     results = [CreatePartitionsTopicResult(name=topic.name, error_code=code) for topic in request.topics]
     return CreatePartitionsResponse(results=results)
 
 
-def _check(node: NodeState, context: RequestContext, name: str, count: int) -> None:
-    if count > 1:
+def _check_topic(node: NodeState, context: RequestContext, name: str, *, is_duplicate: bool) -> None:
+    """Raise ``ApiError`` if the topic is named twice, or if the client may not alter it."""
+    if is_duplicate:
         raise ApiError(ErrorCode.INVALID_REQUEST, "duplicate topic in the request")
     if not node.permits(context, AclOperation.ALTER, AclPattern(AclResourceType.TOPIC, name)):
         raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not alter this topic")
 
 
-def _added(node: NodeState, placer: ReplicaPlacer, topic: CreatePartitionsTopic) -> list[Message]:
+def _build_partition_records(node: NodeState, placer: ReplicaPlacer, topic: CreatePartitionsTopic) -> list[Message]:
+    """Build the records of a topic's new partitions, or raise ``ApiError`` if they cannot be added."""
     topic_id = node.pending.topics.id_of(topic.name)
     if topic_id is None:
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-    known = node.pending.topics.partitions(topic_id)
-    first, added = len(known), topic.count - len(known)
-    if added <= 0:
-        raise ApiError(ErrorCode.INVALID_PARTITIONS, f"there are {first} partitions already")
-    replicas = len(known[0].replicas)
+
+    partitions = node.pending.topics.partitions(topic_id)
+    current_count = len(partitions)
+    added_count = topic.count - current_count
+    if added_count <= 0:
+        raise ApiError(ErrorCode.INVALID_PARTITIONS, f"there are {current_count} partitions already")
+
+    replication_factor = len(partitions[0].replicas)
     if topic.assignments is None:
-        placed = placer.place(first, added, replicas)
+        assignments = placer.place(current_count, added_count, replication_factor)
     else:
-        placed = [assignment.broker_ids for assignment in topic.assignments]
-        if len(placed) != added:
-            text = f"{len(placed)} partitions are assigned, and {added} are to be added"
-            raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, text)
-        for index, brokers in enumerate(placed, first):
-            placer.check(index, brokers)
-            if len(brokers) != replicas:
-                text = f"partition {index}: the others have {replicas} replicas"
-                raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, text)
-    return list(placer.records(topic_id, first, placed))
+        assignments = [assignment.broker_ids for assignment in topic.assignments]
+        if len(assignments) != added_count:
+            message = f"{len(assignments)} partitions are assigned, and {added_count} are to be added"
+            raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
+        for index, broker_ids in enumerate(assignments, start=current_count):
+            placer.check(index, broker_ids)
+            if len(broker_ids) != replication_factor:
+                message = f"partition {index}: the others have {replication_factor} replicas"
+                raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
+    return list(placer.records(topic_id, current_count, assignments))

@@ -9,12 +9,12 @@ Errors of one topic, in this order:
 4. INVALID_TOPIC_EXCEPTION (17) for an invalid name.
 5. TOPIC_ALREADY_EXISTS (36).
 6. INVALID_TOPIC_EXCEPTION (17) for a name that differs from that of another topic only by dots and underscores.
-7. INVALID_CONFIG (40) for a config without a value, or one that no topic can have. With validation on, the rules of the
-   finalized metadata.version count too.
-8. For an assignment of replicas, INVALID_REQUEST (42) if there are counts too, and INVALID_REPLICA_ASSIGNMENT (39) if
-   it does not fit the partitions or the brokers.
-9. Without an assignment, INVALID_REPLICATION_FACTOR (38) or INVALID_PARTITIONS (37) for a count below 1. Then 38 again
-   for more replicas than brokers, or if all brokers are fenced.
+7. INVALID_CONFIG (40) for a config without a value, or an invalid topic config. With validation on, the rules of the
+   finalized metadata.version apply too.
+8. With a replica assignment, INVALID_REQUEST (42) if a partition count or replication factor is set too, and
+   INVALID_REPLICA_ASSIGNMENT (39) if the assignment has invalid partitions or brokers.
+9. Without an assignment, INVALID_REPLICATION_FACTOR (38) or INVALID_PARTITIONS (37) for a count below 1. Then
+   INVALID_REPLICATION_FACTOR (38) for more replicas than brokers, or if all brokers are fenced.
 
 Valid topics are written in one batch: TopicRecord, ConfigRecords, PartitionRecords. A count of -1 selects
 num.partitions or default.replication.factor. From version 5 on the response lists the topic's configs by name.
@@ -24,8 +24,8 @@ from __future__ import annotations
 
 import uuid
 from collections import Counter
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
-from functools import lru_cache, partial
+from collections.abc import Container, Iterable, Mapping, Sequence
+from functools import lru_cache
 from typing import NamedTuple
 
 from kafkaproto.constants import METADATA_TOPIC, AclOperation, AclResourceType, ConfigResourceType
@@ -50,7 +50,9 @@ from mockcontroller.options.configs import PARTITIONS_MAX, check_topic_name
 from mockcontroller.state.node import NodeState
 
 DEFAULT = -1
+"""The partition count or replication factor that selects the node's default."""
 Described = list[CreatableTopicConfigs]
+"""The configs of a new topic, as the response lists them."""
 
 
 class NewTopic(NamedTuple):
@@ -66,30 +68,40 @@ def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     """Create the valid topics."""
     request = context.request.body
     assert isinstance(request, CreateTopicsRequest)
-    any_topic = node.permits(context, AclOperation.CREATE, quietly=True)
+    may_create_any = node.permits(context, AclOperation.CREATE, quietly=True)
     topics = {topic.name: topic for topic in request.topics}
     duplicates = _find_duplicates(request) if len(topics) < len(request.topics) else ()
-    rejections = {name: _rejection_at_once(node, context, name, duplicates, any_topic=any_topic) for name in topics}
-    requested = [topic for topic in topics.values() if rejections[topic.name] is None]
-    whole = _whole_rejection(node, request.timeout_ms, requested)
-    if whole is not None:
-        return ControllerResult.reject(_rejected_as_one(request, whole))
+
+    results = []
+    candidates = []
+    for name, topic in topics.items():
+        rejection = _precheck_topic(node, context, name, duplicates, may_create_any=may_create_any)
+        if rejection is None:
+            candidates.append(topic)
+        else:
+            results.append(_build_error_result(name, *rejection))
+
+    request_rejection = _check_request(node, request.timeout_ms, candidates)
+    if request_rejection is not None:
+        return ControllerResult.reject(_build_error_response(request, request_rejection))
+
     placer = ReplicaPlacer(node)
-    described = partial(_described, find_topic_defaults(node, node.pending.configs))
-    results = [_rejected(name, *rejection) for name, rejection in rejections.items() if rejection is not None]
+    defaults = find_topic_defaults(node, node.pending.configs)
     records: list[Message] = []
-    for creatable in requested:
+    for topic in candidates:
         try:
-            new = _new_topic(node, creatable, placer)
+            new_topic = _plan_topic(node, topic, placer)
         except ApiError as error:
-            results.append(_rejected(creatable.name, *error.rejection))
+            results.append(_build_error_result(topic.name, *error.rejection))
             continue
-        records += _records(node, placer, creatable.name, new)
-        results.append(_created(node, context, creatable.name, new, described))
+        records += _build_records(node, placer, topic.name, new_topic)
+        results.append(_build_success_result(node, context, topic.name, new_topic, defaults))
+
     batches = (data_batch(node, *records),) if records and not request.validate_only else ()
-    waits = any(not result.error_code for result in results)
-    lost = _rejected_as_one(request, node.not_controller())
-    return ControllerResult(CreateTopicsResponse(topics=results), batches, waits=waits, lost=lost)
+    has_success = any(not result.error_code for result in results)
+    not_controller_response = _build_error_response(request, node.not_controller())
+    response = CreateTopicsResponse(topics=results)
+    return ControllerResult(response, batches, waits=has_success, lost=not_controller_response)
 
 
 def _find_duplicates(request: CreateTopicsRequest) -> set[str]:
@@ -97,132 +109,147 @@ def _find_duplicates(request: CreateTopicsRequest) -> set[str]:
     return {name for name, count in counts.items() if count > 1}
 
 
-def _whole_rejection(node: NodeState, timeout_ms: int, requested: Sequence[CreatableTopic]) -> Rejection | None:
-    """The error for all topics of the request, if there is one that could be created."""
-    if not requested:
+def _precheck_topic(
+    node: NodeState, context: RequestContext, name: str, duplicates: Container[str], *, may_create_any: bool
+) -> Rejection | None:
+    """Return the error of a topic that fails one of the checks that precede the leadership check."""
+    if name in duplicates:
+        return ErrorCode.INVALID_REQUEST, "duplicate topic in the request"
+    if name == METADATA_TOPIC:
+        return ErrorCode.INVALID_REQUEST, f"{name} is reserved for the metadata log"
+    if not may_create_any and not node.permits(context, AclOperation.CREATE, AclPattern(AclResourceType.TOPIC, name)):
+        return ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not create this topic"
+    return None
+
+
+def _check_request(node: NodeState, timeout_ms: int, candidates: Sequence[CreatableTopic]) -> Rejection | None:
+    """Return the error that fails every topic of the request. There is none unless a topic has passed the precheck."""
+    if not candidates:
         return None
     if timeout_ms <= 0:
         return ErrorCode.REQUEST_TIMED_OUT, None
     if not node.is_active:
         return node.not_controller()
-    if sum(_partitions(node, creatable) for creatable in requested) > PARTITIONS_MAX:
+    if sum(_count_partitions(node, topic) for topic in candidates) > PARTITIONS_MAX:
         return ErrorCode.POLICY_VIOLATION, f"one request may create {PARTITIONS_MAX} partitions"
     return None
 
 
-def _rejected_as_one(request: CreateTopicsRequest, rejection: Rejection) -> CreateTopicsResponse:
-    return CreateTopicsResponse(topics=[_rejected(topic.name, *rejection) for topic in request.topics])
-
-
-def _partitions(node: NodeState, creatable: CreatableTopic) -> int:
-    """The requested partition count."""
-    named = len(creatable.assignments) or creatable.num_partitions
-    count: int = node.config.values["num_partitions"] if named == DEFAULT else named
+def _count_partitions(node: NodeState, topic: CreatableTopic) -> int:
+    """Return the number of partitions that a topic would get, or 0 if the requested count is invalid."""
+    count = len(topic.assignments) or topic.num_partitions
+    if count == DEFAULT:
+        count = node.config.values["num_partitions"]
     return max(0, count)
 
 
-def _rejection_at_once(
-    node: NodeState, context: RequestContext, name: str, duplicates: Container[str], *, any_topic: bool
-) -> Rejection | None:
-    """The checks that precede the leadership check."""
-    if name in duplicates:
-        return ErrorCode.INVALID_REQUEST, "duplicate topic in the request"
-    if name == METADATA_TOPIC:
-        return ErrorCode.INVALID_REQUEST, f"{name} is reserved for the metadata log"
-    if not any_topic and not node.permits(context, AclOperation.CREATE, AclPattern(AclResourceType.TOPIC, name)):
-        return ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not create this topic"
-    return None
+def _plan_topic(node: NodeState, topic: CreatableTopic, placer: ReplicaPlacer) -> NewTopic:
+    """Choose the id and replicas of a topic, or raise ``ApiError`` if it cannot be created."""
+    name_error = check_topic_name(topic.name)
+    if name_error is not None:
+        raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, name_error)
+    if node.pending.topics.id_of(topic.name) is not None:
+        raise ApiError(ErrorCode.TOPIC_ALREADY_EXISTS, f"a topic named {topic.name} already exists")
+    colliding_name = node.pending.topics.find_collision(topic.name)
+    if colliding_name is not None:
+        message = f"{topic.name} would have the same metric name as the existing topic {colliding_name}"
+        raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, message)
 
-
-def _new_topic(node: NodeState, creatable: CreatableTopic, placer: ReplicaPlacer) -> NewTopic:
-    fault = check_topic_name(creatable.name)
-    if fault is not None:
-        raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, fault)
-    if node.pending.topics.id_of(creatable.name) is not None:
-        raise ApiError(ErrorCode.TOPIC_ALREADY_EXISTS, f"a topic named {creatable.name} already exists")
-    other = node.pending.topics.find_collision(creatable.name)
-    if other is not None:
-        text = f"{creatable.name} would have the same metric name as the existing topic {other}"
-        raise ApiError(ErrorCode.INVALID_TOPIC_EXCEPTION, text)
     configs: dict[str, str] = {}
-    for config in creatable.configs:
+    for config in topic.configs:
         if config.value is None:
             raise ApiError(ErrorCode.INVALID_CONFIG, f"no value for {config.name}")
         configs[config.name] = config.value
-    check_values(node, Resource(ConfigResourceType.TOPIC, creatable.name), configs, configs)
-    replicas = _assigned(placer, creatable) if creatable.assignments else _placed(node, placer, creatable)
+    check_values(node, Resource(ConfigResourceType.TOPIC, topic.name), result=configs, changed=configs)
+
+    replicas = _read_assignment(placer, topic) if topic.assignments else _place_replicas(node, placer, topic)
     return NewTopic(random_uuid(node.random), replicas, configs)
 
 
-def _assigned(placer: ReplicaPlacer, creatable: CreatableTopic) -> list[list[int]]:
-    if creatable.replication_factor != DEFAULT or creatable.num_partitions != DEFAULT:
+def _read_assignment(placer: ReplicaPlacer, topic: CreatableTopic) -> list[list[int]]:
+    """Return the replicas that the request assigns to each partition, or raise ``ApiError`` if they are invalid."""
+    if topic.replication_factor != DEFAULT or topic.num_partitions != DEFAULT:
         raise ApiError(
             ErrorCode.INVALID_REQUEST,
             "with a replica assignment, the partition count and replication factor must be -1",
         )
-    found = {}
-    for assignment in creatable.assignments:
+
+    replicas_by_index = {}
+    for assignment in topic.assignments:
         placer.check(assignment.partition_index, assignment.broker_ids)
-        found[assignment.partition_index] = list(assignment.broker_ids)
-    if sorted(found) != list(range(len(creatable.assignments))):
+        replicas_by_index[assignment.partition_index] = list(assignment.broker_ids)
+
+    if sorted(replicas_by_index) != list(range(len(topic.assignments))):
         raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "partitions must be numbered consecutively from 0")
-    if len({len(replicas) for replicas in found.values()}) > 1:
+    if len({len(replicas) for replicas in replicas_by_index.values()}) > 1:
         raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, "all partitions must have the same number of replicas")
-    return [found[index] for index in range(len(found))]
+    return [replicas_by_index[index] for index in range(len(replicas_by_index))]
 
 
-def _placed(node: NodeState, placer: ReplicaPlacer, creatable: CreatableTopic) -> list[list[int]]:
-    if creatable.replication_factor < DEFAULT or creatable.replication_factor == 0:
+def _place_replicas(node: NodeState, placer: ReplicaPlacer, topic: CreatableTopic) -> list[list[int]]:
+    """Choose the replicas of each partition of a topic without an assignment, or raise ``ApiError``."""
+    if topic.replication_factor < 1 and topic.replication_factor != DEFAULT:
         raise ApiError(
             ErrorCode.INVALID_REPLICATION_FACTOR, "expected a replication factor of at least 1, or -1 for the default"
         )
-    if creatable.num_partitions < DEFAULT or creatable.num_partitions == 0:
+    if topic.num_partitions < 1 and topic.num_partitions != DEFAULT:
         raise ApiError(ErrorCode.INVALID_PARTITIONS, "expected a partition count of at least 1, or -1 for the default")
-    replicas = creatable.replication_factor
-    if replicas == DEFAULT:
-        replicas = node.config.values["default_replication_factor"]
-    return placer.place(0, _partitions(node, creatable), replicas)
+
+    replication_factor = topic.replication_factor
+    if replication_factor == DEFAULT:
+        replication_factor = node.config.values["default_replication_factor"]
+    return placer.place(first=0, partitions=_count_partitions(node, topic), replicas=replication_factor)
 
 
-def _records(node: NodeState, placer: ReplicaPlacer, name: str, new: NewTopic) -> Iterable[Message]:
-    yield TopicRecord(name=name, topic_id=new.topic_id)
-    topic = int(ConfigResourceType.TOPIC)
-    configs = [
-        ConfigRecord(resource_type=topic, resource_name=name, name=config, value=value)
-        for config, value in new.configs.items()
+def _build_records(node: NodeState, placer: ReplicaPlacer, name: str, new_topic: NewTopic) -> Iterable[Message]:
+    yield TopicRecord(name=name, topic_id=new_topic.topic_id)
+    resource_type = int(ConfigResourceType.TOPIC)
+    config_records = [
+        ConfigRecord(resource_type=resource_type, resource_name=name, name=config_name, value=value)
+        for config_name, value in new_topic.configs.items()
     ]
-    yield from configs
-    yield from build_clear_elr_records(node, configs)
-    yield from placer.records(new.topic_id, 0, new.replicas)
+    yield from config_records
+    yield from build_clear_elr_records(node, config_records)
+    yield from placer.records(new_topic.topic_id, first=0, placed=new_topic.replicas)
 
 
-def _rejected(name: str, code: ErrorCode, text: str | None) -> CreatableTopicResult:
-    return CreatableTopicResult(name=name, topic_id=ZERO_UUID, error_code=int(code), error_message=text, configs=[])
+def _build_error_response(request: CreateTopicsRequest, rejection: Rejection) -> CreateTopicsResponse:
+    return CreateTopicsResponse(topics=[_build_error_result(topic.name, *rejection) for topic in request.topics])
 
 
-def _created(
-    node: NodeState, context: RequestContext, name: str, new: NewTopic, described: Callable[[Configured], Described]
+def _build_error_result(name: str, code: ErrorCode, message: str | None) -> CreatableTopicResult:
+    return CreatableTopicResult(name=name, topic_id=ZERO_UUID, error_code=int(code), error_message=message, configs=[])
+
+
+def _build_success_result(
+    node: NodeState, context: RequestContext, name: str, new_topic: NewTopic, defaults: TopicDefaults
 ) -> CreatableTopicResult:
-    result = CreatableTopicResult(name=name, topic_id=new.topic_id, error_message=None)
+    """Build the result of a created topic. Its counts and configs require the DESCRIBE_CONFIGS permission."""
+    result = CreatableTopicResult(name=name, topic_id=new_topic.topic_id, error_message=None)
     if not node.permits(context, AclOperation.DESCRIBE_CONFIGS, AclPattern(AclResourceType.TOPIC, name), quietly=True):
         result.topic_config_error_code = int(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         result.configs = None
         return result
-    result.num_partitions, result.replication_factor = len(new.replicas), len(new.replicas[0])
-    result.configs = described(tuple(new.configs.items()))
+
+    result.num_partitions = len(new_topic.replicas)
+    result.replication_factor = len(new_topic.replicas[0])
+    result.configs = _describe_new_configs(defaults, tuple(new_topic.configs.items()))
     return result
 
 
 @lru_cache(maxsize=256)
-def _described(defaults: TopicDefaults, given: Configured) -> Described:
-
-    return [
-        CreatableTopicConfigs(
-            name=entry.name,
-            value=None if entry.sensitive else entry.value,
-            read_only=False,
-            config_source=int(entry.source),
-            is_sensitive=entry.sensitive,
+def _describe_new_configs(defaults: TopicDefaults, overrides: Configured) -> Described:
+    """Return all configs of a new topic. Topics with equal overrides share the list, so it must not be modified."""
+    described = []
+    for entry in defaults.node.new_topic_entries(defaults.definitions, dict(overrides)):
+        value = None if entry.sensitive else entry.value
+        described.append(
+            CreatableTopicConfigs(
+                name=entry.name,
+                value=value,
+                read_only=False,
+                config_source=int(entry.source),
+                is_sensitive=entry.sensitive,
+            )
         )
-        for entry in defaults.node.new_topic_entries(defaults.definitions, dict(given))
-    ]
+    return described

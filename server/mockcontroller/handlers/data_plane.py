@@ -1,6 +1,6 @@
-"""The broker APIs that need records, group members or transactions, which the mock does not have.
+"""Rejects the broker APIs that need records, group members or transactions, which the mock does not have.
 
-They return retriable errors, so that clients wait for a real broker. The log says once how to start one.
+The errors are retriable, so that clients wait for a real broker. A single warning in the log explains how to start one.
 
 * NOT_LEADER_OR_FOLLOWER (6) for records. With ``acks=0`` the connection is closed instead.
 * NOT_COORDINATOR (16) for group membership and transactions.
@@ -10,7 +10,7 @@ They return retriable errors, so that clients wait for a real broker. The log sa
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 
 from kafkaproto.messages import InitProducerIdRequest, InitProducerIdResponse, ProduceRequest
 from kafkaproto.protocol.addresses import Address
@@ -24,29 +24,36 @@ from mockcontroller.state.node import NodeState
 
 logger = logging.getLogger("mockcontroller.handlers")
 
-NOT_LEADER, NOT_COORDINATOR = ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NOT_COORDINATOR
+NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
+NOT_COORDINATOR = ErrorCode.NOT_COORDINATOR
 
 REFUSED: Mapping[ApiKey, ErrorCode] = {
-    **dict.fromkeys(
-        (ApiKey.PRODUCE, ApiKey.WRITE_TXN_MARKERS, ApiKey.SHARE_FETCH, ApiKey.SHARE_ACKNOWLEDGE),
-        NOT_LEADER,
-    ),
-    **dict.fromkeys(
-        (
-            ApiKey.JOIN_GROUP, ApiKey.HEARTBEAT, ApiKey.SYNC_GROUP, ApiKey.CONSUMER_GROUP_HEARTBEAT,
-            ApiKey.SHARE_GROUP_HEARTBEAT, ApiKey.ALTER_SHARE_GROUP_OFFSETS,
-            ApiKey.INITIALIZE_SHARE_GROUP_STATE, ApiKey.READ_SHARE_GROUP_STATE, ApiKey.WRITE_SHARE_GROUP_STATE,
-            ApiKey.DELETE_SHARE_GROUP_STATE, ApiKey.READ_SHARE_GROUP_STATE_SUMMARY,
-            ApiKey.STREAMS_GROUP_HEARTBEAT, ApiKey.STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE,
-            ApiKey.ADD_PARTITIONS_TO_TXN, ApiKey.ADD_OFFSETS_TO_TXN, ApiKey.END_TXN, ApiKey.TXN_OFFSET_COMMIT,
-        ),
-        NOT_COORDINATOR,
-    ),
-}  # fmt: skip
+    ApiKey.PRODUCE: NOT_LEADER,
+    ApiKey.WRITE_TXN_MARKERS: NOT_LEADER,
+    ApiKey.SHARE_FETCH: NOT_LEADER,
+    ApiKey.SHARE_ACKNOWLEDGE: NOT_LEADER,
+    ApiKey.JOIN_GROUP: NOT_COORDINATOR,
+    ApiKey.HEARTBEAT: NOT_COORDINATOR,
+    ApiKey.SYNC_GROUP: NOT_COORDINATOR,
+    ApiKey.CONSUMER_GROUP_HEARTBEAT: NOT_COORDINATOR,
+    ApiKey.SHARE_GROUP_HEARTBEAT: NOT_COORDINATOR,
+    ApiKey.ALTER_SHARE_GROUP_OFFSETS: NOT_COORDINATOR,
+    ApiKey.INITIALIZE_SHARE_GROUP_STATE: NOT_COORDINATOR,
+    ApiKey.READ_SHARE_GROUP_STATE: NOT_COORDINATOR,
+    ApiKey.WRITE_SHARE_GROUP_STATE: NOT_COORDINATOR,
+    ApiKey.DELETE_SHARE_GROUP_STATE: NOT_COORDINATOR,
+    ApiKey.READ_SHARE_GROUP_STATE_SUMMARY: NOT_COORDINATOR,
+    ApiKey.STREAMS_GROUP_HEARTBEAT: NOT_COORDINATOR,
+    ApiKey.STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE: NOT_COORDINATOR,
+    ApiKey.ADD_PARTITIONS_TO_TXN: NOT_COORDINATOR,
+    ApiKey.ADD_OFFSETS_TO_TXN: NOT_COORDINATOR,
+    ApiKey.END_TXN: NOT_COORDINATOR,
+    ApiKey.TXN_OFFSET_COMMIT: NOT_COORDINATOR,
+}
 """The error code of each rejected API."""
 
 EMPTY = (ApiKey.LIST_GROUPS, ApiKey.LIST_TRANSACTIONS, ApiKey.DESCRIBE_LOG_DIRS)
-"""Kept for compatibility. These APIs have their own handlers."""
+"""Unused, and kept because it is a released name. These APIs have their own handlers."""
 
 
 def point_to_real_brokers(node: NodeState) -> None:
@@ -62,26 +69,30 @@ def point_to_real_brokers(node: NodeState) -> None:
         )
 
 
-def _reject(code: ErrorCode) -> Callable[[NodeState, RequestContext], ReadResult]:
+def _check_acks(request: ProduceRequest) -> str | None:
+    """Return the reason to close the connection if the producer expects no response."""
+    if request.acks == 0:
+        return "the mock stores no records, and acks=0 allows no error response"
+    return None
+
+
+def _register_rejection(key: ApiKey, code: ErrorCode) -> None:
+    """Register a handler that responds to every request of an API with the same error."""
+    request_check = _check_acks if key == ApiKey.PRODUCE else None
+
+    @reads(key, listener="broker", refuses_at_once=request_check)
     def reject(node: NodeState, context: RequestContext) -> ReadResult:
         point_to_real_brokers(node)
         return ReadResult(error_response(node.schema_set, context.request, code))
 
-    return reject
-
-
-def _reject_without_response(request: ProduceRequest) -> str | None:
-    return None if request.acks else "the mock stores no records, and acks=0 allows no error response"
-
 
 for _key, _code in REFUSED.items():
-    _check = _reject_without_response if _key == ApiKey.PRODUCE else None
-    reads(_key, listener="broker", refuses_at_once=_check)(_reject(_code))
+    _register_rejection(_key, _code)
 
 
 @reads(ApiKey.INIT_PRODUCER_ID, listener="broker")
 def init_producer_id(node: NodeState, context: RequestContext) -> ReadResult:
-    """Make the producer retry."""
+    """Return a retriable error, so that the producer waits for a real broker."""
     request = context.request.body
     assert isinstance(request, InitProducerIdRequest)
     point_to_real_brokers(node)

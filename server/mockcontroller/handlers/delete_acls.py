@@ -1,15 +1,15 @@
 """DeleteAcls, key 31, versions 1–3, both listeners. KIP-140, KIP-290.
 
-If a filter has a code that is UNKNOWN (0), the connection is closed. Errors for every filter alike, in this order:
+If a filter has a code that is UNKNOWN (0), the connection is closed. Errors that apply to all filters, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
 2. SECURITY_DISABLED (54) without an authorizer.
 3. NOT_CONTROLLER (41) if the node is not active.
 4. INVALID_REQUEST (42) if more than 10,000 ACLs match.
 
-A single filter gets INVALID_REQUEST (42) for a code that doesn't exist.
+An individual filter gets INVALID_REQUEST (42) for an invalid code.
 
-The other filters' matches are deleted in one batch, and listed for each filter. Success has no message.
+The matches of the valid filters are deleted in one batch, and listed for each filter. Success has no error message.
 """
 
 from __future__ import annotations
@@ -42,47 +42,52 @@ def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
     """Write the removal of every ACL that a filter matches."""
     request = context.request.body
     assert isinstance(request, DeleteAclsRequest)
-    disabled = acl_codes.security_disabled(node, context)
-    if disabled is not None:
-        return ControllerResult.reject(disabled)
-    elsewhere = error_response(node.schema_set, context.request, *node.not_controller())
+    disabled_response = acl_codes.security_disabled(node, context)
+    if disabled_response is not None:
+        return ControllerResult.reject(disabled_response)
+    not_controller_response = error_response(node.schema_set, context.request, *node.not_controller())
     if not node.is_active:
-        return ControllerResult.reject(elsewhere)
+        return ControllerResult.reject(not_controller_response)
+
     search = AclSearch(node.pending.acls)
     results = []
-    gone: dict[uuid.UUID, None] = {}
-    for acl_filter in request.filters:
-        wanted = acl_codes.parse_filter(node, acl_filter)
-        unknown = _unknown(wanted)
-        if unknown is not None:
-            results.append(DeleteAclsFilterResult(error_code=ErrorCode.INVALID_REQUEST, error_message=unknown))
+    # Keyed by id, since several filters may match the same ACL.
+    removals: dict[uuid.UUID, RemoveAccessControlEntryRecord] = {}
+    for requested_filter in request.filters:
+        acl_filter = acl_codes.parse_filter(node, requested_filter)
+        filter_error = _check_filter(acl_filter)
+        if filter_error is not None:
+            results.append(DeleteAclsFilterResult(error_code=ErrorCode.INVALID_REQUEST, error_message=filter_error))
             continue
+
         result = DeleteAclsFilterResult(error_message=None)
-        for acl_id, acl in search.matching(wanted):
-            # As a real controller counts: one more match is too many, though it may be one of those before.
-            if len(gone) >= RECORDS_MAX:
-                text = f"one request may delete {RECORDS_MAX} ACLs, and more match"
+        for acl_id, acl in search.matching(acl_filter):
+            # As on a real controller, any match beyond the limit is an error, even an ACL that matched before.
+            if len(removals) >= RECORDS_MAX:
+                message = f"one request may delete {RECORDS_MAX} ACLs, and more match"
                 return ControllerResult.reject(
-                    error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, text)
+                    error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, message)
                 )
-            gone[acl_id] = None
-            result.matching_acls.append(_matching(acl))
+            removals[acl_id] = RemoveAccessControlEntryRecord(id=acl_id)
+            result.matching_acls.append(_describe_match(acl))
         results.append(result)
-    body = DeleteAclsResponse(filter_results=results)
-    batches = (PendingBatch.data(*(RemoveAccessControlEntryRecord(id=acl) for acl in gone)),) if gone else ()
-    succeeds = any(not result.error_code for result in results)
-    return ControllerResult(body, batches, waits=succeeds, lost=elsewhere)
+
+    response = DeleteAclsResponse(filter_results=results)
+    batches = (PendingBatch.data(*removals.values()),) if removals else ()
+    has_success = any(not result.error_code for result in results)
+    return ControllerResult(response, batches, waits=has_success, lost=not_controller_response)
 
 
-def _unknown(wanted: AclFilter) -> str | None:
-    if wanted.resource_type == AclResourceType.UNKNOWN or wanted.pattern_type == PatternType.UNKNOWN:
+def _check_filter(acl_filter: AclFilter) -> str | None:
+    """Return the error message for a filter with an invalid code, which parsing has replaced with UNKNOWN."""
+    if acl_filter.resource_type == AclResourceType.UNKNOWN or acl_filter.pattern_type == PatternType.UNKNOWN:
         return "the filter has an invalid resource type or pattern type"
-    if wanted.operation == AclOperation.UNKNOWN or wanted.permission == AclPermission.UNKNOWN:
+    if acl_filter.operation == AclOperation.UNKNOWN or acl_filter.permission == AclPermission.UNKNOWN:
         return "the filter has an invalid operation or permission type"
     return None
 
 
-def _matching(acl: Acl) -> DeleteAclsMatchingAcl:
+def _describe_match(acl: Acl) -> DeleteAclsMatchingAcl:
     return DeleteAclsMatchingAcl(
         error_message=None,
         resource_type=acl.pattern.resource_type,

@@ -21,11 +21,15 @@ def delete_groups(node: NodeState, context: RequestContext) -> DeferredResult:
     request = context.request.body
     assert isinstance(request, DeleteGroupsRequest)
 
-    def delete(group_id: str) -> DeletableGroupResult:
+    def delete_group(group_id: str) -> DeletableGroupResult:
         code = check_key(node, context, group_id, AclOperation.DELETE)
-        if not code and node.raft.broker_state.group_offsets.pop(group_id, None) is None:
-            code = int(ErrorCode.GROUP_ID_NOT_FOUND)
+        if not code:
+            group_offsets = node.raft.broker_state.group_offsets
+            if group_id in group_offsets:
+                del group_offsets[group_id]
+            else:
+                code = int(ErrorCode.GROUP_ID_NOT_FOUND)
         return DeletableGroupResult(group_id=group_id, error_code=code)
 
-    group_ids = dict.fromkeys(request.groups_names)
-    return respond_paced(map(delete, group_ids), lambda results: DeleteGroupsResponse(results=results))
+    unique_group_ids = dict.fromkeys(request.groups_names)
+    return respond_paced(map(delete_group, unique_group_ids), lambda results: DeleteGroupsResponse(results=results))

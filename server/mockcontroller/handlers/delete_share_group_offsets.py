@@ -15,7 +15,7 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.DELETE_SHARE_GROUP_OFFSETS, listener="broker")
 def delete_share_group_offsets(node: NodeState, context: RequestContext) -> ReadResult:
-    """The mock has no share groups."""
+    """Reject the request, since the mock has no share groups."""
     request = context.request.body
     assert isinstance(request, DeleteShareGroupOffsetsRequest)
     if not node.committed.features.get("share.version", 0):

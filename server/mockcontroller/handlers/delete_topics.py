@@ -4,11 +4,11 @@ Errors of one topic:
 
 * INVALID_REQUEST (42) if it has neither a name nor an id, or has both, or is a duplicate.
 * TOPIC_AUTHORIZATION_FAILED (29) without DELETE on the topic or on CLUSTER.
-* UNKNOWN_TOPIC_OR_PARTITION (3) for a name that no topic has, and UNKNOWN_TOPIC_ID (100) for such an id.
+* UNKNOWN_TOPIC_OR_PARTITION (3) for an unknown name, and UNKNOWN_TOPIC_ID (100) for an unknown id.
 
 Errors of the whole request:
 
-* REQUEST_TIMED_OUT (7) for a time-out of 0 ms, if there is a topic without the first of these errors.
+* REQUEST_TIMED_OUT (7) for a timeout that is not positive, unless every topic gets INVALID_REQUEST (42).
 * NOT_CONTROLLER (41) if the node is not active, and there is a topic to delete.
 
 The other topics are deleted, with their configs, in one batch of RemoveTopicRecords.
@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import uuid
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 from typing import NamedTuple
 
 from kafkaproto.constants import AclOperation, AclResourceType
@@ -39,7 +39,7 @@ FIRST_VERSION_WITH_IDS = 6
 
 
 class TopicReference(NamedTuple):
-    """A topic as the request names it."""
+    """A topic as the request names it. An absent name is ``None``, and an absent id is the zero UUID."""
 
     name: str | None
     topic_id: uuid.UUID
@@ -50,76 +50,100 @@ def delete_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     """Remove the topics that exist."""
     request = context.request.body
     assert isinstance(request, DeleteTopicsRequest)
-    requested = (
-        [TopicReference(topic.name, topic.topic_id) for topic in request.topics]
-        if context.request.api_version >= FIRST_VERSION_WITH_IDS
-        else [TopicReference(name, ZERO_UUID) for name in request.topic_names]
-    )
-    all_topics = node.permits(context, AclOperation.DELETE, quietly=True)
-    results = [_result(*target, fault) for target in requested if (fault := _fault(target)) is not None]
-    named = [target for target in requested if _fault(target) is None]
-    counts = Counter(_identity(node, target) for target in named)
-    alone = {target: counts[_identity(node, target)] == 1 for target in named}
-    results += [
-        _result(*target, (ErrorCode.INVALID_REQUEST, "duplicate topic in the request"))
-        for target in alone
-        if not alone[target]
-    ]
-    once = [target for target in alone if alone[target]]
-    if once and request.timeout_ms <= 0:
-        return ControllerResult.reject(_rejected_as_one(requested, (ErrorCode.REQUEST_TIMED_OUT, None)))
-    gone = []
-    for target in once:
-        result = _checked(node, context, target, all_topics=all_topics)
+    if context.request.api_version >= FIRST_VERSION_WITH_IDS:
+        references = [TopicReference(topic.name, topic.topic_id) for topic in request.topics]
+    else:
+        references = [TopicReference(name, ZERO_UUID) for name in request.topic_names]
+    may_delete_any = node.permits(context, AclOperation.DELETE, quietly=True)
+
+    valid_references, results = _validate_references(node, references)
+    if valid_references and request.timeout_ms <= 0:
+        return ControllerResult.reject(_build_error_response(references, (ErrorCode.REQUEST_TIMED_OUT, None)))
+
+    records = []
+    for reference in valid_references:
+        result = _resolve_topic(node, context, reference, may_delete_any=may_delete_any)
         results.append(result)
         if result.error_code == ErrorCode.NONE:
-            gone.append(result.topic_id)
-    lost = _rejected_as_one(requested, node.not_controller())
-    if gone and not node.is_active:
-        return ControllerResult.reject(lost)
-    batches = (data_batch(node, *(RemoveTopicRecord(topic_id=target) for target in gone)),) if gone else ()
-    return ControllerResult(DeleteTopicsResponse(responses=results), batches, waits=bool(gone), lost=lost)
+            records.append(RemoveTopicRecord(topic_id=result.topic_id))
+
+    not_controller_response = _build_error_response(references, node.not_controller())
+    if records and not node.is_active:
+        return ControllerResult.reject(not_controller_response)
+    batches = (data_batch(node, *records),) if records else ()
+    response = DeleteTopicsResponse(responses=results)
+    return ControllerResult(response, batches, waits=bool(records), lost=not_controller_response)
 
 
-def _rejected_as_one(requested: Iterable[TopicReference], rejection: Rejection) -> DeleteTopicsResponse:
-    return DeleteTopicsResponse(responses=[_result(*target, rejection) for target in requested])
+def _validate_references(
+    node: NodeState, references: Iterable[TopicReference]
+) -> tuple[list[TopicReference], list[DeletableTopicResult]]:
+    """Return the references that are well formed and unique, and the error results of all other references."""
+    error_results = []
+    well_formed = []
+    for reference in references:
+        rejection = _check_reference(reference)
+        if rejection is None:
+            well_formed.append(reference)
+        else:
+            error_results.append(_build_error_result(reference, rejection))
+
+    counts = Counter(_identify_topic(node, reference) for reference in well_formed)
+    unique = []
+    for reference in dict.fromkeys(well_formed):
+        if counts[_identify_topic(node, reference)] == 1:
+            unique.append(reference)
+        else:
+            rejection = (ErrorCode.INVALID_REQUEST, "duplicate topic in the request")
+            error_results.append(_build_error_result(reference, rejection))
+    return unique, error_results
 
 
-def _fault(target: TopicReference) -> Rejection | None:
-    if target.name is None and target.topic_id == ZERO_UUID:
+def _check_reference(reference: TopicReference) -> Rejection | None:
+    if reference.name is None and reference.topic_id == ZERO_UUID:
         return ErrorCode.INVALID_REQUEST, "expected a topic name or id"
-    if target.name is not None and target.topic_id != ZERO_UUID:
+    if reference.name is not None and reference.topic_id != ZERO_UUID:
         return ErrorCode.INVALID_REQUEST, "expected a topic name or id, not both"
     return None
 
 
-def _identity(node: NodeState, target: TopicReference) -> object:
-    """The same for a topic that is named and for one that is given by its id."""
-    if target.name is None:
-        return target.topic_id
-    found = node.pending.topics.id_of(target.name)
-    return target.name if found is None else found
+def _identify_topic(node: NodeState, reference: TopicReference) -> Hashable:
+    """Return a key that is equal for all references to the same topic, whether they use its name or its id."""
+    if reference.name is None:
+        return reference.topic_id
+    topic_id = node.pending.topics.id_of(reference.name)
+    return reference.name if topic_id is None else topic_id
 
 
-def _checked(
-    node: NodeState, context: RequestContext, target: TopicReference, *, all_topics: bool
+def _resolve_topic(
+    node: NodeState, context: RequestContext, reference: TopicReference, *, may_delete_any: bool
 ) -> DeletableTopicResult:
+    """Return a result with the name and id of the topic, or with an error if it is unknown or may not be deleted."""
     topics = node.pending.topics
-    name = target.name if target.name is not None else topics.get(target.topic_id)
-    if name is not None and not all_topics:
-        pattern = AclPattern(AclResourceType.TOPIC, name)
-        if not node.permits(context, AclOperation.DELETE, pattern):
-            known = target.name is not None or node.permits(context, AclOperation.DESCRIBE, pattern, quietly=True)
-            text = "the principal may not delete the topic"
-            return _result(name if known else None, target.topic_id, (ErrorCode.TOPIC_AUTHORIZATION_FAILED, text))
+    name = reference.name if reference.name is not None else topics.get(reference.topic_id)
     if name is None:
-        return _result(None, target.topic_id, (ErrorCode.UNKNOWN_TOPIC_ID, "no topic has this id"))
+        return _build_error_result(reference, (ErrorCode.UNKNOWN_TOPIC_ID, "no topic has this id"))
+
+    pattern = AclPattern(AclResourceType.TOPIC, name)
+    if not may_delete_any and not node.permits(context, AclOperation.DELETE, pattern):
+        # A client that sent only the id learns the name only if it may describe the topic.
+        if reference.name is None and node.permits(context, AclOperation.DESCRIBE, pattern, quietly=True):
+            reference = reference._replace(name=name)
+        rejection = (ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not delete the topic")
+        return _build_error_result(reference, rejection)
+
     topic_id = topics.id_of(name)
     if topic_id is None:
-        return _result(name, ZERO_UUID, (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {name}"))
-    return _result(name, topic_id)
+        return _build_error_result(reference, (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"there is no topic {name}"))
+    return DeletableTopicResult(name=name, topic_id=topic_id, error_code=int(ErrorCode.NONE), error_message=None)
 
 
-def _result(name: str | None, topic_id: uuid.UUID, rejection: Rejection | None = None) -> DeletableTopicResult:
-    code, text = (ErrorCode.NONE, None) if rejection is None else rejection
-    return DeletableTopicResult(name=name, topic_id=topic_id, error_code=int(code), error_message=text)
+def _build_error_response(references: Iterable[TopicReference], rejection: Rejection) -> DeleteTopicsResponse:
+    return DeleteTopicsResponse(responses=[_build_error_result(reference, rejection) for reference in references])
+
+
+def _build_error_result(reference: TopicReference, rejection: Rejection) -> DeletableTopicResult:
+    code, message = rejection
+    return DeletableTopicResult(
+        name=reference.name, topic_id=reference.topic_id, error_code=int(code), error_message=message
+    )

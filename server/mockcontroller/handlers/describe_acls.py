@@ -1,6 +1,6 @@
 """DescribeAcls, key 29, versions 1–3, both listeners. KIP-140, KIP-290.
 
-If a code is UNKNOWN (0), the connection is closed. A filter with any other code that doesn't exist finds nothing.
+If the filter has a code that is UNKNOWN (0), the connection is closed. Any other invalid code matches no ACL.
 Errors, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without DESCRIBE on CLUSTER.
@@ -30,38 +30,46 @@ from mockcontroller.metadata.acls import Acl, AclPattern
 from mockcontroller.state.node import NodeState
 
 
-@reads(
-    ApiKey.DESCRIBE_ACLS,
-    operation=AclOperation.DESCRIBE,
-    refuses_at_once=lambda request: acl_codes.check_filter_codes([request]),
-)
-@reads(
-    ApiKey.DESCRIBE_ACLS,
-    operation=AclOperation.DESCRIBE,
-    refuses_at_once=lambda request: acl_codes.check_filter_codes([request]),
-    listener="broker",
-)
+def _check_unknown_codes(request: DescribeAclsRequest) -> str | None:
+    """Return the reason to close the connection if the filter has the code UNKNOWN, and otherwise ``None``."""
+    return acl_codes.check_filter_codes([request])
+
+
+@reads(ApiKey.DESCRIBE_ACLS, operation=AclOperation.DESCRIBE, refuses_at_once=_check_unknown_codes)
+@reads(ApiKey.DESCRIBE_ACLS, operation=AclOperation.DESCRIBE, refuses_at_once=_check_unknown_codes, listener="broker")
 def describe_acls(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
-    """The ACLs that match, by resource pattern."""
+    """Return the ACLs that match the filter, grouped by resource pattern."""
     request = context.request.body
     assert isinstance(request, DescribeAclsRequest)
-    disabled = acl_codes.security_disabled(node, context)
-    if disabled is not None:
-        return ReadResult(disabled)
-    wanted = acl_codes.parse_filter(node, request)
+    disabled_response = acl_codes.security_disabled(node, context)
+    if disabled_response is not None:
+        return ReadResult(disabled_response)
+
+    acl_filter = acl_codes.parse_filter(node, request)
     search = AclSearch(node.committed.acls)
-    if wanted.name is None or wanted.resource_type == AclResourceType.ANY:
-        resources = (_resource(acls[0].pattern, acls) if acls else None for acls in search.scan(wanted))
-        return DeferredResult(lambda: collect_paced(resources), _respond)
-    found = sorted(acl for _, acl in search.matching(wanted))
-    return _respond(node, (_resource(pattern, acls) for pattern, acls in groupby(found, attrgetter("pattern"))))
+    if acl_filter.name is None or acl_filter.resource_type == AclResourceType.ANY:
+        # Such a filter has to visit every pattern, so other clients are served in between.
+        scanned = map(_describe_matches, search.scan(acl_filter))
+        return DeferredResult(lambda: collect_paced(scanned), _respond)
+
+    matches = sorted(acl for _, acl in search.matching(acl_filter))
+    resources = [_describe_resource(pattern, acls) for pattern, acls in groupby(matches, attrgetter("pattern"))]
+    return _respond(node, resources)
 
 
-def _respond(_: NodeState, resources: Iterable[DescribeAclsResource | None]) -> ReadResult:
-    return ReadResult(DescribeAclsResponse(error_message="", resources=list(filter(None, resources))))
+def _respond(_node: NodeState, resources: Iterable[DescribeAclsResource | None]) -> ReadResult:
+    matched = [resource for resource in resources if resource is not None]
+    return ReadResult(DescribeAclsResponse(error_message="", resources=matched))
 
 
-def _resource(pattern: AclPattern, acls: Iterable[Acl]) -> DescribeAclsResource:
+def _describe_matches(acls: list[Acl]) -> DescribeAclsResource | None:
+    """Describe the matching ACLs of one pattern, or return ``None`` if the pattern has no matches."""
+    if not acls:
+        return None
+    return _describe_resource(acls[0].pattern, acls)
+
+
+def _describe_resource(pattern: AclPattern, acls: Iterable[Acl]) -> DescribeAclsResource:
     return DescribeAclsResource(
         resource_type=pattern.resource_type,
         resource_name=pattern.name,

@@ -1,16 +1,16 @@
 """DescribeClientQuotas, key 48, versions 0–1, broker listener. KIP-546, KIP-612.
 
-A filter has components, each for one type of entity: a name, the default, or any of both. A strict filter finds only
-quotas of entities that have no other types. Errors:
+Each component of the filter names an entity type, and matches an exact name, the default entity, or both kinds. A
+strict filter matches only entities that have no other types. Errors:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without DESCRIBE_CONFIGS on CLUSTER.
-2. INVALID_REQUEST (42) for an empty or duplicate type, an ip with a user or client, or an invalid match.
-3. UNSUPPORTED_VERSION (35) for a type of entities that doesn't exist.
+2. INVALID_REQUEST (42) for an empty or duplicate type, ``ip`` together with another type, or an invalid match.
+3. UNSUPPORTED_VERSION (35) for an unknown entity type.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import cast
 
 from kafkaproto.constants import AclOperation
@@ -25,63 +25,76 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
-EXACT, DEFAULT, ANY = range(3)
-_IP, _TYPES = "ip", ("user", "client-id", "ip")
+# The match types of a filter component.
+EXACT = 0
+DEFAULT = 1
+ANY = 2
+
+_IP = "ip"
+_ENTITY_TYPES = ("user", "client-id", _IP)
 
 Entity = Mapping[str, str | None]
-"""Names by type. ``None`` stands for the default."""
+"""Maps each entity type to a name, or to ``None`` for the default entity."""
 
 
 @reads(ApiKey.DESCRIBE_CLIENT_QUOTAS, operation=AclOperation.DESCRIBE_CONFIGS, listener="broker")
 def describe_client_quotas(node: NodeState, context: RequestContext) -> ReadResult:
-    """The quotas that match."""
+    """Return the quotas of the entities that match the filter."""
     request = context.request.body
     assert isinstance(request, DescribeClientQuotasRequest)
     try:
-        _check(request.components)
+        _validate_filter(request.components)
     except ApiError as error:
-        code, text = error.rejection
-        return ReadResult(DescribeClientQuotasResponse(error_code=int(code), error_message=text, entries=None))
-    found: dict[frozenset[tuple[str, str | None]], EntryData] = {}
-    for quota in node.committed.quotas.values():
-        record = cast("ClientQuotaRecord", quota)
-        entity = {part.entity_type: part.entity_name for part in record.entity}
-        if _matches(entity, request.components, strict=request.strict):
-            parts = [EntityData(entity_type=kind, entity_name=name) for kind, name in entity.items()]
-            entry = found.setdefault(frozenset(entity.items()), EntryData(entity=parts))
+        code, message = error.rejection
+        return ReadResult(DescribeClientQuotasResponse(error_code=int(code), error_message=message, entries=None))
+
+    # The image has one record per quota, whereas the response has one entry per entity.
+    entries: dict[frozenset[tuple[str, str | None]], EntryData] = {}
+    records = cast("Iterable[ClientQuotaRecord]", node.committed.quotas.values())
+    for record in records:
+        entity = {component.entity_type: component.entity_name for component in record.entity}
+        if _matches_filter(entity, request.components, strict=request.strict):
+            components = [EntityData(entity_type=entity_type, entity_name=name) for entity_type, name in entity.items()]
+            entry = entries.setdefault(frozenset(entity.items()), EntryData(entity=components))
             entry.values.append(ValueData(key=record.key, value=record.value))
-    return ReadResult(DescribeClientQuotasResponse(entries=list(found.values())))
+    return ReadResult(DescribeClientQuotasResponse(entries=list(entries.values())))
 
 
-def _matches(entity: Entity, components: Sequence[ComponentData], *, strict: bool) -> bool:
+def _matches_filter(entity: Entity, components: Sequence[ComponentData], *, strict: bool) -> bool:
     if strict and len(entity) != len(components):
         return False
-    return all(
-        component.entity_type in entity
-        and (
-            component.match_type == ANY
-            or entity[component.entity_type] == (component.match if component.match_type == EXACT else None)
-        )
-        for component in components
-    )
+    for component in components:
+        if component.entity_type not in entity:
+            return False
+        name = entity[component.entity_type]
+        if component.match_type == EXACT and name != component.match:
+            return False
+        if component.match_type == DEFAULT and name is not None:
+            return False
+    return True
 
 
-def _check(components: Sequence[ComponentData]) -> None:
-    kinds: set[str] = set()
+def _validate_filter(components: Sequence[ComponentData]) -> None:
+    """Raise ``ApiError`` if a component is invalid, or if the components cannot be combined."""
+    seen_types: set[str] = set()
     for component in components:
         if not component.entity_type:
             raise ApiError(ErrorCode.INVALID_REQUEST, "an entity type is empty")
-        if component.entity_type in kinds:
+        if component.entity_type in seen_types:
             raise ApiError(ErrorCode.INVALID_REQUEST, f"duplicate entity type {component.entity_type}")
-        if component.entity_type not in _TYPES:
+        if component.entity_type not in _ENTITY_TYPES:
             raise ApiError(ErrorCode.UNSUPPORTED_VERSION, f"unknown entity type {component.entity_type}")
         if component.match_type not in (EXACT, DEFAULT, ANY):
             raise ApiError(ErrorCode.INVALID_REQUEST, f"unknown match type {component.match_type}")
-        if (component.match is None) == (component.match_type == EXACT):
+
+        has_name = component.match is not None
+        needs_name = component.match_type == EXACT
+        if has_name != needs_name:
             raise ApiError(
                 ErrorCode.INVALID_REQUEST,
                 "an exact match requires an entity name, and other match types must not have one",
             )
-        kinds.add(component.entity_type)
-    if _IP in kinds and len(kinds) > 1:
+        seen_types.add(component.entity_type)
+
+    if _IP in seen_types and len(seen_types) > 1:
         raise ApiError(ErrorCode.INVALID_REQUEST, "an ip filter cannot be combined with a user or client-id filter")

@@ -3,14 +3,12 @@
 An unsupported resource type fails all resources with INVALID_REQUEST (42). Errors of one resource, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31), or the same for a topic (29) or group (30), without DESCRIBE_CONFIGS.
-2. INVALID_TOPIC_EXCEPTION (17) for a name that no topic can have, and UNKNOWN_TOPIC_OR_PARTITION (3) for a topic that
-   doesn't exist.
-3. INVALID_REQUEST (42) for another broker than the node itself, for the loggers of one, and for client metrics and
-   groups without a name. With ``--static-configs`` every registered broker is described, by the configs that it
-   reported.
+2. INVALID_TOPIC_EXCEPTION (17) for an invalid topic name, and UNKNOWN_TOPIC_OR_PARTITION (3) for an unknown topic.
+3. INVALID_REQUEST (42) for another broker or its loggers, and for client metrics and groups without a name. With
+   ``--static-configs`` every registered broker can be described, from the configs that it reported.
 
 The cluster default lists only its set values. Other resources list every config except unset internal ones, with
-sources and optionally synonyms. A request without names selects all.
+sources and optionally synonyms. A request without config names selects all configs.
 
 Sensitive and undefined configs have null values. The response comes from the committed image. Unlike a real node's, it
 is sorted by name and has documentation only for user-defined configs.
@@ -20,7 +18,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from functools import lru_cache, partial
+from functools import lru_cache
+from typing import NamedTuple
 
 from kafkaproto.config.definitions import ConfigDef
 from kafkaproto.config.values import whole_number
@@ -52,10 +51,13 @@ from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import UNKNOWN_ADDRESS
 
 Configured = tuple[tuple[str, str], ...]
-"""Names and values that were set for a resource."""
+"""The names and values that are set for a resource, in a form that can be a cache key."""
 
+_DescriptionKey = tuple[Resource, Configured]
+"""A resource and its overrides, as far as its description depends on them. Equal keys share one description."""
 
 _MAX_RESOURCES_AT_ONCE = 32
+"""A response with more resources is built in slices, so that other clients are served in between."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -66,23 +68,36 @@ class TopicDefaults:
     node: NodeConfigs
 
 
+class _Details(NamedTuple):
+    """The optional parts of a config's description that a request asks for."""
+
+    synonyms: bool
+    documentation: bool
+
+
 def find_topic_defaults(node: NodeState, configs: Configs) -> TopicDefaults:
-    """Equal inputs give the same object, so pure functions of it can be memoized and need no invalidation."""
-    own = configs.get(Resource(ConfigResourceType.BROKER, str(node.node_id)), {})
-    layers = own, configs.get(ALL_BROKERS, {}), _controller_settings(node)
+    """Return the topic defaults that follow from the node's static configs and the dynamic ``configs`` of an image.
+
+    Equal inputs give the same object, so pure functions of the result can be memoized and need no invalidation.
+    """
+    broker_configs = configs.get(Resource(ConfigResourceType.BROKER, str(node.node_id)), {})
+    layers = (broker_configs, configs.get(ALL_BROKERS, {}), _list_controller_settings(node))
     rules = rules_of(node.config.configs)
     return _build_topic_defaults(rules.topic, rules.broker, *(tuple(layer.items()) for layer in layers))
 
 
 @lru_cache(maxsize=16)
-def _build_topic_defaults(topic: ConfigDef, broker: ConfigDef, *layers: Configured) -> TopicDefaults:
-    return TopicDefaults(topic, NodeConfigs(broker, *map(dict, layers)))
+def _build_topic_defaults(
+    topic_definitions: ConfigDef, broker_definitions: ConfigDef, *layers: Configured
+) -> TopicDefaults:
+    """Build the defaults. ``layers`` are this broker's configs, the cluster defaults and the static configs."""
+    return TopicDefaults(topic_definitions, NodeConfigs(broker_definitions, *map(dict, layers)))
 
 
 @reads(ApiKey.DESCRIBE_CONFIGS)
 @reads(ApiKey.DESCRIBE_CONFIGS, listener="broker")
 def describe_configs(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
-    """The configs of each resource."""
+    """Return the configs of each requested resource."""
     request = context.request.body
     assert isinstance(request, DescribeConfigsRequest)
     results = _describe_resources(node, context, request)
@@ -99,160 +114,181 @@ def _describe_resources(
     node: NodeState, context: RequestContext, request: DescribeConfigsRequest
 ) -> Iterator[DescribeConfigsResult]:
     resources = [Resource(resource.resource_type, resource.resource_name) for resource in request.resources]
-    odd = next((resource for resource in resources if not is_known_type(node, resource)), None)
+    unsupported = next((resource for resource in resources if not is_known_type(node, resource)), None)
+    details = _Details(request.include_synonyms, request.include_documentation)
     # A request may name thousands of resources, and most are alike.
-    described: dict[tuple[Resource, Configured], list[DescribeConfigsResourceResult]] = {}
+    descriptions: dict[_DescriptionKey, list[DescribeConfigsResourceResult]] = {}
+
     for requested, resource in zip(request.resources, resources, strict=True):
+        config_names = frozenset(requested.configuration_keys or ())
+        is_client_metrics = resource.type == ConfigResourceType.CLIENT_METRICS
+        if is_client_metrics and not is_since(node.config.release, CLIENT_METRICS_DEFAULTS):
+            # These releases return every set value, whichever keys are requested.
+            config_names = frozenset()
+
         result = DescribeConfigsResult(
             error_message="", resource_type=resource.type, resource_name=resource.name, configs=[]
         )
-        names = frozenset(requested.configuration_keys or ())
-        if resource.type == ConfigResourceType.CLIENT_METRICS and not is_since(
-            node.config.release, CLIENT_METRICS_DEFAULTS
-        ):
-            # These releases return every set value, whichever keys are requested.
-            names = frozenset()
         try:
-            _check_requested(node, context, resource, odd)
-            identity = _identity(node, resource)
-            if identity not in described:
-                described[identity] = _described(node, request, *identity)
-            found = described[identity]
-            result.configs = [entry for entry in found if entry.name in names] if names else found
+            _check_access(node, context, resource, unsupported)
+            key = _build_description_key(node, resource)
+            if key not in descriptions:
+                descriptions[key] = _describe_resource(node, key, details)
         except ApiError as error:
             result.error_code = int(error.code)
             result.error_message = error.text
+        else:
+            result.configs = descriptions[key]
+            if config_names:
+                result.configs = [config for config in result.configs if config.name in config_names]
         yield result
 
 
-def _check_requested(node: NodeState, context: RequestContext, resource: Resource, odd: Resource | None) -> None:
-    if odd is not None:
-        raise ApiError(ErrorCode.INVALID_REQUEST, f"unsupported resource type {odd.type}")
+def _check_access(node: NodeState, context: RequestContext, resource: Resource, unsupported: Resource | None) -> None:
+    """Raise ``ApiError`` if the request has any ``unsupported`` resource, or the client lacks the permission."""
+    if unsupported is not None:
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"unsupported resource type {unsupported.type}")
     rejection = check_permission(node, context, resource, AclOperation.DESCRIBE_CONFIGS)
     if rejection is not None:
         raise ApiError(*rejection)
 
 
-def _result(entry: Entry, synonyms: bool, documentation: bool) -> DescribeConfigsResourceResult:
-    hidden = entry.sensitive
-    return DescribeConfigsResourceResult(
-        name=entry.name,
-        value=None if hidden else entry.value,
-        read_only=entry.read_only,
-        config_source=int(entry.source),
-        is_sensitive=hidden,
-        synonyms=[
-            DescribeConfigsSynonym(
-                name=candidate.name, value=None if hidden else candidate.value, source=int(candidate.source)
-            )
-            for candidate in (entry.candidates if synonyms else ())
-        ],
-        config_type=entry.type,
-        documentation=(entry.key.documentation or None) if entry.key and documentation else None,
-    )
-
-
-def _identity(node: NodeState, resource: Resource) -> tuple[Resource, Configured]:
-    """The inputs of the resource's description. Only a broker's depends on its name."""
+def _build_description_key(node: NodeState, resource: Resource) -> _DescriptionKey:
+    """Return the key of a resource's description, or raise ``ApiError`` if its name is invalid or unknown."""
     if resource.type == ConfigResourceType.BROKER_LOGGER:
         return resource, ()
+
     check_name(resource)
     if resource.type == ConfigResourceType.BROKER:
-        # Java reads 1 in +1 and 01 too.
-        itself = whole_number(resource.name, 32) == node.node_id
-        return Resource(resource.type, str(node.node_id)) if itself else resource, ()
+        # As in Java, "+1" and "01" also name broker 1.
+        if whole_number(resource.name, bits=32) == node.node_id:
+            return Resource(resource.type, str(node.node_id)), ()
+        return resource, ()
     if resource.type == ConfigResourceType.TOPIC and node.committed.topics.id_of(resource.name) is None:
         # A real node sends no message either.
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "")
-    return Resource(resource.type, ""), tuple(node.committed.configs.get(resource, {}).items())
+
+    # The description of any other resource depends on its type and values, but not on its name.
+    overrides = tuple(node.committed.configs.get(resource, {}).items())
+    return Resource(resource.type, ""), overrides
 
 
-def _described(
-    node: NodeState, request: DescribeConfigsRequest, resource: Resource, configured: Configured
-) -> list[DescribeConfigsResourceResult]:
+def _describe_resource(node: NodeState, key: _DescriptionKey, details: _Details) -> list[DescribeConfigsResourceResult]:
+    resource, overrides = key
+    configs = node.committed.configs
     if resource.type == ConfigResourceType.BROKER_LOGGER:
         return list(describe_loggers(node, resource))
-    details = request.include_synonyms, request.include_documentation
     if resource.type == ConfigResourceType.TOPIC:
-        return _describe_topic(find_topic_defaults(node, node.committed.configs), configured, *details)
-    configs = node.committed.configs
+        return _describe_topic(find_topic_defaults(node, configs), overrides, details)
     if resource == Resource(ConfigResourceType.BROKER, str(node.node_id)):
-        layers = configs.get(resource, {}), configs.get(ALL_BROKERS, {}), list_static_configs(node)
+        layers = (configs.get(resource, {}), configs.get(ALL_BROKERS, {}), list_static_configs(node))
         definitions = rules_of(node.config.configs).broker
-        return _describe_node(definitions, tuple(tuple(layer.items()) for layer in layers), *details)
-    return [_result(entry, *details) for entry in _entries(node, resource, dict(configured))]
+        return _describe_node(definitions, tuple(tuple(layer.items()) for layer in layers), details)
+    return [_describe_entry(entry, details) for entry in _list_other_entries(node, resource, dict(overrides))]
 
 
+# Cached, since a node has hundreds of configs, and a client that waits for a restart asks for them every second.
 @lru_cache(maxsize=64)
 def _describe_node(
-    definitions: ConfigDef, layers: tuple[Configured, ...], *details: bool
+    definitions: ConfigDef, layers: tuple[Configured, ...], details: _Details
 ) -> list[DescribeConfigsResourceResult]:
-    """A node has hundreds of configs, and a client that waits for a restart asks for them every second."""
-    return [_result(entry, *details) for entry in NodeConfigs(definitions, *map(dict, layers)).entries()]
+    node_configs = NodeConfigs(definitions, *map(dict, layers))
+    return [_describe_entry(entry, details) for entry in node_configs.entries()]
 
 
 @lru_cache(maxsize=256)
-def _describe_topic(defaults: TopicDefaults, own: Configured, *details: bool) -> list[DescribeConfigsResourceResult]:
+def _describe_topic(
+    defaults: TopicDefaults, overrides: Configured, details: _Details
+) -> list[DescribeConfigsResourceResult]:
     definitions = defaults.definitions
-    if not own:
-        return [_result(entry, *details) for entry in defaults.node.topic_entries(definitions, {})]
+    if not overrides:
+        return [_describe_entry(entry, details) for entry in defaults.node.topic_entries(definitions, {})]
+
     # Only the configs that the topic overrides differ from those of a plain topic.
-    results = {result.name: result for result in _describe_topic(defaults, (), *details)}
-    overridden = ConfigDef({name: definitions.keys[name] for name, _ in own if name in definitions.keys})
-    results |= {entry.name: _result(entry, *details) for entry in defaults.node.topic_entries(overridden, dict(own))}
+    results = {result.name: result for result in _describe_topic(defaults, (), details)}
+    overridden = ConfigDef({name: definitions.keys[name] for name, _ in overrides if name in definitions.keys})
+    for entry in defaults.node.topic_entries(overridden, dict(overrides)):
+        results[entry.name] = _describe_entry(entry, details)
     return [results[name] for name in sorted(results)]
 
 
-def _entries(node: NodeState, resource: Resource, own: Mapping[str, str]) -> Iterator[Entry]:
+def _describe_entry(entry: Entry, details: _Details) -> DescribeConfigsResourceResult:
+    synonyms = []
+    if details.synonyms:
+        for candidate in entry.candidates:
+            synonym_value = None if entry.sensitive else candidate.value
+            synonym = DescribeConfigsSynonym(name=candidate.name, value=synonym_value, source=int(candidate.source))
+            synonyms.append(synonym)
+
+    documentation = None
+    if details.documentation and entry.key:
+        documentation = entry.key.documentation or None
+
+    value = None if entry.sensitive else entry.value
+    return DescribeConfigsResourceResult(
+        name=entry.name,
+        value=value,
+        read_only=entry.read_only,
+        config_source=int(entry.source),
+        is_sensitive=entry.sensitive,
+        synonyms=synonyms,
+        config_type=entry.type,
+        documentation=documentation,
+    )
+
+
+def _list_other_entries(node: NodeState, resource: Resource, overrides: Mapping[str, str]) -> Iterator[Entry]:
+    """Return the configs of a group, a client metrics subscription, the cluster default or another broker."""
     image = node.committed
-    itself = partial(describe_own_configs, node, image.configs)
     if resource.type == ConfigResourceType.GROUP:
-        return itself().group_entries(own)
+        return describe_own_configs(node, image.configs).group_entries(overrides)
     if resource.type == ConfigResourceType.CLIENT_METRICS:
-        return metrics_entries(own, node.config.release)
+        return metrics_entries(overrides, node.config.release)
     if not resource.name:
-        return itself().default_entries()
-    broker_id = whole_number(resource.name, 32)
+        return describe_own_configs(node, image.configs).default_entries()
+
+    broker_id = whole_number(resource.name, bits=32)
     assert broker_id is not None, "the name was checked"
     broker = image.brokers.get(broker_id)
     if broker is None or not node.config.configs.static_configs:
-        text = f"node {node.node_id} describes only itself and the cluster defaults, not broker {resource.name}"
-        raise ApiError(ErrorCode.INVALID_REQUEST, text)
+        message = f"node {node.node_id} describes only itself and the cluster defaults, not broker {resource.name}"
+        raise ApiError(ErrorCode.INVALID_REQUEST, message)
     reported = {name: value for name, value in broker.static_configs if value is not None}
-    return _node_configs(node, image.configs, broker.broker_id, reported).entries()
+    return _build_node_configs(node, image.configs, broker.broker_id, static=reported).entries()
 
 
 def describe_own_configs(node: NodeState, configs: Configs) -> NodeConfigs:
-    """The configs of the node itself. ``configs`` is what was set, from one of its images."""
-    return _node_configs(node, configs, node.node_id, list_static_configs(node))
+    """Return the configs of the node itself. ``configs`` holds the dynamic values, from one of the node's images."""
+    return _build_node_configs(node, configs, node.node_id, static=list_static_configs(node))
 
 
-def _node_configs(node: NodeState, configs: Configs, node_id: int, static: Mapping[str, str]) -> NodeConfigs:
-    own = configs.get(Resource(ConfigResourceType.BROKER, str(node_id)), {})
-    return NodeConfigs(rules_of(node.config.configs).broker, own, configs.get(ALL_BROKERS, {}), static)
+def _build_node_configs(node: NodeState, configs: Configs, node_id: int, static: Mapping[str, str]) -> NodeConfigs:
+    broker_configs = configs.get(Resource(ConfigResourceType.BROKER, str(node_id)), {})
+    return NodeConfigs(rules_of(node.config.configs).broker, broker_configs, configs.get(ALL_BROKERS, {}), static)
 
 
-def _controller_settings(node: NodeState) -> dict[str, str]:
+def _list_controller_settings(node: NodeState) -> dict[str, str]:
+    """Return the options that differ from their defaults under Kafka's config names, and the node's properties."""
     values = node.config.values
-    changed = (name for name in CONTROLLER_SETTINGS if values[name] != default_of(name))
-    from_options = {name.replace("_", "."): str(values[name]).lower() for name in changed}
+    changed_names = (name for name in CONTROLLER_SETTINGS if values[name] != default_of(name))
+    from_options = {name.replace("_", "."): str(values[name]).lower() for name in changed_names}
     return from_options | dict(node.config.configs.properties)
 
 
 def list_static_configs(node: NodeState) -> Mapping[str, str]:
-    """The static configs of an equivalent real node, without its directories."""
+    """Return the static configs that an equivalent real node would have, without its directories."""
     return {
-        **_controller_settings(node),
+        **_list_controller_settings(node),
         "node.id": str(node.node_id),
         "broker.id": str(node.node_id),
-        **_authorizer_configs(node),
-        **_role_configs(node),
-        **_listener_configs(node),
-        **_quorum_configs(node),
+        **_list_authorizer_configs(node),
+        **_list_role_configs(node),
+        **_list_listener_configs(node),
+        **_list_quorum_configs(node),
     }
 
 
-def _authorizer_configs(node: NodeState) -> dict[str, str]:
+def _list_authorizer_configs(node: NodeState) -> dict[str, str]:
     authorizer = node.config.authorizer
     if authorizer is None:
         return {}
@@ -264,7 +300,7 @@ def _authorizer_configs(node: NodeState) -> dict[str, str]:
     return configs
 
 
-def _role_configs(node: NodeState) -> dict[str, str]:
+def _list_role_configs(node: NodeState) -> dict[str, str]:
     if node.node_id not in node.raft.broker_state.endpoints:
         return {"process.roles": "controller"}
     configs = {"process.roles": "broker,controller"}
@@ -275,28 +311,38 @@ def _role_configs(node: NodeState) -> dict[str, str]:
     return configs
 
 
-def _listener_configs(node: NodeState) -> dict[str, str]:
+def _list_listener_configs(node: NodeState) -> dict[str, str]:
     controller_endpoints = _list_controller_endpoints(node)
     names = [endpoint.name for endpoint in controller_endpoints] or [node.config.listener_name]
     configs = {"controller.listener.names": ",".join(names)}
     endpoints = [*controller_endpoints, *node.raft.broker_state.endpoints.get(node.node_id, ())]
     if not endpoints:
         return configs
+
     addresses = {endpoint.name: Address(endpoint.host, endpoint.port) for endpoint in endpoints}
+    # The endpoints are the advertised addresses, so a bind address takes precedence where it is known.
     addresses |= {listener.name: listener.listen for listener in node.listeners if listener.name in addresses}
     configs["listeners"] = ",".join(f"{name}://{address}" for name, address in addresses.items())
-    explicit = [listener for listener in node.listeners if listener.advertise is not None]
-    if explicit:
-        # Once it is set, a real broker advertises only the listeners that it names.
-        named = (listener for listener in node.listeners if listener in explicit or listener.kind == "broker")
-        configs["advertised.listeners"] = ",".join(f"{listener.name}://{listener.advertised}" for listener in named)
+
+    if any(listener.advertise is not None for listener in node.listeners):
+        # Once this config is set, a real broker advertises only the listeners that it names.
+        advertised = [
+            f"{listener.name}://{listener.advertised}"
+            for listener in node.listeners
+            if listener.advertise is not None or listener.kind == "broker"
+        ]
+        configs["advertised.listeners"] = ",".join(advertised)
+
     protocols = [f"{endpoint.name}:{SecurityProtocol(endpoint.security_protocol).name}" for endpoint in endpoints]
     configs["listener.security.protocol.map"] = ",".join(protocols)
     return configs
 
 
 def _list_controller_endpoints(node: NodeState) -> list[Endpoint]:
-    """From the node's listeners if it has any. Its registration may be missing, or be that of an earlier start."""
+    """Return the advertised endpoints of the node's controller listeners.
+
+    The node's registration is not used, since it may be missing or belong to an earlier start.
+    """
     if node.listeners:
         return [
             Endpoint(listener.name, *listener.advertised, int(SecurityProtocol[listener.protocol]))
@@ -308,27 +354,31 @@ def _list_controller_endpoints(node: NodeState) -> list[Endpoint]:
     return []
 
 
-def _quorum_configs(node: NodeState) -> dict[str, str]:
-    config = node.config
-    voters = [voter for voter in node.live_voters() if voter.endpoints]
-    addresses = {voter.voter_id: Address(*node.endpoints_of(voter)[0][1:]) for voter in voters}
+def _list_quorum_configs(node: NodeState) -> dict[str, str]:
+    addresses = {}
+    for voter in node.live_voters():
+        if voter.endpoints:
+            _, host, port = node.endpoints_of(voter)[0]
+            addresses[voter.voter_id] = Address(host, port)
+
     configs = {}
-    if config.dynamic:
+    if node.config.dynamic:
         configs["controller.quorum.bootstrap.servers"] = ",".join(map(str, addresses.values()))
-    entries = []
+
+    static_voters = []
     # The node's own setting may name ids that are no longer voters.
-    for voter_id in config.static_voters:
-        address = addresses.get(voter_id, Address(*UNKNOWN_ADDRESS))
-        if address == UNKNOWN_ADDRESS:
+    for voter_id in node.config.static_voters:
+        address = addresses.get(voter_id)
+        if address is None or address == UNKNOWN_ADDRESS:
             address = _find_controller_address(node, voter_id)
-        entries.append(f"{voter_id}@{address}")
-    if entries:
-        configs["controller.quorum.voters"] = ",".join(entries)
+        static_voters.append(f"{voter_id}@{address}")
+    if static_voters:
+        configs["controller.quorum.voters"] = ",".join(static_voters)
     return configs
 
 
 def _find_controller_address(node: NodeState, node_id: int) -> Address:
-    """Where that controller runs, or else where it registered."""
+    """Return the address at which a controller runs, or else its registered address, or else a placeholder."""
     if node_id in node.raft.addresses:
         return Address(*node.raft.addresses[node_id])
     registration = node.committed.registrations.get(node_id)

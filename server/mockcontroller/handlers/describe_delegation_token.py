@@ -17,11 +17,11 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.DESCRIBE_DELEGATION_TOKEN, listener="broker")
 def refuse_to_describe(node: NodeState, context: RequestContext) -> ReadResult:
-    """Reject the request."""
+    """Reject the request on a broker listener, since the mock issues no delegation tokens."""
     return ReadResult(DescribeDelegationTokenResponse(error_code=reject_token_request(context).error_code))
 
 
 @reads(ApiKey.DESCRIBE_DELEGATION_TOKEN)
 def describe_delegation_token(node: NodeState, context: RequestContext) -> ReadResult:
-    """Fail like a real controller."""
+    """Return UNKNOWN_SERVER_ERROR (-1), as a real controller does."""
     return ReadResult(DescribeDelegationTokenResponse(error_code=int(ErrorCode.UNKNOWN_SERVER_ERROR)))

@@ -18,31 +18,39 @@ from mockcontroller.metadata.acls import AclPattern
 from mockcontroller.state.node import NodeState
 
 _GROUP_NOT_FOUND_VERSION = 6
-_OPERATIONS = (AclOperation.READ, AclOperation.DELETE, AclOperation.DESCRIBE)
+"""From this version on, an unknown group also gets GROUP_ID_NOT_FOUND (69)."""
+
+_GROUP_OPERATIONS = (AclOperation.READ, AclOperation.DELETE, AclOperation.DESCRIBE)
 _CONFIG_OPERATIONS = (AclOperation.DESCRIBE_CONFIGS, AclOperation.ALTER_CONFIGS)
+"""The further operations on a group, in releases that have group configs."""
 
 
 @reads(ApiKey.DESCRIBE_GROUPS, listener="broker")
 def describe_groups(node: NodeState, context: RequestContext) -> DeferredResult:
-    """A known group is Empty, and any other is Dead."""
+    """Describe an existing group as Empty, and any other group as Dead."""
     request = context.request.body
     assert isinstance(request, DescribeGroupsRequest)
-    operations = _OPERATIONS + (_CONFIG_OPERATIONS if is_since(node.config.release, GROUP_CONFIGS) else ())
+    operations = list(_GROUP_OPERATIONS)
+    if is_since(node.config.release, GROUP_CONFIGS):
+        operations += _CONFIG_OPERATIONS
 
-    def describe(group_id: str) -> DescribedGroup:
-        result = DescribedGroup(group_id=group_id, error_code=check_key(node, context, group_id, AclOperation.DESCRIBE))
-        if result.error_code:
+    def describe_group(group_id: str) -> DescribedGroup:
+        code = check_key(node, context, group_id, AclOperation.DESCRIBE)
+        result = DescribedGroup(group_id=group_id, error_code=code)
+        if code:
             return result
+
         exists = group_id in node.raft.broker_state.group_offsets
         result.group_state = "Empty" if exists else "Dead"
         if not exists and context.request.api_version >= _GROUP_NOT_FOUND_VERSION:
             result.error_code = int(ErrorCode.GROUP_ID_NOT_FOUND)
             result.error_message = f"group {group_id} does not exist"
         elif request.include_authorized_operations:
+            # The field has one bit per operation id.
             resource = AclPattern(AclResourceType.GROUP, group_id)
             result.authorized_operations = sum(
                 1 << operation for operation in operations if node.permits(context, operation, resource, quietly=True)
             )
         return result
 
-    return respond_paced(map(describe, request.groups), lambda groups: DescribeGroupsResponse(groups=groups))
+    return respond_paced(map(describe_group, request.groups), lambda groups: DescribeGroupsResponse(groups=groups))

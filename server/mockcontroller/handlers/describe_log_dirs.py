@@ -30,37 +30,48 @@ _VOLUME_BYTES = 2**40
     left_out="several directories, cordoning, and the size of a real volume",
 )
 def describe_log_dirs(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
-    """One directory, whose replicas have size 0."""
+    """Describe the broker's single log directory, in which every replica has size 0."""
     request = context.request.body
     assert isinstance(request, DescribeLogDirsRequest)
     if not node.permits(context, AclOperation.DESCRIBE):
         return ReadResult(DescribeLogDirsResponse(error_code=int(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)))
-    requested: dict[str, set[int]] = {}
-    for entry in request.topics or ():
-        requested.setdefault(entry.topic, set()).update(entry.partitions)
-    image = node.committed.topics
-    topics = image.all() if request.topics is None else filter(None, map(image.find, requested))
 
-    def describe(topic: Topic) -> DescribeLogDirsTopic:
-        partitions = [
+    requested_indexes: dict[str, set[int]] = {}
+    for entry in request.topics or ():
+        requested_indexes.setdefault(entry.topic, set()).update(entry.partitions)
+
+    topics: list[Topic]
+    if not is_broker(node):
+        topics = []
+    elif request.topics is None:
+        topics = list(node.committed.topics.all())
+    else:
+        lookups = (node.committed.topics.find(name) for name in requested_indexes)
+        topics = [topic for topic in lookups if topic is not None]
+
+    def describe_topic(topic: Topic) -> DescribeLogDirsTopic:
+        indexes = sorted(requested_indexes.get(topic.name, topic.partitions))
+        local_replicas = [
             _describe_partition(index)
-            for index in sorted(requested.get(topic.name, topic.partitions))
+            for index in indexes
             if index in topic.partitions and node.node_id in topic.partitions[index].replicas
         ]
-        return DescribeLogDirsTopic(name=topic.name, partitions=partitions)
+        return DescribeLogDirsTopic(name=topic.name, partitions=local_replicas)
 
-    def build(described: list[DescribeLogDirsTopic]) -> DescribeLogDirsResponse:
-        result = DescribeLogDirsResult(
-            log_dir=LOG_DIR,
-            topics=[topic for topic in described if topic.partitions],
-            total_bytes=_VOLUME_BYTES,
-            usable_bytes=_VOLUME_BYTES,
-        )
-        return DescribeLogDirsResponse(results=[result])
-
-    return respond_paced(map(describe, list(topics) if is_broker(node) else ()), build)
+    return respond_paced(map(describe_topic, topics), _build_response)
 
 
+def _build_response(topics: list[DescribeLogDirsTopic]) -> DescribeLogDirsResponse:
+    result = DescribeLogDirsResult(
+        log_dir=LOG_DIR,
+        topics=[topic for topic in topics if topic.partitions],
+        total_bytes=_VOLUME_BYTES,
+        usable_bytes=_VOLUME_BYTES,
+    )
+    return DescribeLogDirsResponse(results=[result])
+
+
+# The result depends only on the partition index, so all topics share the same objects.
 @lru_cache(maxsize=4096)
 def _describe_partition(index: int) -> DescribeLogDirsPartition:
     return DescribeLogDirsPartition(partition_index=index)

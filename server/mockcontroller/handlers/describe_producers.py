@@ -19,15 +19,17 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.DESCRIBE_PRODUCERS, listener="broker")
 def describe_producers(node: NodeState, context: RequestContext) -> DeferredResult:
-    """No partition has a producer."""
+    """Report that each partition has no active producers."""
     request = context.request.body
     assert isinstance(request, DescribeProducersRequest)
 
-    def describe(topic: TopicRequest) -> TopicResponse:
-        access, message = TopicAccess(node, context, topic.name, AclOperation.READ), None
+    def describe_topic(topic: TopicRequest) -> TopicResponse:
+        access = TopicAccess(node, context, topic.name, AclOperation.READ)
+        message = None
         try:
             check_name(Resource(ConfigResourceType.TOPIC, topic.name))
         except ApiError as error:
+            # An invalid name takes precedence over a missing permission.
             access.error_code = int(error.code)
             message = error.text
         else:
@@ -35,12 +37,11 @@ def describe_producers(node: NodeState, context: RequestContext) -> DeferredResu
                 message = "the principal may not read this topic"
             elif access.topic is None:
                 message = f"topic {topic.name} does not exist"
-        results = [
-            PartitionResponse(
-                partition_index=index, error_code=access.check_replica(index, leader_only=False), error_message=message
-            )
-            for index in topic.partition_indexes
-        ]
+
+        results = []
+        for index in topic.partition_indexes:
+            code = access.check_replica(index, leader_only=False)
+            results.append(PartitionResponse(partition_index=index, error_code=code, error_message=message))
         return TopicResponse(name=topic.name, partitions=results)
 
-    return respond_paced(map(describe, request.topics), lambda topics: DescribeProducersResponse(topics=topics))
+    return respond_paced(map(describe_topic, request.topics), lambda topics: DescribeProducersResponse(topics=topics))

@@ -19,14 +19,15 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, listener="broker", left_out="named partitions, which get NOT_COORDINATOR")
 def describe_share_group_offsets(node: NodeState, context: RequestContext) -> DeferredResult:
-    """The mock has no share groups, so no group has offsets."""
+    """Report no offsets for each group, since the mock has no share groups."""
     request = context.request.body
     assert isinstance(request, DescribeShareGroupOffsetsRequest)
 
     def describe(group: DescribeShareGroupOffsetsRequestGroup) -> DescribeShareGroupOffsetsResponseGroup:
-        code = int(ErrorCode.UNSUPPORTED_VERSION)
         if node.committed.features.get("share.version", 0):
             code = check_key(node, context, group.group_id, AclOperation.DESCRIBE)
+        else:
+            code = int(ErrorCode.UNSUPPORTED_VERSION)
         if not code and group.topics:
             # Kafka reads named partitions from the share coordinator, which only a real broker runs.
             point_to_real_brokers(node)

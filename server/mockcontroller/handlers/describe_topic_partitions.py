@@ -2,17 +2,19 @@
 
 Errors of one topic, in this order:
 
-1. TOPIC_AUTHORIZATION_FAILED (29) without DESCRIBE on the topic. A request for all topics omits it.
+1. TOPIC_AUTHORIZATION_FAILED (29) without DESCRIBE on the topic. A request for all topics omits such a topic.
 2. INVALID_TOPIC_EXCEPTION (17) for an invalid name.
 3. UNKNOWN_TOPIC_OR_PARTITION (3) for a topic that doesn't exist.
 
-All topics get INVALID_REQUEST (42) if the cursor's topic is not among them or its partition is negative, and
+All requested topics get INVALID_REQUEST (42) if the cursor's topic is not among them or its partition is negative, and
 UNKNOWN_SERVER_ERROR (-1) if the response would start with an empty name.
 
 Topics are sorted by name. At the partition limit the response ends with a cursor for the next request.
 """
 
 from __future__ import annotations
+
+from collections.abc import Iterable
 
 from kafkaproto.constants import AclResourceType
 from kafkaproto.messages import DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse
@@ -48,36 +50,51 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> ReadR
     """Describe one page of partitions."""
     request = context.request.body
     assert isinstance(request, DescribeTopicPartitionsRequest)
-    response = DescribeTopicPartitionsResponse()
-    requested = {topic.name for topic in request.topics}
-    first = "", 0
+    requested_names = {topic.name for topic in request.topics}
+
+    first_name = ""
+    first_index = 0
     if request.cursor is not None:
-        first = request.cursor.topic_name, request.cursor.partition_index
-        if first[1] < 0 or (requested and first[0] not in requested):
+        first_name = request.cursor.topic_name
+        first_index = request.cursor.partition_index
+        if first_index < 0 or (requested_names and first_name not in requested_names):
             return _reject(request, ErrorCode.INVALID_REQUEST)
-    if "" in requested and not first[0]:
+    if "" in requested_names and not first_name:
         return _reject(request, ErrorCode.UNKNOWN_SERVER_ERROR)
-    view, topics = MetadataCache(node, context), node.committed.topics
-    visible = (name for name in topics.names_from(first[0]) if may_describe(node, context, name, quietly=True))
-    room = max(1, min(request.response_partition_limit, MOST_PARTITIONS))
-    for name in sorted(name for name in requested if name >= first[0]) if requested else visible:
-        start = first[1] if name == first[0] else 0
-        if not room:
-            response.next_cursor = Cursor(topic_name=name, partition_index=start)
+
+    live_brokers = MetadataCache(node, context).live
+    response = DescribeTopicPartitionsResponse()
+    remaining_count = max(1, min(request.response_partition_limit, MOST_PARTITIONS))
+    for name in _select_names(node, context, requested_names, first_name):
+        start_index = first_index if name == first_name else 0
+        if remaining_count == 0:
+            response.next_cursor = Cursor(topic_name=name, partition_index=start_index)
             break
-        topic = _topic(node, context, name)
-        response.topics.append(topic)
-        existing = topics.find(name)
-        if topic.error_code or existing is None:
+
+        result = _build_topic_result(node, context, name)
+        response.topics.append(result)
+        topic = node.committed.topics.find(name)
+        if result.error_code or topic is None:
             continue
-        described = existing.derive(_describe_partitions, view.live)
-        partitions = [partition for partition in described if partition.partition_index >= start]
-        topic.partitions = partitions[:room]
-        if len(partitions) > room:
-            response.next_cursor = Cursor(topic_name=name, partition_index=partitions[room].partition_index)
+
+        all_partitions = topic.derive(_describe_partitions, live_brokers)
+        partitions = [partition for partition in all_partitions if partition.partition_index >= start_index]
+        result.partitions = partitions[:remaining_count]
+        if len(partitions) > remaining_count:
+            response.next_cursor = Cursor(topic_name=name, partition_index=partitions[remaining_count].partition_index)
             break
-        room -= len(partitions)
+        remaining_count -= len(partitions)
     return ReadResult(response)
+
+
+def _select_names(
+    node: NodeState, context: RequestContext, requested_names: set[str], first_name: str
+) -> Iterable[str]:
+    """Return the sorted topic names from ``first_name`` on. A request without names selects all visible topics."""
+    if requested_names:
+        return sorted(name for name in requested_names if name >= first_name)
+    names = node.committed.topics.names_from(first_name)
+    return (name for name in names if may_describe(node, context, name, quietly=True))
 
 
 def _reject(request: DescribeTopicPartitionsRequest, code: ErrorCode) -> ReadResult:
@@ -85,11 +102,13 @@ def _reject(request: DescribeTopicPartitionsRequest, code: ErrorCode) -> ReadRes
     return ReadResult(DescribeTopicPartitionsResponse(topics=topics))
 
 
-def _topic(node: NodeState, context: RequestContext, name: str) -> DescribeTopicPartitionsResponseTopic:
+def _build_topic_result(node: NodeState, context: RequestContext, name: str) -> DescribeTopicPartitionsResponseTopic:
+    """Build the result of a topic with its id or its error, but without partitions."""
     topic = DescribeTopicPartitionsResponseTopic(name=name, is_internal=name in INTERNAL_TOPICS)
     if not may_describe(node, context, name):
         topic.error_code = int(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         return topic
+
     topic_id = node.committed.topics.id_of(name)
     if topic_id is not None:
         topic.topic_id = topic_id
@@ -97,22 +116,26 @@ def _topic(node: NodeState, context: RequestContext, name: str) -> DescribeTopic
         topic.error_code = int(ErrorCode.INVALID_TOPIC_EXCEPTION)
     else:
         topic.error_code = int(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+
     pattern = AclPattern(AclResourceType.TOPIC, name)
     topic.topic_authorized_operations = authorized_operations(node, context, pattern)
     return topic
 
 
 def _describe_partitions(topic: Topic, live: LiveBrokers) -> list[DescribeTopicPartitionsResponsePartition]:
-    return [
-        DescribeTopicPartitionsResponsePartition(
-            partition_index=index,
-            leader_id=partition.leader if partition.leader in live else NO_LEADER,
-            leader_epoch=partition.leader_epoch,
-            replica_nodes=partition.replicas,
-            isr_nodes=partition.isr,
-            eligible_leader_replicas=partition.eligible_leader_replicas or [],
-            last_known_elr=partition.last_known_elr or [],
-            offline_replicas=live.offline(partition),
+    results = []
+    for index, partition in sorted(topic.partitions.items()):
+        leader_id = partition.leader if partition.leader in live else NO_LEADER
+        results.append(
+            DescribeTopicPartitionsResponsePartition(
+                partition_index=index,
+                leader_id=leader_id,
+                leader_epoch=partition.leader_epoch,
+                replica_nodes=partition.replicas,
+                isr_nodes=partition.isr,
+                eligible_leader_replicas=partition.eligible_leader_replicas or [],
+                last_known_elr=partition.last_known_elr or [],
+                offline_replicas=live.offline(partition),
+            )
         )
-        for index, partition in sorted(topic.partitions.items())
-    ]
+    return results

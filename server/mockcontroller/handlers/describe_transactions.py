@@ -17,13 +17,22 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.DESCRIBE_TRANSACTIONS, listener="broker")
 def describe_transactions(node: NodeState, context: RequestContext) -> DeferredResult:
-    """Every transactional id is unknown."""
+    """Report each transactional id as unknown, since the mock has no transactions."""
     request = context.request.body
     assert isinstance(request, DescribeTransactionsRequest)
 
-    def describe(key: str) -> TransactionState:
-        code = check_key(node, context, key, AclOperation.DESCRIBE, TRANSACTION, if_empty=ErrorCode.INVALID_REQUEST)
-        return TransactionState(transactional_id=key, error_code=code or int(ErrorCode.TRANSACTIONAL_ID_NOT_FOUND))
+    def describe(transactional_id: str) -> TransactionState:
+        code = check_key(
+            node,
+            context,
+            transactional_id,
+            AclOperation.DESCRIBE,
+            key_type=TRANSACTION,
+            if_empty=ErrorCode.INVALID_REQUEST,
+        )
+        if not code:
+            code = int(ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
+        return TransactionState(transactional_id=transactional_id, error_code=code)
 
     results = map(describe, request.transactional_ids)
     return respond_paced(results, lambda states: DescribeTransactionsResponse(transaction_states=states))

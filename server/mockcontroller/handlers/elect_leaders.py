@@ -13,6 +13,7 @@ A null list means all partitions; those that need no election are then omitted f
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from itertools import islice
 
 from kafkaproto.messages import ElectLeadersRequest, ElectLeadersResponse
@@ -32,57 +33,86 @@ from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
 
 ELECTIONS = (Election.PREFERRED, Election.UNCLEAN)
-"""By their numbers in the request."""
+"""The election types, indexed by their code in the request."""
 NOT_AVAILABLE = {
     Election.PREFERRED: ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE,
     Election.UNCLEAN: ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE,
 }
+"""The error for each type of election that finds no leader."""
 
 
 @writes(ApiKey.ELECT_LEADERS)
 def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
-    """Run the elections."""
+    """Elect a leader for each requested partition."""
     request = context.request.body
     assert isinstance(request, ElectLeadersRequest)
+    # An empty list requests no election and cannot time out, whereas null requests all elections.
     if request.timeout_ms <= 0 and request.topic_partitions != []:
         return ControllerResult.reject(build_timeout_response(node.schema_set, context.request))
     if request.election_type not in range(len(ELECTIONS)):
         return ControllerResult.reject(ElectLeadersResponse(error_code=int(ErrorCode.INVALID_REQUEST)))
+
     election = ELECTIONS[request.election_type]
-    topics = node.pending.topics
-    if request.topic_partitions is None:
-        requested = [(name, list(topics.partitions(topic_id))) for topic_id, name in topics.items()]
-    else:
-        requested = [(partition.topic, partition.partitions) for partition in request.topic_partitions]
-    results = [ReplicaElectionResult(topic=name) for name, _ in requested]
-    response = ElectLeadersResponse(replica_election_results=results)
-    remaining = ((topic, index) for topic, (_, indexes) in zip(results, requested, strict=True) for index in indexes)
+    requested = _list_requested_partitions(node, request)
+    topic_results = [ReplicaElectionResult(topic=name) for name, _ in requested]
+    response = ElectLeadersResponse(replica_election_results=topic_results)
+
+    def iter_elections() -> Iterator[tuple[ReplicaElectionResult, int]]:
+        for topic_result, (_, indexes) in zip(topic_results, requested, strict=True):
+            for index in indexes:
+                yield topic_result, index
+
+    remaining = iter_elections()
 
     def build_batch() -> list[Message] | None:
-        changes, batch, records = PartitionChanges(node), list(islice(remaining, BATCH_SIZE)), []
-        for topic, index in batch:
+        """Run the next elections and add their results to the response. Return ``None`` once none are left."""
+        batch = list(islice(remaining, BATCH_SIZE))
+        if not batch:
+            return None
+
+        changes = PartitionChanges(node)
+        records = []
+        for topic_result, index in batch:
             result = PartitionResult(partition_id=index, error_message=None)
             try:
-                records.append(_elected(node, changes, election, topic.topic, index))
+                records.append(_elect_leader(node, changes, election, topic_result.topic, index))
             except ApiError as error:
                 result.error_code = int(error.code)
                 result.error_message = error.text
             if request.topic_partitions is not None or result.error_code != ErrorCode.ELECTION_NOT_NEEDED:
-                topic.partition_result.append(result)
-        return records if batch else None
+                topic_result.partition_result.append(result)
+        return records
 
     if sum(len(indexes) for _, indexes in requested) > BATCH_SIZE:
         return DeferredResult(lambda: write_batches(node, build_batch), lambda *_: ControllerResult(response))
+
     records = build_batch()
-    return ControllerResult(response, (data_batch(node, *records),) if records else ())
+    if not records:
+        return ControllerResult.nothing_to_write(response)
+    return ControllerResult.writes(response, data_batch(node, *records))
 
 
-def _elected(node: NodeState, changes: PartitionChanges, election: Election, name: str, index: int) -> Message:
-    found = find_partition(node, name, index)
-    leader, preferred = found.partition.leader, found.partition.replicas[:1]
-    if [leader] == preferred if election is Election.PREFERRED else leader != NO_LEADER:
+def _list_requested_partitions(node: NodeState, request: ElectLeadersRequest) -> list[tuple[str, list[int]]]:
+    """Return the name and partition indexes of each requested topic."""
+    if request.topic_partitions is None:
+        topics = node.pending.topics
+        return [(name, list(topics.partitions(topic_id))) for topic_id, name in topics.items()]
+    return [(entry.topic, entry.partitions) for entry in request.topic_partitions]
+
+
+def _elect_leader(node: NodeState, changes: PartitionChanges, election: Election, name: str, index: int) -> Message:
+    """Return the record that changes a partition's leader, or raise ``ApiError`` if the leader stays."""
+    state = find_partition(node, name, index)
+    leader = state.partition.leader
+    replicas = state.partition.replicas
+    if election is Election.PREFERRED:
+        is_needed = not replicas or leader != replicas[0]
+    else:
+        is_needed = leader == NO_LEADER
+    if not is_needed:
         raise ApiError(ErrorCode.ELECTION_NOT_NEEDED, f"broker {leader} is already the leader")
-    record = changes.change(found, PartitionChange(election=election))
+
+    record = changes.change(state, PartitionChange(election=election))
     if record is None:
         raise ApiError(NOT_AVAILABLE[election], "no eligible replica is available")
     return record

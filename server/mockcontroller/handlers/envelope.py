@@ -3,11 +3,11 @@
 A broker forwards the request of a client, which is handled as if the client had sent it. Errors, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION.
-2. PRINCIPAL_DESERIALIZATION_FAILURE (97) for a principal that can't be read.
-3. INVALID_REQUEST (42) for an address of the client that can't be one.
-4. UNSUPPORTED_VERSION (35) for a request without a header that can be read.
-5. INVALID_REQUEST (42) for a request that brokers don't forward, another Envelope among them.
-6. UNSUPPORTED_VERSION (35) for a request that can't be read, or of an unsupported version.
+2. PRINCIPAL_DESERIALIZATION_FAILURE (97) if the principal cannot be decoded.
+3. INVALID_REQUEST (42) if the client address is not a valid IP address.
+4. UNSUPPORTED_VERSION (35) if the header of the inner request cannot be decoded.
+5. INVALID_REQUEST (42) for an API that brokers do not forward, including Envelope itself.
+6. UNSUPPORTED_VERSION (35) if the inner request has an unsupported version or cannot be decoded.
 7. NOT_CONTROLLER (41) if the inner response contains it. The broker then finds the new controller.
 """
 
@@ -30,6 +30,8 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import USUAL_OPERATIONS, decides_itself, handler_of
 from mockcontroller.state.node import NodeState
 
+_EMPTY_VERSION_RANGE = (0, -1)
+
 
 @decides_itself(ApiKey.ENVELOPE, left_out="custom principal serialization")
 def envelope(node: NodeState, context: RequestContext) -> ControllerResult | ForwardedRequest:
@@ -37,8 +39,9 @@ def envelope(node: NodeState, context: RequestContext) -> ControllerResult | For
     outer = context.request.body
     assert isinstance(outer, EnvelopeRequest)
     try:
-        principal, host = _principal(node, outer.request_principal), _host(outer.client_host_address)
-        request = _request(node, outer.request_data)
+        principal = _decode_principal(node, outer.request_principal)
+        host = _decode_host(outer.client_host_address)
+        request = _decode_request(node, outer.request_data)
     except ApiError as error:
         return ControllerResult.reject(EnvelopeResponse(error_code=int(error.code)))
 
@@ -53,7 +56,7 @@ def envelope(node: NodeState, context: RequestContext) -> ControllerResult | For
 
 
 def find_forwarded(node: NodeState, context: RequestContext) -> ForwardedRequest | None:
-    """The request inside an Envelope. ``None`` for another API, and for an Envelope that would be rejected."""
+    """Return the request inside an Envelope, or ``None`` for another API or an Envelope that would be rejected."""
     if not isinstance(context.request.body, EnvelopeRequest):
         return None
     if not node.permits(context, USUAL_OPERATIONS[ApiKey.ENVELOPE], quietly=True):
@@ -62,39 +65,48 @@ def find_forwarded(node: NodeState, context: RequestContext) -> ForwardedRequest
     return result if isinstance(result, ForwardedRequest) else None
 
 
-def _principal(node: NodeState, data: bytes | None) -> str:
+def _decode_principal(node: NodeState, data: bytes | None) -> str:
     try:
-        found = decode_versioned(node.schema_set, DefaultPrincipalData, data or b"").message
+        principal = decode_versioned(node.schema_set, DefaultPrincipalData, data or b"").message
     except KafkaProtoError as error:
         raise ApiError(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE) from error
-    assert isinstance(found, DefaultPrincipalData)
-    return f"{found.type}:{found.name}"
+    assert isinstance(principal, DefaultPrincipalData)
+    return f"{principal.type}:{principal.name}"
 
 
-def _host(data: bytes) -> str:
+def _decode_host(data: bytes) -> str:
     try:
         return str(ipaddress.ip_address(data))
     except ValueError as error:
         raise ApiError(ErrorCode.INVALID_REQUEST) from error
 
 
-def _request(node: NodeState, data: bytes) -> Request:
+def _decode_request(node: NodeState, data: bytes) -> Request:
+    """Decode the inner request, or raise ``ApiError`` if it is malformed or may not be forwarded."""
     frame = with_length(data)
     try:
         key, version = peek(frame)
-        api = node.facts.apis.get(key)
-        # The header of a version that no longer exists is read as that of the first one that does.
-        known = version if api is None else max(version, api.min)
-        node.schema_set.decode_request_header(frame, node.schema_set.request_header_version(key, known))
+        _validate_header(node, frame, key, version)
         if key not in FORWARDED:
             raise ApiError(ErrorCode.INVALID_REQUEST)
-        lowest, highest = node.gates["controller"].get(key, (0, -1))
+        lowest, highest = node.gates["controller"].get(key, _EMPTY_VERSION_RANGE)
         if not lowest <= version <= highest:
             raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
         request = node.schema_set.decode_request(frame)
     except KafkaProtoError as error:
         raise ApiError(ErrorCode.UNSUPPORTED_VERSION) from error
+
+    # Kafka makes these checks while parsing, so a request that fails them counts as undecodable.
     handler = handler_of(key)
     if handler is not None and handler.refuses_at_once is not None and handler.refuses_at_once(request.body):
         raise ApiError(ErrorCode.UNSUPPORTED_VERSION)
     return request
+
+
+def _validate_header(node: NodeState, frame: bytes, key: int, version: int) -> None:
+    """Raise ``KafkaProtoError`` if the request header cannot be decoded."""
+    api = node.facts.apis.get(key)
+    if api is not None:
+        # The header of a removed version is decoded like that of the oldest remaining version.
+        version = max(version, api.min)
+    node.schema_set.decode_request_header(frame, node.schema_set.request_header_version(key, version))

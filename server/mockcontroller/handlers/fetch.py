@@ -2,26 +2,32 @@
 
 Brokers and controllers fetch partition 0 of __cluster_metadata from the leader (kafka-behaviour, §8).
 
-Errors of the whole request: CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER;
-INCONSISTENT_CLUSTER_ID (104); INVALID_REQUEST (42) for anything but that partition.
+Errors of the whole request:
 
-Errors of the partition, in this order: 42 for a negative offset, epoch or waiting time; FENCED_LEADER_EPOCH (74) and
-UNKNOWN_LEADER_EPOCH (75) for another epoch than the node's; NOT_LEADER_OR_FOLLOWER (6) where it doesn't lead; 42 for a
-last epoch above its own.
+* CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER.
+* INCONSISTENT_CLUSTER_ID (104) for the id of another cluster.
+* INVALID_REQUEST (42) for any other partition.
 
-Without a leader, the response waits for one, up to the request's max wait. A resigned real leader responds at once, but
-only briefly; nodes retry without backoff, a thousand times a second.
+Errors of the partition, in this order:
 
-Every response, even an error, has the leader and, from version 17, its endpoint; without them real nodes exit or spin.
-A success has:
+1. INVALID_REQUEST (42) for a negative offset, epoch or max wait.
+2. FENCED_LEADER_EPOCH (74) for an older epoch than the node's, and UNKNOWN_LEADER_EPOCH (75) for a newer epoch.
+3. NOT_LEADER_OR_FOLLOWER (6) if the node is not the leader.
+4. INVALID_REQUEST (42) if the last fetched epoch is newer than the node's epoch.
 
-* a snapshot's id, for a node that begins at offset 0, or before the log does, or with a log that is lost;
-* the diverging epoch, for a node whose log isn't a beginning of this one;
-* records: whole batches, the first one however large it is;
-* or nothing: at once if the node's high watermark is stale, otherwise after its max wait.
+While there is no leader, the response is held back for up to the request's max wait. A resigned real leader responds at
+once, but that state is brief. Followers retry without backoff, a thousand times a second.
 
-Records that the leader itself may still lose are not sent.  Left out: fetch sessions and limits of partitions, which no
-node uses here.
+Every response, even an error, names the leader and, from version 17, its endpoint. Without them real nodes exit or
+spin. A successful response has one of these:
+
+* A snapshot id, if the follower fetches from offset 0 or from before the log start, or has records of a lost log.
+* The diverging epoch, if the follower's log is not a prefix of the leader's.
+* Records, in whole batches. The first batch is sent however large it is.
+* No data. This is sent at once if the follower's high watermark is stale, and otherwise after its max wait.
+
+Records that the leader itself may still lose are not sent. Fetch sessions and per-partition size limits are not
+implemented, since no node uses them for the metadata log.
 """
 
 from __future__ import annotations
@@ -53,103 +59,143 @@ from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER
 
 UNKNOWN_HIGH_WATERMARK = 2**63 - 1
-"""The field's default in versions that lack it."""
+"""The default of the request's high watermark, which applies in versions that lack the field."""
 
 MOST_BYTES = 1_048_576
-"""The size that 4.4 nodes request. Older ones request more, but many responses may be buffered at once."""
+"""The limit for the records of one response, which is the size that 4.4 nodes request.
+
+Older nodes request more, but many responses may be buffered at once.
+"""
 
 MOST_WAIT_S = 30.0
-"""Real nodes wait 0.5 s. A vanished client holds its connection until the response is sent."""
+"""The limit for a request's max wait, since a vanished client holds its connection until the response is sent.
+
+Real nodes wait 0.5 s.
+"""
 
 _FIRST_VERSION_WITH_ENDPOINTS = 17
-"""Version 16 has the field too, but only brokers fill it there."""
+"""The first version whose response has the leader's endpoint. Version 16 has the field, but only brokers fill it."""
 
 logger = logging.getLogger("mockcontroller.handlers")
 
 
 @decides_itself(ApiKey.FETCH)
 def fetch(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
-    """Records of the metadata log."""
+    """Return records of the metadata log, and wait for new records if the follower has all of them."""
     request = context.request.body
     assert isinstance(request, FetchRequest)
-    requested = [(topic.topic_id, [partition.partition for partition in topic.partitions]) for topic in request.topics]
-    rejection = check_metadata_partition(node, request.cluster_id, requested)
-    if rejection is not None:
-        return ControllerResult.reject(FetchResponse(error_code=int(rejection)))
-    version = context.request.api_version
-    wanted = request.topics[0].partitions[0]
-    found = _find(node, version, request, wanted)
-    if found is not None:
-        return found
+    partitions_by_topic = []
+    for topic in request.topics:
+        partitions_by_topic.append((topic.topic_id, [partition.partition for partition in topic.partitions]))
+    code = check_metadata_partition(node, request.cluster_id, partitions_by_topic)
+    if code is not None:
+        return ControllerResult.reject(FetchResponse(error_code=int(code)))
 
-    async def happened() -> None:
+    version = context.request.api_version
+    partition = request.topics[0].partitions[0]
+    result = _try_fetch(node, version, request, partition)
+    if result is not None:
+        return result
+
+    async def wait_for_change() -> None:
         await node.raft.replication.growth.wait(min(request.max_wait_ms / 1000, MOST_WAIT_S))
 
-    def then(node: NodeState, _: None) -> ControllerResult:
-        found = _find(node, version, request, wanted, waited=True)
-        return found if isinstance(found, ControllerResult) else _respond(node, version)
+    def retry(node: NodeState, _: None) -> ControllerResult:
+        result = _try_fetch(node, version, request, partition, has_waited=True)
+        # The request is not deferred a second time. After an empty response the follower fetches again.
+        return result if isinstance(result, ControllerResult) else _respond(node, version)
 
-    return DeferredResult(happened, then)
+    return DeferredResult(wait_for_change, retry)
 
 
 @reads(ApiKey.FETCH, listener="broker", left_out="fetch sessions, and waits of more than 30 s")
 def fetch_from_broker(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
-    """Records of topics, of which there are none."""
+    """Serve a Fetch on a broker listener, where every partition is empty."""
     return fetch_empty_partitions(node, context, MOST_WAIT_S)
 
 
-def _find(
-    node: NodeState, version: int, request: FetchRequest, wanted: FetchPartition, *, waited: bool = False
+def _try_fetch(
+    node: NodeState, version: int, request: FetchRequest, partition: FetchPartition, *, has_waited: bool = False
 ) -> ControllerResult | DeferredResult | None:
-    """The response, a function that reads it, or ``None`` if there is nothing new."""
-    offset, raft = wanted.fetch_offset, node.raft
-    rejection = _rejection(node, request, wanted)
-    nobody_leads = rejection is ErrorCode.NOT_LEADER_OR_FOLLOWER and raft.leader_id == NO_LEADER
-    if nobody_leads and request.max_wait_ms and not waited:
-        return None
-    if rejection is not None:
-        return _respond(node, version, error_code=int(rejection), high_watermark=-1)
-    if offset == 0 or raft.log.begins_after(offset, wanted.last_fetched_epoch):
+    """Return the response, a deferred result if the records are only on disk, or ``None`` if the request must wait."""
+    raft = node.raft
+    offset = partition.fetch_offset
+    last_epoch = partition.last_fetched_epoch
+
+    code = _check_partition(node, request, partition)
+    if code is not None:
+        is_leaderless = code is ErrorCode.NOT_LEADER_OR_FOLLOWER and raft.leader_id == NO_LEADER
+        if is_leaderless and request.max_wait_ms and not has_waited:
+            return None
+        return _respond(node, version, error_code=int(code), high_watermark=-1)
+
+    if offset == 0 or raft.log.begins_after(offset, last_epoch):
         newest = raft.replication.snapshots.newest()
         if newest is not None:
             return _respond(node, version, snapshot_id=SnapshotId(end_offset=newest.end_offset, epoch=newest.epoch))
-    if 0 < wanted.last_fetched_epoch < raft.first_epoch and not 0 <= wanted.high_watermark < UNKNOWN_HIGH_WATERMARK:
-        # A node that starts with a log that is lost. It drops that for a snapshot, and reads the voters in it; after
-        # a diverging epoch it would drop its log too, but never learn where the controllers are.
-        last = raft.log.end_of_epoch(node.epoch).epoch
-        taken = raft.replication.snapshots.take(node.committed, last, node.now_ms)
-        return _respond(node, version, snapshot_id=SnapshotId(end_offset=taken.end_offset, epoch=taken.epoch))
-    common = raft.log.end_of_epoch(wanted.last_fetched_epoch)
-    if common.epoch != wanted.last_fetched_epoch or common.offset < offset:
-        if common.offset < wanted.high_watermark < UNKNOWN_HIGH_WATERMARK:
-            logger.warning(
-                "node %d has committed records that this log lacks, and will exit: an in-memory log is lost when its "
-                "mock stops; restart the node, or keep the log with --data-dir",
-                request.replica_state.replica_id,
-            )
-        return _respond(node, version, diverging_epoch=EpochEndOffset(epoch=common.epoch, end_offset=common.offset))
+
+    has_lost_log = 0 < last_epoch < raft.first_epoch
+    knows_high_watermark = 0 <= partition.high_watermark < UNKNOWN_HIGH_WATERMARK
+    if has_lost_log and not knows_high_watermark:
+        # The follower has just started, with records of a log that the mock has lost. A snapshot replaces them and
+        # names the voters. A diverging epoch would also drop them, but the follower would never find the controllers.
+        return _respond(node, version, snapshot_id=_take_snapshot(node))
+
+    epoch_end = raft.log.end_of_epoch(last_epoch)
+    if epoch_end.epoch != last_epoch or epoch_end.offset < offset:
+        if epoch_end.offset < partition.high_watermark < UNKNOWN_HIGH_WATERMARK:
+            _warn_of_lost_records(request.replica_state.replica_id)
+        diverging_epoch = EpochEndOffset(epoch=epoch_end.epoch, end_offset=epoch_end.offset)
+        return _respond(node, version, diverging_epoch=diverging_epoch)
+
+    # Depending on the version, one of these fields has the replica id, and the other has the default -1.
     replica_id = max(request.replica_id, request.replica_state.replica_id)
     if replica_id >= 0:
-        raft.record_fetch(replica_id, wanted.replica_directory_id, offset, node.live_voters(), node.now_ms)
-    most_bytes = min(request.max_bytes, MOST_BYTES)
-    records = raft.log.read(offset, raft.acknowledged_end, most_bytes, node.schema_set)
+        raft.record_fetch(replica_id, partition.replica_directory_id, offset, node.live_voters(), node.now_ms)
+
+    max_bytes = min(request.max_bytes, MOST_BYTES)
+    records = raft.log.read(offset, raft.acknowledged_end, max_bytes, node.schema_set)
     if not isinstance(records, bytes):
+        # For batches that are only on disk, the log returns a blocking function that reads them.
         return DeferredResult(
             partial(trio.to_thread.run_sync, records, limiter=raft.replication.readers),
             lambda node, records: _respond(node, version, records=records),
         )
-    if records or not request.max_wait_ms or wanted.high_watermark < node.committed.end_offset:
+    if records or not request.max_wait_ms or partition.high_watermark < node.committed.end_offset:
         return _respond(node, version, records=records)
     return None
 
 
-def _rejection(node: NodeState, request: FetchRequest, wanted: FetchPartition) -> ErrorCode | None:
-    if min(request.max_wait_ms, wanted.fetch_offset, wanted.last_fetched_epoch, wanted.current_leader_epoch) < 0:
+def _check_partition(node: NodeState, request: FetchRequest, partition: FetchPartition) -> ErrorCode | None:
+    numbers = (
+        request.max_wait_ms,
+        partition.fetch_offset,
+        partition.last_fetched_epoch,
+        partition.current_leader_epoch,
+    )
+    if min(numbers) < 0:
         return ErrorCode.INVALID_REQUEST
-    rejection = check_leader(node, wanted.current_leader_epoch)
-    if rejection is None and wanted.last_fetched_epoch > node.epoch:
+    code = check_leader(node, partition.current_leader_epoch)
+    if code is not None:
+        return code
+    if partition.last_fetched_epoch > node.epoch:
         return ErrorCode.INVALID_REQUEST
-    return rejection
+    return None
+
+
+def _take_snapshot(node: NodeState) -> SnapshotId:
+    """Take a snapshot of the committed image, and return its id."""
+    last_epoch = node.raft.log.end_of_epoch(node.epoch).epoch
+    snapshot = node.raft.replication.snapshots.take(node.committed, last_epoch, node.now_ms)
+    return SnapshotId(end_offset=snapshot.end_offset, epoch=snapshot.epoch)
+
+
+def _warn_of_lost_records(replica_id: int) -> None:
+    logger.warning(
+        "node %d has committed records that this log lacks, and will exit: an in-memory log is lost when its "
+        "mock stops; restart the node, or keep the log with --data-dir",
+        replica_id,
+    )
 
 
 def _respond(
@@ -162,18 +208,22 @@ def _respond(
     snapshot_id: SnapshotId | None = None,
     diverging_epoch: EpochEndOffset | None = None,
 ) -> ControllerResult:
-    found = PartitionData(
+    """Build a response that names the leader. ``high_watermark`` defaults to the end of the committed records."""
+    if high_watermark is None:
+        high_watermark = node.committed.end_offset
+    partition = PartitionData(
         error_code=error_code,
-        high_watermark=node.committed.end_offset if high_watermark is None else high_watermark,
+        high_watermark=high_watermark,
         log_start_offset=node.raft.log.start_offset,
         current_leader=LeaderIdAndEpoch(leader_id=node.leader_id, leader_epoch=node.epoch),
         records=records,
     )
     if snapshot_id is not None:
-        found.snapshot_id = snapshot_id
+        partition.snapshot_id = snapshot_id
     if diverging_epoch is not None:
-        found.diverging_epoch = diverging_epoch
-    topic = FetchableTopicResponse(topic_id=METADATA_TOPIC_ID, partitions=[found])
+        partition.diverging_epoch = diverging_epoch
+
+    topic = FetchableTopicResponse(topic_id=METADATA_TOPIC_ID, partitions=[partition])
     response = FetchResponse(responses=[topic])
     if version >= _FIRST_VERSION_WITH_ENDPOINTS:
         response.node_endpoints = leader_endpoints(node, NodeEndpoint)

@@ -2,9 +2,13 @@
 
 A node reads the snapshot that a Fetch response named, in chunks that need not end at batch boundaries.
 
-Errors: CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER; INCONSISTENT_CLUSTER_ID (104). Any other
-invalid request gets UNKNOWN_SERVER_ERROR (-1) and no topics, as at real controllers of 4.2 and 4.4: another topic, an
-unknown snapshot, a position outside of it, another epoch, and a node that doesn't lead. Nodes then fetch again.
+Errors:
+
+* CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER.
+* INCONSISTENT_CLUSTER_ID (104) for the id of another cluster.
+* UNKNOWN_SERVER_ERROR (-1), without any topics, for another topic, an unknown snapshot, a position outside the
+  snapshot, another epoch, or a node that is not the leader. Real controllers of 4.2 and 4.4 do the same. The follower
+  then fetches again.
 """
 
 from __future__ import annotations
@@ -24,7 +28,7 @@ from kafkaproto.messages.fetch_snapshot_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.records.snapshot import SnapshotId as WantedId
+from kafkaproto.records.snapshot import SnapshotId as StoredSnapshotId
 from mockcontroller.decisions.quorum.raft_responses import check_leader, check_metadata_partition, leader_endpoints
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
@@ -33,48 +37,51 @@ from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.replication.snapshots import SnapshotChunk
 from mockcontroller.state.node import NodeState
 
+_FIRST_VERSION_WITH_ENDPOINTS = 1
+
 
 @decides_itself(ApiKey.FETCH_SNAPSHOT)
 def fetch_snapshot(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
-    """Some bytes of a snapshot."""
+    """Return one chunk of a snapshot."""
     request = context.request.body
     assert isinstance(request, FetchSnapshotRequest)
-    topics = [(topic.name, [partition.partition for partition in topic.partitions]) for topic in request.topics]
-    rejection = check_metadata_partition(node, request.cluster_id, topics)
-    if rejection is not None:
-        other_cluster = rejection is ErrorCode.INCONSISTENT_CLUSTER_ID
-        return _refuses(rejection if other_cluster else ErrorCode.UNKNOWN_SERVER_ERROR)
+    partitions_by_topic = []
+    for topic in request.topics:
+        partitions_by_topic.append((topic.name, [partition.partition for partition in topic.partitions]))
+    code = check_metadata_partition(node, request.cluster_id, partitions_by_topic)
+    if code is ErrorCode.INCONSISTENT_CLUSTER_ID:
+        return _reject(code)
+    if code is not None:
+        return _reject(ErrorCode.UNKNOWN_SERVER_ERROR)
+
     requested = request.topics[0].partitions[0]
     if check_leader(node, requested.current_leader_epoch) is not None:
-        return _refuses(ErrorCode.UNKNOWN_SERVER_ERROR)
+        return _reject(ErrorCode.UNKNOWN_SERVER_ERROR)
     node.raft.record_voter_contact(request.replica_id, requested.replica_directory_id, node.live_voters())
-    wanted = WantedId(requested.snapshot_id.end_offset, requested.snapshot_id.epoch)
-    replication = node.raft.replication
-    read = partial(
-        replication.snapshots.read,
-        wanted,
-        requested.position,
-        max(1, min(request.max_bytes, MOST_BYTES)),
-        node.schema_set,
-    )
 
-    def then(node: NodeState, part: SnapshotChunk | None) -> ControllerResult:
-        if part is None:
-            return _refuses(ErrorCode.UNKNOWN_SERVER_ERROR)
-        found = PartitionSnapshot(
-            snapshot_id=SnapshotId(end_offset=wanted.end_offset, epoch=wanted.epoch),
+    snapshot_id = StoredSnapshotId(requested.snapshot_id.end_offset, requested.snapshot_id.epoch)
+    max_bytes = max(1, min(request.max_bytes, MOST_BYTES))
+    replication = node.raft.replication
+    read_chunk = partial(replication.snapshots.read, snapshot_id, requested.position, max_bytes, node.schema_set)
+
+    def respond(node: NodeState, chunk: SnapshotChunk | None) -> ControllerResult:
+        if chunk is None:
+            return _reject(ErrorCode.UNKNOWN_SERVER_ERROR)
+        partition = PartitionSnapshot(
+            snapshot_id=SnapshotId(end_offset=snapshot_id.end_offset, epoch=snapshot_id.epoch),
             current_leader=LeaderIdAndEpoch(leader_id=node.leader_id, leader_epoch=node.epoch),
-            size=part.size,
+            size=chunk.size,
             position=requested.position,
-            unaligned_records=part.data,
+            unaligned_records=chunk.data,
         )
-        response = FetchSnapshotResponse(topics=[TopicSnapshot(name=METADATA_TOPIC, partitions=[found])])
-        if context.request.api_version >= 1:
+        response = FetchSnapshotResponse(topics=[TopicSnapshot(name=METADATA_TOPIC, partitions=[partition])])
+        if context.request.api_version >= _FIRST_VERSION_WITH_ENDPOINTS:
             response.node_endpoints = leader_endpoints(node, NodeEndpoint)
         return ControllerResult.at_once(response)
 
-    return DeferredResult(partial(trio.to_thread.run_sync, read, limiter=replication.readers), then)
+    # Reading a snapshot may block, so it runs in a thread.
+    return DeferredResult(partial(trio.to_thread.run_sync, read_chunk, limiter=replication.readers), respond)
 
 
-def _refuses(code: ErrorCode) -> ControllerResult:
+def _reject(code: ErrorCode) -> ControllerResult:
     return ControllerResult.reject(FetchSnapshotResponse(error_code=int(code)))

@@ -6,8 +6,8 @@
 2. An authorization error without DESCRIBE on the group or transactional id, or CLUSTER_ACTION for a share partition.
 3. COORDINATOR_NOT_AVAILABLE (15) if the coordinator is unreachable.
 
-The mock never creates the internal topics, so that real brokers can create them with their own settings. It asks
-those of ``--real-brokers`` to do so.
+The mock never creates the internal topics, so that real brokers can create them with their own settings. With
+``--real-brokers``, it asks the brokers that it has started to create them.
 """
 
 from __future__ import annotations
@@ -25,18 +25,20 @@ from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 SEVERAL_FIRST_VERSION = 4
+"""From this version on, a request has a list of keys instead of a single key."""
 
 
 @reads(ApiKey.FIND_COORDINATOR, listener="broker", left_out="the creation of internal topics")
 def find_coordinator(node: NodeState, context: RequestContext) -> ReadResult:
-    """The coordinator of each key."""
+    """Return the coordinator of each requested key."""
     request = context.request.body
     assert isinstance(request, FindCoordinatorRequest)
-    view = MetadataCache(node, context)
+    cache = MetadataCache(node, context)
     if context.request.api_version >= SEVERAL_FIRST_VERSION:
-        found = [_coordinator(node, context, view, request.key_type, key) for key in request.coordinator_keys]
-        return ReadResult(FindCoordinatorResponse(coordinators=found))
-    coordinator = _coordinator(node, context, view, request.key_type, request.key)
+        coordinators = [_look_up_key(node, context, cache, request.key_type, key) for key in request.coordinator_keys]
+        return ReadResult(FindCoordinatorResponse(coordinators=coordinators))
+
+    coordinator = _look_up_key(node, context, cache, request.key_type, request.key)
     return ReadResult(
         FindCoordinatorResponse(
             error_code=coordinator.error_code,
@@ -48,23 +50,29 @@ def find_coordinator(node: NodeState, context: RequestContext) -> ReadResult:
     )
 
 
-def _coordinator(node: NodeState, context: RequestContext, view: MetadataCache, key_type: int, key: str) -> Coordinator:
+def _look_up_key(
+    node: NodeState, context: RequestContext, cache: MetadataCache, key_type: int, key: str
+) -> Coordinator:
+    """Return the coordinator of one key, or a result with an error."""
     if key_type not in range(len(TOPICS)):
         return _build_error(key, ErrorCode.INVALID_REQUEST, f"unknown coordinator key type {key_type}")
-    if key_type != SHARE:
-        code = authorize_key(node, context, key, AclOperation.DESCRIBE, key_type)
-    else:
+
+    if key_type == SHARE:
         code = 0 if node.permits(context, AclOperation.CLUSTER_ACTION) else ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+    else:
+        code = authorize_key(node, context, key, AclOperation.DESCRIBE, key_type)
     if code:
         return _build_error(key, code, "the principal may not describe this key")
-    leader = find_coordinator_id(node, key, key_type)
-    if leader not in view.alive:
+
+    coordinator_id = find_coordinator_id(node, key, key_type)
+    if coordinator_id not in cache.alive:
         if node.committed.topics.find(TOPICS[key_type]) is None:
             node.raft.broker_state.on_missing_internal_topic(key_type, key)
         return _build_error(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, "no broker coordinates this key yet")
-    host, port = view.alive[leader].host, view.alive[leader].port
-    return Coordinator(key=key, node_id=leader, host=host, port=port)
+
+    endpoint = cache.alive[coordinator_id]
+    return Coordinator(key=key, node_id=coordinator_id, host=endpoint.host, port=endpoint.port)
 
 
-def _build_error(key: str, code: int, text: str) -> Coordinator:
-    return Coordinator(key=key, node_id=-1, host="", port=-1, error_code=int(code), error_message=text)
+def _build_error(key: str, code: int, message: str) -> Coordinator:
+    return Coordinator(key=key, node_id=-1, host="", port=-1, error_code=int(code), error_message=message)

@@ -14,11 +14,12 @@ from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 _BATCH_VERSION = 3
+"""From this version on, a request lists several members, each of which gets its own error."""
 
 
 @reads(ApiKey.LEAVE_GROUP, listener="broker")
 def leave_group(node: NodeState, context: RequestContext) -> ReadResult:
-    """Admin clients remove members with this API. Every member is unknown."""
+    """Report each member as unknown, since the mock's groups are empty. Admin clients remove members with this API."""
     request = context.request.body
     assert isinstance(request, LeaveGroupRequest)
     code = check_key(node, context, request.group_id, AclOperation.READ, if_empty=ErrorCode.INVALID_GROUP_ID)

@@ -1,10 +1,11 @@
 """ListConfigResources, key 74, versions 0–1, broker listener. KIP-714, KIP-1142.
 
-Version 0 lists subscriptions to client metrics alone. Later the request names types of resources; none means all.
-Topics, brokers and their loggers are listed with or without configs, groups and subscriptions only with some. Errors:
+Version 0 lists only client metrics subscriptions. From version 1 on the request names resource types, and an empty list
+selects all types. Topics, brokers and broker loggers are always listed. Groups and subscriptions are listed only if
+they have configs. Errors:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without DESCRIBE_CONFIGS on CLUSTER.
-2. UNSUPPORTED_VERSION (35) for a type that doesn't exist.
+2. UNSUPPORTED_VERSION (35) for an unknown resource type.
 """
 
 from __future__ import annotations
@@ -28,21 +29,25 @@ def list_config_resources(node: NodeState, context: RequestContext) -> ReadResul
     """List the resources that have or can have configs."""
     request = context.request.body
     assert isinstance(request, ListConfigResourcesRequest)
+
+    resource_types: list[int]
     if context.request.api_version == 0:
-        types: Iterable[int] = (ConfigResourceType.CLIENT_METRICS,)
+        resource_types = [ConfigResourceType.CLIENT_METRICS]
     else:
-        types = request.resource_types or ConfigResourceType
-    if not set(types) <= set(ConfigResourceType):
+        resource_types = request.resource_types or list(ConfigResourceType)
+    if not set(resource_types).issubset(ConfigResourceType):
         return ReadResult(ListConfigResourcesResponse(error_code=int(ErrorCode.UNSUPPORTED_VERSION)))
-    brokers = [str(broker_id) for broker_id in MetadataCache(node, context).alive]
-    there: dict[int, Iterable[str]] = {
-        ConfigResourceType.TOPIC: node.committed.topics.names(),
-        ConfigResourceType.BROKER: brokers,
-        ConfigResourceType.BROKER_LOGGER: brokers,
-    }
-    found = [
-        ConfigResource(resource_name=name, resource_type=int(kind))
-        for kind in dict.fromkeys(types)
-        for name in there.get(kind, (config.name for config in node.committed.configs if config.type == kind))
-    ]
-    return ReadResult(ListConfigResourcesResponse(config_resources=found))
+
+    resources = []
+    for resource_type in dict.fromkeys(resource_types):
+        for name in _list_names(node, context, resource_type):
+            resources.append(ConfigResource(resource_name=name, resource_type=int(resource_type)))
+    return ReadResult(ListConfigResourcesResponse(config_resources=resources))
+
+
+def _list_names(node: NodeState, context: RequestContext, resource_type: int) -> Iterable[str]:
+    if resource_type == ConfigResourceType.TOPIC:
+        return node.committed.topics.names()
+    if resource_type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER):
+        return [str(broker_id) for broker_id in MetadataCache(node, context).alive]
+    return [resource.name for resource in node.committed.configs if resource.type == resource_type]

@@ -1,4 +1,4 @@
-"""ListPartitionReassignments, key 46, version 0, both listeners.  KIP-455.
+"""ListPartitionReassignments, key 46, version 0, both listeners. KIP-455.
 
 Requires DESCRIBE on CLUSTER. Lists all ongoing reassignments, or those of the requested partitions, from the committed
 image, even on an inactive node.
@@ -26,31 +26,29 @@ def list_partition_reassignments(node: NodeState, context: RequestContext) -> Re
     """List the ongoing reassignments. A success has no error message."""
     request = context.request.body
     assert isinstance(request, ListPartitionReassignmentsRequest)
-    topics = node.committed.topics
-    requested: Iterable[tuple[str, Iterable[int]]]
+
     if request.topics is None:
-        requested = ((topic.name, topic.partitions) for topic in topics.reassigning())
+        reassigning = node.committed.topics.reassigning()
+        results = [_describe_topic(node, topic.name, topic.partitions) for topic in reassigning]
     else:
-        requested = ((topic.name, topic.partition_indexes) for topic in request.topics)
-    ongoing = [_ongoing(node, name, indexes) for name, indexes in requested]
-    moving = [topic for topic in ongoing if topic.partitions]
-    return ReadResult(ListPartitionReassignmentsResponse(error_message=None, topics=moving))
+        results = [_describe_topic(node, topic.name, topic.partition_indexes) for topic in request.topics]
+    ongoing = [result for result in results if result.partitions]
+    return ReadResult(ListPartitionReassignmentsResponse(error_message=None, topics=ongoing))
 
 
-def _ongoing(node: NodeState, name: str, indexes: Iterable[int]) -> OngoingTopicReassignment:
+def _describe_topic(node: NodeState, name: str, indexes: Iterable[int]) -> OngoingTopicReassignment:
+    """Describe the ongoing reassignments among these partitions. Unknown topics and partitions have none."""
     topic_id = node.committed.topics.id_of(name)
-    known = {} if topic_id is None else node.committed.topics.partitions(topic_id)
-    partitions = [known[index] for index in indexes if index in known]
-    return OngoingTopicReassignment(
-        name=name,
-        partitions=[
-            OngoingPartitionReassignment(
-                partition_index=partition.partition_id,
-                replicas=partition.replicas,
-                adding_replicas=partition.adding_replicas,
-                removing_replicas=partition.removing_replicas,
-            )
-            for partition in partitions
-            if is_reassigning(partition)
-        ],
-    )
+    partitions_by_index = {} if topic_id is None else node.committed.topics.partitions(topic_id)
+    partitions = [partitions_by_index[index] for index in indexes if index in partitions_by_index]
+    reassignments = [
+        OngoingPartitionReassignment(
+            partition_index=partition.partition_id,
+            replicas=partition.replicas,
+            adding_replicas=partition.adding_replicas,
+            removing_replicas=partition.removing_replicas,
+        )
+        for partition in partitions
+        if is_reassigning(partition)
+    ]
+    return OngoingTopicReassignment(name=name, partitions=reassignments)

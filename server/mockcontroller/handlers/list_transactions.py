@@ -19,12 +19,13 @@ _STATES = (
     "Dead",
     "PrepareEpochFence",
 )
+"""The transaction states that a filter may name."""
 
 
 @reads(ApiKey.LIST_TRANSACTIONS, listener="broker", left_out="validation of the id pattern")
 def list_transactions(node: NodeState, context: RequestContext) -> ReadResult:
-    """There are no transactions."""
+    """Return no transactions, since the mock has none, and report the unknown states in the filter."""
     request = context.request.body
     assert isinstance(request, ListTransactionsRequest)
-    unknown = [state for state in dict.fromkeys(request.state_filters) if state not in _STATES]
-    return ReadResult(ListTransactionsResponse(unknown_state_filters=unknown))
+    unknown_states = [state for state in dict.fromkeys(request.state_filters) if state not in _STATES]
+    return ReadResult(ListTransactionsResponse(unknown_state_filters=unknown_states))

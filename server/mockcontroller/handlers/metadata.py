@@ -2,18 +2,18 @@
 
 Errors of one topic, in this order:
 
-1. TOPIC_AUTHORIZATION_FAILED (29) without DESCRIBE on the topic. A request for all topics omits it.
-2. UNKNOWN_TOPIC_ID (100) for an id that no topic has.
+1. TOPIC_AUTHORIZATION_FAILED (29) without DESCRIBE on the topic. A request for all topics omits such a topic.
+2. UNKNOWN_TOPIC_ID (100) for an unknown id.
 3. INVALID_TOPIC_EXCEPTION (17) for an invalid name.
-4. 29 again for a topic that would be created, without CREATE on it or on CLUSTER.
-5. UNKNOWN_TOPIC_OR_PARTITION (3) for a topic that doesn't exist. It is created meanwhile if the client and
+4. TOPIC_AUTHORIZATION_FAILED (29) for a topic that would be auto-created, without CREATE on the topic or on CLUSTER.
+5. UNKNOWN_TOPIC_OR_PARTITION (3) for an unknown topic. It is created in the background if the client and
    auto.create.topics.enable allow that. Only real brokers create internal topics.
 
-LEADER_NOT_AVAILABLE (5) for a partition whose leader the client cannot reach. In version 0, replicas that can't be
-reached are left out, with REPLICA_NOT_AVAILABLE (9).
+A partition gets LEADER_NOT_AVAILABLE (5) if the client cannot reach its leader. In version 0, unreachable replicas are
+omitted, and the partition gets REPLICA_NOT_AVAILABLE (9).
 
-If a request has ids, names don't count; in versions 10 and 11 it gets INVALID_REQUEST (42). Topics are in the order of
-the request, or of their creation. Kafka's order is that of a hash map.
+If a request has topic ids, its names are ignored. In versions 10 and 11 such a request gets INVALID_REQUEST (42).
+Topics are in the order of the request, or else of their creation. Kafka's order is that of a hash map.
 """
 
 from __future__ import annotations
@@ -52,151 +52,179 @@ from mockcontroller.metadata.topics import Topic
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.state.node import NodeState
 
-IDS_FIRST_VERSION, IDS_COUNT_FROM_VERSION = 10, 12
-_CREATION_VERSION, _CREATION_TIMEOUT_MS = 7, 30_000
-_DEFAULT = -1
+IDS_FIRST_VERSION = 10
+"""The first version whose request has a field for topic ids."""
+IDS_COUNT_FROM_VERSION = 12
+"""The first version in which a request may use that field."""
+
+_CREATE_TOPICS_VERSION = 7
+_CREATE_TOPICS_TIMEOUT_MS = 30_000
+_USE_DEFAULT = -1
+"""The partition count or replication factor that selects the controller's default."""
+
 _MAX_TOPICS_AT_ONCE = 8
 """A response with more topics is built in slices."""
 
 
 @reads(ApiKey.METADATA, listener="broker")
 def metadata(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
-    """Where brokers and partitions are."""
-    request, version = context.request.body, context.request.api_version
+    """Return the endpoints of the brokers, and the leaders and replicas of the requested topics."""
+    request = context.request.body
     assert isinstance(request, MetadataRequest)
-    requested = request.topics
-    if IDS_FIRST_VERSION <= version < IDS_COUNT_FROM_VERSION and any(
-        topic.topic_id != ZERO_UUID for topic in requested or ()
-    ):
-        text = f"topic ids require version {IDS_COUNT_FROM_VERSION}"
-        return ReadResult(error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, text))
-    view = MetadataCache(node, context)
-    found = _Topics(node, context, view, request)
-    wants_all = requested is None or (version == 0 and not requested)
-    topics = found.all_of_them() if wants_all else found.named(requested or [])
-    response = MetadataResponse(
-        brokers=[
-            MetadataResponseBroker(
-                node_id=broker_id, host=there.host, port=there.port, rack=node.committed.brokers[broker_id].rack
-            )
-            for broker_id, there in view.alive.items()
-        ],
-        cluster_id=node.cluster_id,
-        controller_id=view.controller_id,
-    )
+    version = context.request.api_version
+    requested_topics = request.topics or []
+    forbids_ids = IDS_FIRST_VERSION <= version < IDS_COUNT_FROM_VERSION
+    if forbids_ids and any(topic.topic_id != ZERO_UUID for topic in requested_topics):
+        message = f"topic ids require version {IDS_COUNT_FROM_VERSION}"
+        return ReadResult(error_response(node.schema_set, context.request, ErrorCode.INVALID_REQUEST, message))
+
+    cache = MetadataCache(node, context)
+    describer = _TopicDescriber(node, context, cache, request)
+    # Version 0 has no null list, so an empty list selects all topics there.
+    if request.topics is None or (version == 0 and not requested_topics):
+        topics = describer.describe_all()
+        topic_count = len(node.committed.topics)
+    else:
+        topics = describer.describe_requested(requested_topics)
+        topic_count = len(requested_topics)
+
+    brokers = [
+        MetadataResponseBroker(
+            node_id=broker_id, host=endpoint.host, port=endpoint.port, rack=node.committed.brokers[broker_id].rack
+        )
+        for broker_id, endpoint in cache.alive.items()
+    ]
+    response = MetadataResponse(brokers=brokers, cluster_id=node.cluster_id, controller_id=cache.controller_id)
     if request.include_cluster_authorized_operations:
         response.cluster_authorized_operations = authorized_operations(node, context)
 
-    def finish(_: NodeState, described: Iterable[MetadataResponseTopic | None]) -> ReadResult:
-        response.topics = list(filter(None, described))
-        return ReadResult(response, beside=_creation(context, found.missing) if found.missing else None)
+    def finish(_: NodeState, results: Iterable[MetadataResponseTopic | None]) -> ReadResult:
+        response.topics = list(filter(None, results))
+        if describer.names_to_create:
+            return ReadResult(response, beside=_build_creation_request(context, describer.names_to_create))
+        return ReadResult(response)
 
-    if len(node.committed.topics if wants_all else requested or ()) <= _MAX_TOPICS_AT_ONCE:
+    if topic_count <= _MAX_TOPICS_AT_ONCE:
         return finish(node, topics)
     return DeferredResult(lambda: collect_paced(topics), finish)
 
 
-def _creation(context: RequestContext, names: list[str]) -> RequestContext:
-    topics = [CreatableTopic(name=name, num_partitions=_DEFAULT, replication_factor=_DEFAULT) for name in names]
-    request = CreateTopicsRequest(topics=topics, timeout_ms=_CREATION_TIMEOUT_MS)
-    return build_forwarded_request(context, request, _CREATION_VERSION)
+def _build_creation_request(context: RequestContext, names: list[str]) -> RequestContext:
+    """Build the CreateTopics request that auto-creates these topics on behalf of the client."""
+    topics = [CreatableTopic(name=name, num_partitions=_USE_DEFAULT, replication_factor=_USE_DEFAULT) for name in names]
+    request = CreateTopicsRequest(topics=topics, timeout_ms=_CREATE_TOPICS_TIMEOUT_MS)
+    return build_forwarded_request(context, request, _CREATE_TOPICS_VERSION)
 
 
-class _Topics:
-    """The topics of one response. ``missing`` are those to auto-create."""
+class _TopicDescriber:
+    """Describes the topics of one response lazily, and collects the topics to auto-create in ``names_to_create``."""
 
-    def __init__(self, node: NodeState, context: RequestContext, view: MetadataCache, request: MetadataRequest) -> None:
-        self.missing: list[str] = []
+    def __init__(
+        self, node: NodeState, context: RequestContext, cache: MetadataCache, request: MetadataRequest
+    ) -> None:
+        self.names_to_create: list[str] = []
         self._node = node
         self._context = context
-        self._view = view
-        self._request = request
+        self._live_brokers = cache.live
+        self._includes_operations = request.include_topic_authorized_operations
         self._auto_creates = request.allow_auto_topic_creation and node.config.configs.auto_creates_topics
-        self._describe = _describe_topic if context.request.api_version else _describe_topic_v0
+        self._build_result = _describe_topic_v0 if context.request.api_version == 0 else _describe_topic
 
-    def all_of_them(self) -> Iterator[MetadataResponseTopic | None]:
-        """``None`` stands for a topic that the client may not see."""
-        node, topics = self._node, list(self._node.committed.topics.all())
-        if node.authorizer is None and not self._request.include_topic_authorized_operations:
-            describe, live = self._describe, self._view.live
-            return (topic.derive(describe, live) for topic in topics)
-        return (
-            self._described(topic) if may_describe(node, self._context, topic.name, quietly=True) else None
-            for topic in topics
-        )
+    def describe_all(self) -> Iterator[MetadataResponseTopic | None]:
+        """Return an iterator over the topics that exist at the time of the call.
 
-    def named(self, asked: list[MetadataRequestTopic]) -> Iterator[MetadataResponseTopic]:
-        topics = self._node.committed.topics
-        ids = dict.fromkeys(topic.topic_id for topic in asked if topic.topic_id != ZERO_UUID)
-        if not ids:
-            yield from map(self._named, dict.fromkeys(topic.name or "" for topic in asked))
-        for topic_id in ids:
-            if topic_id not in topics:
+        It yields ``None`` for a topic that the client may not describe, so that the caller can pause after any topic.
+        """
+        topics = list(self._node.committed.topics.all())
+        if self._node.authorizer is None and not self._includes_operations:
+            # Nothing depends on the client, so the cached results are used as they are.
+            return (topic.derive(self._build_result, self._live_brokers) for topic in topics)
+        return map(self._describe_if_visible, topics)
+
+    def describe_requested(self, requested: list[MetadataRequestTopic]) -> Iterator[MetadataResponseTopic]:
+        """Yield a result for each distinct topic id in the request, or for each distinct name if there are no ids."""
+        topic_ids = dict.fromkeys(topic.topic_id for topic in requested if topic.topic_id != ZERO_UUID)
+        if not topic_ids:
+            names = dict.fromkeys(topic.name or "" for topic in requested)
+            yield from map(self._describe_by_name, names)
+            return
+
+        names_by_id = self._node.committed.topics
+        for topic_id in topic_ids:
+            if topic_id not in names_by_id:
                 yield MetadataResponseTopic(name=None, topic_id=topic_id, error_code=int(ErrorCode.UNKNOWN_TOPIC_ID))
-            elif may_describe(self._node, self._context, topics[topic_id]):
-                yield self._named(topics[topic_id])
+            elif may_describe(self._node, self._context, names_by_id[topic_id]):
+                yield self._describe_by_name(names_by_id[topic_id])
             else:
                 code = int(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
                 yield MetadataResponseTopic(name=None, topic_id=topic_id, error_code=code)
 
-    def _named(self, name: str) -> MetadataResponseTopic:
+    def _describe_if_visible(self, topic: Topic) -> MetadataResponseTopic | None:
+        if not may_describe(self._node, self._context, topic.name, quietly=True):
+            return None
+        return self._add_operations(topic.derive(self._build_result, self._live_brokers))
+
+    def _describe_by_name(self, name: str) -> MetadataResponseTopic:
         if not may_describe(self._node, self._context, name):
             return MetadataResponseTopic(name=name, error_code=int(ErrorCode.TOPIC_AUTHORIZATION_FAILED))
-        if existing := self._node.committed.topics.find(name):
-            return self._described(existing)
-        topic = MetadataResponseTopic(name=name)
+        if topic := self._node.committed.topics.find(name):
+            return self._add_operations(topic.derive(self._build_result, self._live_brokers))
+
+        result = MetadataResponseTopic(name=name)
         if check_topic_name(name) is not None:
-            topic.error_code = int(ErrorCode.INVALID_TOPIC_EXCEPTION)
+            result.error_code = int(ErrorCode.INVALID_TOPIC_EXCEPTION)
         elif not self._auto_creates or name in {METADATA_TOPIC, *INTERNAL_TOPICS}:
-            topic.error_code = int(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+            result.error_code = int(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         elif self._may_create(name):
-            self.missing.append(name)
-            topic.error_code = int(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+            self.names_to_create.append(name)
+            result.error_code = int(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         else:
-            topic.error_code = int(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-        return self._with_operations(topic)
+            result.error_code = int(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+        return self._add_operations(result)
 
     def _may_create(self, name: str) -> bool:
-        node, context = self._node, self._context
-        return node.permits(context, AclOperation.CREATE, quietly=True) or node.permits(
-            context, AclOperation.CREATE, AclPattern(AclResourceType.TOPIC, name)
-        )
+        if self._node.permits(self._context, AclOperation.CREATE, quietly=True):
+            return True
+        return self._node.permits(self._context, AclOperation.CREATE, AclPattern(AclResourceType.TOPIC, name))
 
-    def _described(self, topic: Topic) -> MetadataResponseTopic:
-        return self._with_operations(topic.derive(self._describe, self._view.live))
-
-    def _with_operations(self, topic: MetadataResponseTopic) -> MetadataResponseTopic:
-        if self._request.include_topic_authorized_operations:
-            topic = copy(topic)
-            pattern = AclPattern(AclResourceType.TOPIC, topic.name or "")
-            topic.topic_authorized_operations = authorized_operations(self._node, self._context, pattern)
-        return topic
+    def _add_operations(self, result: MetadataResponseTopic) -> MetadataResponseTopic:
+        """Return the result with the client's authorized operations, if the request asks for them."""
+        if not self._includes_operations:
+            return result
+        # ``Topic.derive`` caches the result for all clients, so it must not be modified.
+        result = copy(result)
+        pattern = AclPattern(AclResourceType.TOPIC, result.name or "")
+        result.topic_authorized_operations = authorized_operations(self._node, self._context, pattern)
+        return result
 
 
 def _describe_topic(topic: Topic, live: LiveBrokers) -> MetadataResponseTopic:
-    unavailable = int(ErrorCode.LEADER_NOT_AVAILABLE)
-    partitions = [
-        MetadataResponsePartition(
+    """Describe a topic and its partitions for a client that can reach the ``live`` brokers."""
+    partitions = []
+    for index, partition in sorted(topic.partitions.items()):
+        result = MetadataResponsePartition(
             partition_index=index,
-            error_code=0 if partition.leader in live else unavailable,
-            leader_id=partition.leader if partition.leader in live else NO_LEADER,
+            leader_id=partition.leader,
             leader_epoch=partition.leader_epoch,
             replica_nodes=partition.replicas,
             isr_nodes=partition.isr,
             offline_replicas=live.offline(partition),
         )
-        for index, partition in sorted(topic.partitions.items())
-    ]
+        if partition.leader not in live:
+            result.error_code = int(ErrorCode.LEADER_NOT_AVAILABLE)
+            result.leader_id = NO_LEADER
+        partitions.append(result)
     return MetadataResponseTopic(
         name=topic.name, topic_id=topic.topic_id, is_internal=topic.name in INTERNAL_TOPICS, partitions=partitions
     )
 
 
 def _describe_topic_v0(topic: Topic, live: LiveBrokers) -> MetadataResponseTopic:
-    described = _describe_topic(topic, live)
-    for partition in described.partitions:
+    """Describe a topic for version 0, which omits unreachable replicas."""
+    result = _describe_topic(topic, live)
+    for partition in result.partitions:
         if not partition.error_code and any(replica not in live for replica in partition.replica_nodes):
             partition.error_code = int(ErrorCode.REPLICA_NOT_AVAILABLE)
         partition.replica_nodes = [replica for replica in partition.replica_nodes if replica in live]
         partition.isr_nodes = [replica for replica in partition.isr_nodes if replica in live]
-    return described
+    return result

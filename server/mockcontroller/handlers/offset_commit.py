@@ -17,7 +17,8 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
-_GROUP_NOT_FOUND_VERSION, _TOPIC_ID_VERSION = 9, 10
+_GROUP_NOT_FOUND_VERSION = 9
+_TOPIC_ID_VERSION = 10
 _MAX_METADATA_LENGTH = 4096
 """The default of offset.metadata.max.bytes, which Kafka compares with the length of a Java string."""
 
@@ -27,36 +28,43 @@ def offset_commit(node: NodeState, context: RequestContext) -> DeferredResult:
     """Store the offsets. The first commit creates the group."""
     request = context.request.body
     assert isinstance(request, OffsetCommitRequest)
-    denied = authorize_key(node, context, request.group_id, AclOperation.READ)
-    by_id = context.request.api_version >= _TOPIC_ID_VERSION
+    version = context.request.api_version
+    authorization_code = authorize_key(node, context, request.group_id, AclOperation.READ)
 
-    def commit(topic: OffsetCommitRequestTopic) -> OffsetCommitResponseTopic:
-        name = node.committed.topics.get(topic.topic_id) if by_id else topic.name
+    def commit_topic(topic: OffsetCommitRequestTopic) -> OffsetCommitResponseTopic:
+        name = node.committed.topics.get(topic.topic_id) if version >= _TOPIC_ID_VERSION else topic.name
         access = TopicAccess(node, context, name, AclOperation.READ)
-        group_code = _check_group(node, request, context.request.api_version)
+        group_code = _check_group(node, request, version)
+
         results = []
         for partition in topic.partitions:
-            index, metadata = partition.partition_index, partition.committed_metadata or ""
-            code = denied or access.check_exists(index) or group_code
+            index = partition.partition_index
+            code = authorization_code or access.check_exists(index) or group_code
             if not code:
-                group = node.raft.broker_state.group_offsets.setdefault(request.group_id, {})
-                offsets = group.setdefault(access.partitions[index].topic_id, {})
-                if len(metadata.encode("utf-16-le", "surrogatepass")) // 2 > _MAX_METADATA_LENGTH:
+                # The group is created even if the metadata turns out to be too large.
+                offsets_by_topic = node.raft.broker_state.group_offsets.setdefault(request.group_id, {})
+                offsets = offsets_by_topic.setdefault(access.partitions[index].topic_id, {})
+                metadata = partition.committed_metadata or ""
+                utf16_length = len(metadata.encode("utf-16-le", "surrogatepass")) // 2
+                if utf16_length > _MAX_METADATA_LENGTH:
                     code = int(ErrorCode.OFFSET_METADATA_TOO_LARGE)
                 else:
-                    offsets[index] = partition.committed_offset, partition.committed_leader_epoch, metadata
+                    offsets[index] = (partition.committed_offset, partition.committed_leader_epoch, metadata)
             results.append(OffsetCommitResponsePartition(partition_index=index, error_code=code))
         return OffsetCommitResponseTopic(name=topic.name, topic_id=topic.topic_id, partitions=results)
 
-    return respond_paced(map(commit, request.topics), lambda topics: OffsetCommitResponse(topics=topics))
+    return respond_paced(map(commit_topic, request.topics), lambda topics: OffsetCommitResponse(topics=topics))
 
 
 def _check_group(node: NodeState, request: OffsetCommitRequest, version: int) -> int:
+    """Return the error code if the group does not accept the commit, and otherwise 0."""
     if not is_coordinator(node, request.group_id):
         return int(ErrorCode.NOT_COORDINATOR)
+    # The mock's groups have no members, so only a commit from outside the group, without a generation, succeeds.
     if request.generation_id_or_member_epoch < 0:
         return 0
     if request.group_id in node.raft.broker_state.group_offsets:
         return int(ErrorCode.UNKNOWN_MEMBER_ID)
-    reports_missing = version >= _GROUP_NOT_FOUND_VERSION and is_since(node.config.release, COMMIT_GROUP_NOT_FOUND)
-    return int(ErrorCode.GROUP_ID_NOT_FOUND if reports_missing else ErrorCode.ILLEGAL_GENERATION)
+    if version >= _GROUP_NOT_FOUND_VERSION and is_since(node.config.release, COMMIT_GROUP_NOT_FOUND):
+        return int(ErrorCode.GROUP_ID_NOT_FOUND)
+    return int(ErrorCode.ILLEGAL_GENERATION)

@@ -18,24 +18,25 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.OFFSET_DELETE, listener="broker")
 def offset_delete(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
-    """Delete offsets. The group remains, even without any."""
+    """Delete committed offsets of a group. The group remains, even if it has no offsets left."""
     request = context.request.body
     assert isinstance(request, OffsetDeleteRequest)
     if code := check_key(node, context, request.group_id, AclOperation.DELETE, if_empty=ErrorCode.INVALID_GROUP_ID):
         return ReadResult(OffsetDeleteResponse(error_code=code))
-    group = node.raft.broker_state.group_offsets.get(request.group_id)
-    if group is None:
+    offsets_by_topic = node.raft.broker_state.group_offsets.get(request.group_id)
+    if offsets_by_topic is None:
         return ReadResult(OffsetDeleteResponse(error_code=int(ErrorCode.GROUP_ID_NOT_FOUND)))
 
-    def delete(topic: OffsetDeleteRequestTopic) -> OffsetDeleteResponseTopic:
+    def delete_offsets(topic: OffsetDeleteRequestTopic) -> OffsetDeleteResponseTopic:
         access = TopicAccess(node, context, topic.name, AclOperation.READ)
         results = []
         for partition in topic.partitions:
             index = partition.partition_index
             code = access.check_exists(index)
             if not code:
-                group.get(access.partitions[index].topic_id, {}).pop(index, None)
+                offsets = offsets_by_topic.get(access.partitions[index].topic_id, {})
+                offsets.pop(index, None)
             results.append(OffsetDeleteResponsePartition(partition_index=index, error_code=code))
         return OffsetDeleteResponseTopic(name=topic.name, partitions=results)
 
-    return respond_paced(map(delete, request.topics), lambda topics: OffsetDeleteResponse(topics=topics))
+    return respond_paced(map(delete_offsets, request.topics), lambda topics: OffsetDeleteResponse(topics=topics))

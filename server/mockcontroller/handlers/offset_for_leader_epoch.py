@@ -16,21 +16,23 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.OFFSET_FOR_LEADER_EPOCH, listener="broker")
 def offset_for_leader_epoch(node: NodeState, context: RequestContext) -> DeferredResult:
-    """Every epoch up to the current one ends at offset 0."""
+    """Return 0 as the end offset of every epoch up to the current leader epoch, since every log is empty."""
     request = context.request.body
     assert isinstance(request, OffsetForLeaderEpochRequest)
+    # A client with CLUSTER_ACTION, such as a follower, needs no permission on the topics.
     operation = None if node.permits(context, AclOperation.CLUSTER_ACTION, quietly=True) else AclOperation.DESCRIBE
 
     def look_up(topic: OffsetForLeaderTopic) -> OffsetForLeaderTopicResult:
         access = TopicAccess(node, context, topic.topic, operation)
         results = []
         for requested in topic.partitions:
-            index, epoch = requested.partition, requested.leader_epoch
-            result = EpochEndOffset(
-                partition=index, error_code=access.check_replica(index, requested.current_leader_epoch)
-            )
-            if not result.error_code and epoch != NO_EPOCH and epoch <= access.partitions[index].leader_epoch:
-                result.leader_epoch, result.end_offset = epoch, 0
+            index = requested.partition
+            epoch = requested.leader_epoch
+            code = access.check_replica(index, requested.current_leader_epoch)
+            result = EpochEndOffset(partition=index, error_code=code)
+            if not code and epoch != NO_EPOCH and epoch <= access.partitions[index].leader_epoch:
+                result.leader_epoch = epoch
+                result.end_offset = 0
             results.append(result)
         return OffsetForLeaderTopicResult(topic=topic.topic, partitions=results)
 

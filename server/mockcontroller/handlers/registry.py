@@ -1,4 +1,4 @@
-"""How to write a handler, and the registry that finds the one for a request.
+"""The registry of request handlers, and a guide to writing a handler.
 
 Each module in this package handles one API, and is named after its ``ApiKey`` in lower case. The API's first request
 imports it, and a decorator registers the handler. This is ``unregister_broker.py``, shortened::
@@ -24,11 +24,11 @@ work, it returns a ``DeferredResult``. There are three decorators:
 
 Each decorator takes the API key, and optionally:
 
-* ``operation``: the permission required on CLUSTER, by default from ``USUAL_OPERATIONS``. Without it a client gets
+* ``operation``: the permission required on CLUSTER, by default from ``USUAL_OPERATIONS``. A client that lacks it gets
   CLUSTER_AUTHORIZATION_FAILED (31). For other resources, the handler calls ``node.permits``.
 * ``refuses_at_once``: a check of the request body. If it returns a reason, that is logged and the connection is closed
   without a response, as Kafka does for values that it rejects while parsing.
-* ``left_out`` names what a real controller does for this API and the mock doesn't, for ``docs/requests.md``.
+* ``left_out``: the behaviour of a real controller that the mock omits for this API, for ``docs/requests.md``.
 * ``listener``: ``"controller"`` (the default) or ``"broker"``. Forwarded APIs need no broker handler.
 
 ``data_plane`` rejects the APIs that need records, group members or transactions. ``unserved`` handles the rest.
@@ -93,30 +93,34 @@ class Handler(NamedTuple, Generic[F]):
         left_out: str = "",
         listener: ListenerKind = "controller",
     ) -> Callable[[F], F]:
-        """Registers a function as such a handler."""
-        usual = USUAL_OPERATIONS.get(key) if listener == "controller" else None
-        if operation is not None and usual is not None:
+        """Return a decorator that registers a function as a handler of this class.
+
+        The module docstring describes the arguments.
+        """
+        default_operation = USUAL_OPERATIONS.get(key) if listener == "controller" else None
+        if operation is not None and default_operation is not None:
             raise ValueError(f"{key.name} ({key}): USUAL_OPERATIONS already defines the operation")
 
         def register(function: F) -> F:
-            _add(key, listener, cls(function, operation or usual, refuses_at_once, left_out))
+            handler = cls(function, operation or default_operation, refuses_at_once, left_out)
+            _add_handler(key, listener, handler)
             return function
 
         return register
 
 
 class ReadHandler(Handler[Callable[[NodeState, RequestContext], ReadResult | DeferredResult]]):
-    """Runs on every node."""
+    """A handler that runs on every node, and only reads."""
 
 
 class WriteHandler(Handler[Callable[[NodeState, RequestContext], ControllerResult | DeferredResult]]):
-    """Runs on the active controller alone."""
+    """A handler that runs only on the active controller."""
 
 
 class SelfDecidingHandler(
     Handler[Callable[[NodeState, RequestContext], ControllerResult | DeferredResult | ForwardedRequest]]
 ):
-    """Runs on every node, and writes on the active controller."""
+    """A write handler that runs on every node, and itself checks whether the node is the active controller."""
 
 
 reads = ReadHandler.decorator
@@ -124,44 +128,47 @@ writes = WriteHandler.decorator
 decides_itself = SelfDecidingHandler.decorator
 
 HANDLERS: dict[ListenerKind, dict[int, Handler[Any]]] = {"controller": {}, "broker": {}}
-"""By kind of listener and API key, those whose modules were imported; ``handler_of`` imports the one that is wanted."""
+"""The handlers registered so far, by kind of listener and API key. ``handler_of`` imports their modules on demand."""
+
+_APIS = {int(api): api for api in ApiKey}
 
 
 def handler_of(key: int, listener: ListenerKind = "controller") -> Handler[Any] | None:
-    """The handler of that API on that kind of listener, if any."""
+    """Return the handler of an API on a kind of listener, or ``None`` if there is no handler."""
     _import_module_of(key)
     if listener == "broker":
         import_module(f"{__package__}.data_plane")
     return HANDLERS[listener].get(key)
 
 
-_APIS = {int(api): api for api in ApiKey}
-
-
 @cache
 def _import_module_of(key: int) -> None:
+    """Import the module that registers the handlers of an API, if such a module exists."""
     api = _APIS.get(key)
     if api is None:
-        # No release has it, but a proposal may.
+        # No release has this key, but a proposal may define it.
         return
-    name = f"{__package__}.{api.name.lower()}"
+    module_name = f"{__package__}.{api.name.lower()}"
     # Check first, so that a failing import is an error instead of an unserved API.
-    if find_spec(name) is not None:
-        import_module(name)
+    if find_spec(module_name) is not None:
+        import_module(module_name)
 
 
-def _add(key: ApiKey, listener: ListenerKind, handler: Handler[Any]) -> None:
-    # The newest release first: it has nearly every API, and the facts of the others are then not read.
-    listed = (release_facts(release).apis.get(key) for release in reversed(RELEASES))
-    if not any(api is not None and listener in api.listeners for api in listed):
+def _add_handler(key: ApiKey, listener: ListenerKind, handler: Handler[Any]) -> None:
+    """Register a handler. The controller handler of a forwarded API also gets a default handler on broker listeners."""
+    # The newest release comes first: it has nearly every API, so the facts of older releases are rarely loaded.
+    api_facts = (release_facts(release).apis.get(key) for release in reversed(RELEASES))
+    if not any(api is not None and listener in api.listeners for api in api_facts):
         raise ValueError(
             f"{key.name} ({key}) can't have a handler for {listener} listeners: no release serves it there"
         )
-    known = HANDLERS[listener]
-    if key in known and known[key].function is not forward_to_leader:
+
+    handlers = HANDLERS[listener]
+    if key in handlers and handlers[key].function is not forward_to_leader:
         raise ValueError(f"{key.name} ({key}) has a handler for {listener} listeners already")
-    known[key] = handler
+    handlers[key] = handler
+
     if listener == "controller" and key in FORWARDED:
-        # Both read the request in the same way, so that either closes the connection where it can't.
+        # The broker applies the controller's check, so that an unparsable request closes the connection on both.
         forwarding = SelfDecidingHandler(forward_to_leader, refuses_at_once=handler.refuses_at_once)
         HANDLERS["broker"].setdefault(key, forwarding)

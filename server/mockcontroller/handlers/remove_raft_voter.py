@@ -1,9 +1,19 @@
 """RemoveRaftVoter, key 81, version 0, controller listener. KIP-853.
 
-Errors, in this order: 31 without ALTER on CLUSTER; 104 another cluster's id; 6 where the node does not lead; 42 without
-a valid id and directory id; 7 while another change waits; 35 at kraft.version 0; 7 while another change is uncommitted;
-127 where no voter has this id and directory, or it is the only one; 7 where no majority of those left is alive. Success
-carries no message, and is sent after the commit. The leader may be removed: it resigns a moment later.
+Errors, in this order:
+
+1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
+2. INCONSISTENT_CLUSTER_ID (104) for the id of another cluster.
+3. NOT_LEADER_OR_FOLLOWER (6) if the node is not the leader.
+4. INVALID_REQUEST (42) without a valid voter id and directory id.
+5. REQUEST_TIMED_OUT (7) while another voter change is waiting for its new voter.
+6. UNSUPPORTED_VERSION (35) at kraft.version 0.
+7. REQUEST_TIMED_OUT (7) while another voter change is uncommitted.
+8. VOTER_NOT_FOUND (127) if no voter has this id and directory id, or if it is the only voter.
+9. REQUEST_TIMED_OUT (7) if no majority of the remaining voters is alive.
+
+A successful response has no error message, and is sent after the commit. The leader may remove itself, and then resigns
+shortly afterwards.
 """
 
 from __future__ import annotations
@@ -21,7 +31,7 @@ from mockcontroller.state.node import NodeState
 
 @decides_itself(ApiKey.REMOVE_RAFT_VOTER, operation=AclOperation.ALTER)
 def remove_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Write the voters without that one."""
+    """Write the voter set without the requested voter."""
     request = context.request.body
     assert isinstance(request, RemoveRaftVoterRequest)
     rejection = changes.find_first_error(
@@ -33,27 +43,34 @@ def remove_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
         changes.check_voters_committed(node),
     )
     if rejection is not None:
-        return ControllerResult.reject(_response(*rejection))
-    voters, key = node.live_voters(), (request.voter_id, request.voter_directory_id)
-    left = [voter for voter in voters if (voter.voter_id, voter.directory_id) != key]
-    if not left or len(left) == len(voters):
-        why = (
-            "it is the only voter"
-            if not left
-            else f"the voters are {changes.format_voters(voters)}, and none has these ids"
-        )
-        return ControllerResult.reject(
-            _response(ErrorCode.VOTER_NOT_FOUND, f"voter {request.voter_id} can't be removed: {why}")
-        )
-    rejection = changes.report_no_majority(node, left)
+        return _reject(*rejection)
+
+    voters = node.live_voters()
+    removed_key = (request.voter_id, request.voter_directory_id)
+    remaining = [voter for voter in voters if (voter.voter_id, voter.directory_id) != removed_key]
+    if not remaining:
+        return _reject_voter(request.voter_id, "it is the only voter")
+    if len(remaining) == len(voters):
+        reason = f"the voters are {changes.format_voters(voters)}, and none has these ids"
+        return _reject_voter(request.voter_id, reason)
+
+    rejection = changes.report_no_majority(node, remaining)
     if rejection is not None:
-        return ControllerResult.reject(_response(*rejection))
+        return _reject(*rejection)
     return ControllerResult(
         RemoveRaftVoterResponse(error_message=None),
-        (changes.voters_batch(left),),
-        lost=_response(ErrorCode.NOT_LEADER_OR_FOLLOWER, ""),
+        batches=(changes.voters_batch(remaining),),
+        lost=_build_error_response(ErrorCode.NOT_LEADER_OR_FOLLOWER, message=""),
     )
 
 
-def _response(code: ErrorCode, text: str) -> RemoveRaftVoterResponse:
-    return RemoveRaftVoterResponse(error_code=int(code), error_message=text)
+def _reject_voter(voter_id: int, reason: str) -> ControllerResult:
+    return _reject(ErrorCode.VOTER_NOT_FOUND, f"voter {voter_id} can't be removed: {reason}")
+
+
+def _reject(code: ErrorCode, message: str) -> ControllerResult:
+    return ControllerResult.reject(_build_error_response(code, message))
+
+
+def _build_error_response(code: ErrorCode, message: str) -> RemoveRaftVoterResponse:
+    return RemoveRaftVoterResponse(error_code=int(code), error_message=message)

@@ -1,6 +1,6 @@
 """RenewDelegationToken, key 39, versions 1–2, both listeners. KIP-48.
 
-Always rejected, as by a controller without a token key.
+The request is always rejected, as it is by a controller without a token secret key.
 """
 
 from __future__ import annotations
@@ -17,6 +17,6 @@ from mockcontroller.state.node import NodeState
 @reads(ApiKey.RENEW_DELEGATION_TOKEN, left_out="delegation.token.secret.key, without which there are no tokens")
 @reads(ApiKey.RENEW_DELEGATION_TOKEN, listener="broker")
 def renew_delegation_token(node: NodeState, context: RequestContext) -> ReadResult:
-    """Reject the request."""
+    """Reject the request, since the mock issues no delegation tokens."""
     code, time_ms = reject_token_request(context)
     return ReadResult(RenewDelegationTokenResponse(error_code=code, expiry_timestamp_ms=time_ms))

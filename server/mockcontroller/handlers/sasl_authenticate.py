@@ -1,7 +1,7 @@
 """SaslAuthenticate, key 36, versions 0–2, both listeners. KIP-152, KIP-368.
 
-Always ILLEGAL_SASL_STATE (34). The listener handles authentication, so only unexpected requests arrive here: on a
-listener without SASL, or from a client that need not re-authenticate.
+The response is always ILLEGAL_SASL_STATE (34). The listener handles authentication, so only unexpected requests arrive
+here: on a listener without SASL, or from a client that need not re-authenticate.
 """
 
 from __future__ import annotations
@@ -18,6 +18,6 @@ from mockcontroller.state.node import NodeState
 @reads(ApiKey.SASL_AUTHENTICATE)
 @reads(ApiKey.SASL_AUTHENTICATE, listener="broker")
 def sasl_authenticate(node: NodeState, context: RequestContext) -> ReadResult:
-    """Reject the request."""
-    text = "no SASL authentication is in progress"
-    return ReadResult(SaslAuthenticateResponse(error_code=int(ErrorCode.ILLEGAL_SASL_STATE), error_message=text))
+    """Reject a request that arrives outside of an authentication exchange."""
+    message = "no SASL authentication is in progress"
+    return ReadResult(SaslAuthenticateResponse(error_code=int(ErrorCode.ILLEGAL_SASL_STATE), error_message=message))

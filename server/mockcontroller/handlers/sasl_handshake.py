@@ -1,6 +1,7 @@
 """SaslHandshake, key 17, versions 0–1, both listeners.
 
-Always ILLEGAL_SASL_STATE (34) with no mechanisms, since the listener handles authentication.
+The response is always ILLEGAL_SASL_STATE (34) with no mechanisms. The listener handles authentication, so only
+unexpected handshakes arrive here.
 """
 
 from __future__ import annotations
@@ -17,5 +18,5 @@ from mockcontroller.state.node import NodeState
 @reads(ApiKey.SASL_HANDSHAKE)
 @reads(ApiKey.SASL_HANDSHAKE, listener="broker")
 def sasl_handshake(node: NodeState, context: RequestContext) -> ReadResult:
-    """Reject the request."""
+    """Reject a handshake that the listener did not expect."""
     return ReadResult(SaslHandshakeResponse(error_code=ErrorCode.ILLEGAL_SASL_STATE))

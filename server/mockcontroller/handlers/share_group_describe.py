@@ -13,7 +13,7 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.SHARE_GROUP_DESCRIBE, listener="broker")
 def share_group_describe(node: NodeState, context: RequestContext) -> DeferredResult:
-    """The mock has no share groups."""
+    """Return an error for each group, since the mock has no share groups."""
     request = context.request.body
     assert isinstance(request, ShareGroupDescribeRequest)
-    return describe_missing_groups(node, context, request.group_ids, "share.version")
+    return describe_missing_groups(node, context, request.group_ids, feature="share.version")

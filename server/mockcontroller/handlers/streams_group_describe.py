@@ -13,7 +13,7 @@ from mockcontroller.state.node import NodeState
 
 @reads(ApiKey.STREAMS_GROUP_DESCRIBE, listener="broker")
 def streams_group_describe(node: NodeState, context: RequestContext) -> DeferredResult:
-    """The mock has no streams groups."""
+    """Return an error for each group, since the mock has no streams groups."""
     request = context.request.body
     assert isinstance(request, StreamsGroupDescribeRequest)
-    return describe_missing_groups(node, context, request.group_ids, "streams.version")
+    return describe_missing_groups(node, context, request.group_ids, feature="streams.version")

@@ -7,7 +7,7 @@ Errors, in this order:
 3. BROKER_ID_NOT_REGISTERED (102).
 
 A live broker can be unregistered, and does not register again by itself. It stays a replica of its partitions, but
-others lead them. Success has an empty message.
+other replicas take over their leadership. A successful response has an empty error message.
 """
 
 from __future__ import annotations
@@ -27,12 +27,14 @@ from mockcontroller.state.node import NodeState
 
 @writes(ApiKey.UNREGISTER_BROKER, operation=AclOperation.ALTER)
 def unregister_broker(node: NodeState, context: RequestContext) -> ControllerResult | DeferredResult:
-    """Delete the registration."""
+    """Delete a broker's registration, and move its leaderships to other replicas."""
     request = context.request.body
     assert isinstance(request, UnregisterBrokerRequest)
 
     def find_event() -> PartitionEvent | None:
-        return PartitionEvent.leaving(request.broker_id) if request.broker_id in node.pending.brokers else None
+        if request.broker_id not in node.pending.brokers:
+            return None
+        return PartitionEvent.leaving(request.broker_id)
 
     return decide_after(node, find_event, lambda: _unregister(node, request))
 
@@ -40,9 +42,9 @@ def unregister_broker(node: NodeState, context: RequestContext) -> ControllerRes
 def _unregister(node: NodeState, request: UnregisterBrokerRequest) -> ControllerResult:
     broker = node.pending.brokers.get(request.broker_id)
     if broker is None:
-        text = f"broker {request.broker_id} is not registered"
+        message = f"broker {request.broker_id} is not registered"
         return ControllerResult.reject(
-            UnregisterBrokerResponse(error_code=int(ErrorCode.BROKER_ID_NOT_REGISTERED), error_message=text)
+            UnregisterBrokerResponse(error_code=int(ErrorCode.BROKER_ID_NOT_REGISTERED), error_message=message)
         )
     record = UnregisterBrokerRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch)
     batch = data_batch(node, *handle_broker_fenced(node, broker.broker_id), record)

@@ -1,20 +1,20 @@
 """UnregisterController (KIP-1312) and DecommissionController (KAFKA-20295), key 94, version 0, both listeners.
 
-This is the one handler for patched and vanilla nodes of every release. ``Behaviour`` says how they differ. Errors, in
-this order:
+One handler serves the nodes of every release, both vanilla and patched with the decommission proposal. ``Behaviour``
+describes how they differ. Errors, in this order:
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
 2. NOT_CONTROLLER (41) if the node is not active.
 3. INVALID_REQUEST (42) for the active controller itself.
-4. UNSUPPORTED_VERSION (35) below metadata.version 15 on a patched node, and below 33 on a vanilla one.
+4. UNSUPPORTED_VERSION (35) below metadata.version 15 on a patched node, and below 33 on a vanilla node.
 5. CONTROLLER_ID_NOT_REGISTERED (136).
-6. Patched, with the guard ``static``: INVALID_REQUEST (42) if the id is in this node's own
+6. On a patched node with the guard ``static``: INVALID_REQUEST (42) if the id is in this node's own
    ``controller.quorum.voters``.
 7. With the guard ``live``: INVALID_REQUEST (42) if the id is that of a live voter. Uncommitted changes count.
 
-Success has an empty message. Some nodes delete the registration with an UnregisterControllerRecord: vanilla ones, and
-patched ones with ``escalate``, at metadata.version 33 or above. All others write the registration with the marker,
-or nothing if it has the marker already.
+A successful response has an empty error message. At metadata.version 33 or above, vanilla nodes and patched nodes with
+``escalate`` delete the registration with an UnregisterControllerRecord. Otherwise the registration is rewritten with
+the decommission marker, unless it already has the marker.
 """
 
 from __future__ import annotations
@@ -32,7 +32,6 @@ from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.metadata.log import PendingBatch
-from mockcontroller.options.behaviour import Behaviour
 from mockcontroller.state.node import NodeState
 from mockcontroller.upgrade import remedies
 
@@ -44,61 +43,59 @@ Response = UnregisterControllerResponse | DecommissionControllerResponse
 
 @writes(ApiKey.UNREGISTER_CONTROLLER, operation=AclOperation.ALTER)
 def unregister_controller(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Take one controller out of feature decisions, by marking or deleting its registration."""
+    """Exclude a controller from the checks of feature updates, by marking or deleting its registration."""
     # Patched nodes below 4.4 have a DecommissionControllerRequest, which has the same fields.
     request: Any = context.request.body
-    rejection = _rejection(node, request.controller_id)
+    controller_id: int = request.controller_id
+    rejection = _check_removal(node, controller_id)
     if rejection is not None:
-        return ControllerResult.reject(_response(node, *rejection))
-    _warn_if_alive(node, request.controller_id)
-    success = _response(node, ErrorCode.NONE, "")
-    registration = node.pending.registrations[request.controller_id]
-    record = build_removal_record(registration, node.config.behaviour, _metadata_version(node), node.facts)
-    return (
-        ControllerResult.nothing_to_write(success)
-        if record is None
-        else ControllerResult.writes(success, PendingBatch.data(record))
-    )
+        return ControllerResult.reject(_build_response(node, *rejection))
+
+    _warn_if_alive(node, controller_id)
+    response = _build_response(node, ErrorCode.NONE, message="")
+    registration = node.pending.registrations[controller_id]
+    record = build_removal_record(registration, node.config.behaviour, _get_metadata_version(node), node.facts)
+    if record is None:
+        return ControllerResult.nothing_to_write(response)
+    return ControllerResult.writes(response, PendingBatch.data(record))
 
 
-def _rejection(node: NodeState, controller_id: int) -> tuple[ErrorCode, str] | None:
-    """The first error that applies, from the third check on."""
-    config, level = node.config, _metadata_version(node)
-    behaviour = config.behaviour
-    if controller_id == config.node_id:
-        verb = _verb(behaviour)
+def _check_removal(node: NodeState, controller_id: int) -> tuple[ErrorCode, str] | None:
+    """Return the code and message of the first error. Permission and leadership are checked before the handler runs."""
+    behaviour = node.config.behaviour
+    verb = "decommission" if behaviour.patched else "unregister"
+    if controller_id == node.config.node_id:
         return ErrorCode.INVALID_REQUEST, f"controller {controller_id} is the active one, and can't {verb} itself"
-    lowest = behaviour.lowest_metadata_version()
-    if level < lowest:
-        return ErrorCode.UNSUPPORTED_VERSION, (
-            f"the finalized metadata.version is {level}; controllers can be {_verb(behaviour)}ed from {lowest} on"
-        )
-    in_static_list = controller_id in config.static_voters
+
+    level = _get_metadata_version(node)
+    lowest_level = behaviour.lowest_metadata_version()
+    if level < lowest_level:
+        message = f"the finalized metadata.version is {level}; controllers can be {verb}ed from {lowest_level} on"
+        return ErrorCode.UNSUPPORTED_VERSION, message
+
+    is_static_voter = controller_id in node.config.static_voters
     if controller_id not in node.pending.registrations:
-        text = f"controller {controller_id} is not registered"
-        if in_static_list:
-            text += (
+        message = f"controller {controller_id} is not registered"
+        if is_static_voter:
+            message += (
                 "; it is in controller.quorum.voters of the active controller, and blocks upgrades until it registers"
             )
-        return ErrorCode.CONTROLLER_ID_NOT_REGISTERED, text
-    if in_static_list and behaviour.enforces("static"):
-        return ErrorCode.INVALID_REQUEST, (
+        return ErrorCode.CONTROLLER_ID_NOT_REGISTERED, message
+
+    if is_static_voter and behaviour.enforces("static"):
+        message = (
             f"controller {controller_id} is in controller.quorum.voters of the active controller; stop the node, "
             "remove the id from controller.quorum.voters on every node, then retry"
         )
+        return ErrorCode.INVALID_REQUEST, message
     if behaviour.enforces("live") and any(voter.voter_id == controller_id for voter in node.live_voters()):
-        return (
-            ErrorCode.INVALID_REQUEST,
-            f"controller {controller_id} is a voter of the quorum; {_how_to_remove(node, controller_id)}",
-        )
+        remedy = _describe_voter_removal(node, controller_id)
+        return ErrorCode.INVALID_REQUEST, f"controller {controller_id} is a voter of the quorum; {remedy}"
     return None
 
 
-def _verb(behaviour: Behaviour) -> str:
-    return "decommission" if behaviour.patched else "unregister"
-
-
-def _how_to_remove(node: NodeState, controller_id: int) -> str:
+def _describe_voter_removal(node: NodeState, controller_id: int) -> str:
+    """Return the instructions for removing a controller from the voter set."""
     if node.pending.quorum.kraft_version > 0:
         return f"remove it with '{remedies.remove_voter(node.pending.quorum, controller_id)}', then retry"
     return (
@@ -116,12 +113,12 @@ def _warn_if_alive(node: NodeState, controller_id: int) -> None:
         )
 
 
-def _metadata_version(node: NodeState) -> int:
+def _get_metadata_version(node: NodeState) -> int:
     return node.pending.features.metadata_version or 0
 
 
-def _response(node: NodeState, code: ErrorCode, text: str) -> Response:
+def _build_response(node: NodeState, code: ErrorCode, message: str) -> Response:
     # Patched nodes below 4.4 have a DecommissionControllerResponse, which has the same fields.
     response_type: type[Any] = node.schema_set.response(_KEY)
-    response: Response = response_type(error_code=int(code), error_message=text)
+    response: Response = response_type(error_code=int(code), error_message=message)
     return response

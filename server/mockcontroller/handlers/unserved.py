@@ -1,6 +1,7 @@
-"""The fallback for an advertised API without a handler: authorization, a warning and UNSUPPORTED_VERSION (35).
+"""The fallback handler for an API that the node advertises but does not implement.
 
-The node advertises what its real release does, so that clients choose the same versions.
+After the usual authorization, it logs a warning and responds with UNSUPPORTED_VERSION (35). The node advertises the
+same APIs as its real release, so that clients choose the same versions.
 """
 
 from __future__ import annotations
@@ -18,13 +19,14 @@ logger = logging.getLogger("mockcontroller.handlers")
 
 
 def unserved(key: int) -> ReadHandler:
-    """The fallback handler for that API."""
-    return ReadHandler(_reject, USUAL_OPERATIONS.get(key))
+    """Return the fallback handler for an API key."""
+    return ReadHandler(_reject, operation=USUAL_OPERATIONS.get(key))
 
 
 def _reject(node: NodeState, context: RequestContext) -> ReadResult:
     request = context.request
-    name = node.facts.apis[request.api_key].name if request.api_key in node.facts.apis else str(request.api_key)
+    api = node.facts.apis.get(request.api_key)
+    name = str(request.api_key) if api is None else api.name
     logger.warning(
         "%s (API key %d, version %d) from %s is not served by this mock",
         name,
@@ -32,5 +34,5 @@ def _reject(node: NodeState, context: RequestContext) -> ReadResult:
         request.api_version,
         context.client.peer,
     )
-    text = f"this mock controller does not serve {name}"
-    return ReadResult(error_response(node.schema_set, request, ErrorCode.UNSUPPORTED_VERSION, text))
+    message = f"this mock controller does not serve {name}"
+    return ReadResult(error_response(node.schema_set, request, ErrorCode.UNSUPPORTED_VERSION, message))

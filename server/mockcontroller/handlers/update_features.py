@@ -8,11 +8,11 @@ Errors, in this order:
    per feature, and applies the others.
 
 ``decisions.features`` has the checks and the records. With config validation on, a change of metadata.version is also
-audited. An error names the feature and the first node that blocks it, or all configs that do. The log, and the response
-to a dry run, name every blocker and its remedy.
+audited. An error names the feature and the first node that blocks it, or all blocking configs. The log, and the
+response to a dry run, name every blocker and its remedy.
 
-Version 0 has no upgrade type. Its AllowDowngrade flag is ignored, as by real controllers. Success has a null message,
-and in versions 0 and 1 a list of the features. The timeout has no effect.
+Version 0 has no upgrade type. Its AllowDowngrade flag is ignored, as by real controllers. A successful response has a
+null error message, and in versions 0 and 1 a list of the features. The timeout has no effect.
 """
 
 from __future__ import annotations
@@ -39,11 +39,12 @@ from mockcontroller.state.node import NodeState
 from mockcontroller.upgrade.blockers import Report, UpgradeContext, find_blockers
 
 RESULTS_LAST_VERSION = 1
+"""The last version whose response has a result for each feature."""
 NO_ERROR_TEXT = "NONE"
-"""The message that real controllers of 4.0 to 4.4 give with each feature of a success."""
+"""The error message that real controllers of 4.0 to 4.4 send for each feature of a successful update."""
 
 _REJECTED = int(ErrorCode.INVALID_UPDATE_VERSION)
-_CUT = " … (the controller's log has all of it)"
+_TRUNCATION_NOTICE = " … (the controller's log has all of it)"
 
 logger = logging.getLogger("mockcontroller.features")
 
@@ -53,15 +54,18 @@ def update_features(node: NodeState, context: RequestContext) -> ControllerResul
     """Finalize the requested levels, or report what blocks them."""
     request = context.request.body
     assert isinstance(request, UpdateFeaturesRequest)
-    situation = build_feature_context(node)
+    feature_context = build_feature_context(node)
     updates = [
         Update(update.feature, update.max_version_level, update.upgrade_type) for update in request.feature_updates
     ]
-    _log_skipped(situation, updates)
-    if not situation.is_since(ATOMIC_FEATURE_UPDATES):
-        return _update_separately(node, situation, updates, dry_run=request.validate_only)
-    if error := _check(node, situation, updates, dry_run=request.validate_only):
-        return ControllerResult.reject(UpdateFeaturesResponse(error_code=_REJECTED, error_message=error))
+    _log_skipped_controllers(feature_context, updates)
+    if not feature_context.is_since(ATOMIC_FEATURE_UPDATES):
+        return _update_separately(node, feature_context, updates, dry_run=request.validate_only)
+
+    error_message = _check_updates(node, feature_context, updates, dry_run=request.validate_only)
+    if error_message:
+        return ControllerResult.reject(UpdateFeaturesResponse(error_code=_REJECTED, error_message=error_message))
+
     response = UpdateFeaturesResponse(error_message=None)
     if context.request.api_version <= RESULTS_LAST_VERSION:
         response.results = [
@@ -69,111 +73,147 @@ def update_features(node: NodeState, context: RequestContext) -> ControllerResul
         ]
     if request.validate_only:
         return ControllerResult.nothing_to_write(response)
-    batches = update_batches(situation, updates, _known_voters(node), node.config.configs.min_insync_replicas)
+
+    voters = _list_voters_with_directories(node)
+    batches = update_batches(feature_context, updates, voters, node.config.configs.min_insync_replicas)
     return ControllerResult.writes(response, *batches)
 
 
 def _update_separately(
-    node: NodeState, situation: FeatureContext, updates: Sequence[Update], *, dry_run: bool
+    node: NodeState, feature_context: FeatureContext, updates: Sequence[Update], *, dry_run: bool
 ) -> ControllerResult:
-    response, accepted = UpdateFeaturesResponse(error_message=""), []
-    for name, update in sorted({update.feature: update for update in updates}.items()):
-        error = _check(node, situation, [update], dry_run=dry_run)
-        code = _REJECTED if error else 0
-        response.results.append(UpdatableFeatureResult(feature=name, error_code=code, error_message=error))
-        if not error:
+    """Accept or reject each feature on its own, as release 3.9 does. The last update of a feature counts."""
+    updates_by_name = {update.feature: update for update in updates}
+    response = UpdateFeaturesResponse(error_message="")
+    accepted = []
+    for name, update in sorted(updates_by_name.items()):
+        error_message = _check_updates(node, feature_context, [update], dry_run=dry_run)
+        code = _REJECTED if error_message else 0
+        response.results.append(UpdatableFeatureResult(feature=name, error_code=code, error_message=error_message))
+        if not error_message:
             accepted.append(update)
+
     if dry_run:
         return ControllerResult.nothing_to_write(response)
-    return ControllerResult.writes(response, *update_batches(situation, accepted, ()))
+    return ControllerResult.writes(response, *update_batches(feature_context, accepted, voters=()))
 
 
-def _check(node: NodeState, situation: FeatureContext, updates: Sequence[Update], *, dry_run: bool) -> str | None:
-    """Log the blockers, and return the error message if there are any."""
-    report = find_blockers(situation, updates, UpgradeContext.of(node))
-    for line in report.lines() if report.blocked else (omission.text for omission in report.omissions):
+def _check_updates(
+    node: NodeState, feature_context: FeatureContext, updates: Sequence[Update], *, dry_run: bool
+) -> str | None:
+    """Return the error message if anything blocks the updates, and log the blockers and the omitted checks."""
+    report = find_blockers(feature_context, updates, UpgradeContext.of(node))
+    if not report.blocked:
+        for omission in report.omissions:
+            logger.warning("%s", omission.text)
+        return None
+
+    for line in report.lines():
         logger.warning("%s", line)
-    return _within(_text(report, dry_run=dry_run), MAX_TEXT, _CUT) if report.blocked else None
+    return _truncate(_format_error(report, dry_run=dry_run), MAX_TEXT, _TRUNCATION_NOTICE)
 
 
 def build_feature_context(node: NodeState) -> FeatureContext:
-    """The node's current state, as feature validation needs it."""
-    config = node.config
-    silent = frozenset(voter.voter_id for voter in node.live_voters() if not _has_reported(node, voter))
+    """Collect the parts of the node's current state that feature validation needs."""
+    silent_voters = frozenset(voter.voter_id for voter in node.live_voters() if not _has_reported(node, voter))
     return FeatureContext(
-        node.pending, node.facts, node.node_id, config.static_voters, config.behaviour.patched, silent
+        image=node.pending,
+        facts=node.facts,
+        node_id=node.node_id,
+        static_voters=node.config.static_voters,
+        patched=node.config.behaviour.patched,
+        silent_voters=silent_voters,
     )
 
 
 def _has_reported(node: NodeState, voter: Voter) -> bool:
-    """Whether the voter has sent its kraft.version range to this leader. Simulated absent voters always have."""
-    raft, voter_id = node.raft, voter.voter_id
+    """Return whether the voter has sent its kraft.version range to this leader."""
+    raft = node.raft
+    voter_id = voter.voter_id
     if voter_id in raft.real:
-        if raft.replication.followers.find(voter_id, voter.directory_id) is None:
+        has_fetched = raft.replication.followers.find(voter_id, voter.directory_id) is not None
+        if not has_fetched:
             return False
     elif voter_id not in raft.members and voter_id not in raft.last_fetch_ms:
+        # The voter has not run under this leader. It is simulated, and counts as having reported unless it is dead.
         return voter_id not in raft.dead
+
+    # Another voter reports its range only if its release can upgrade kraft.version. An unknown release counts as such.
     registration = node.pending.registrations.get(voter_id)
-    release = None if registration is None else infer_release(range_map(registration.features))
-    return voter_id == node.node_id or release is None or is_since(release, KRAFT_VERSION_UPGRADE)
+    if voter_id == node.node_id or registration is None:
+        return True
+    release = infer_release(range_map(registration.features))
+    return release is None or is_since(release, KRAFT_VERSION_UPGRADE)
 
 
-def _text(report: Report, *, dry_run: bool) -> str:
-    """The error message. As in real Kafka, it names the first obstacle.
+def _format_error(report: Report, *, dry_run: bool) -> str:
+    """Format the error message of a blocked update.
 
-    If that is a config, all configs are named. In a dry run every obstacle is named. The text is short, since Kafka's
-    own tool prints it once for each feature.
+    As in real Kafka, the message names the first obstacle. If that is a config, all configs are named, and a dry run
+    names every obstacle. The message is kept short, since Kafka's own tool prints it once for each feature.
     """
-    texts, first = report.texts(), report.obstacles[0]
-    count = len(texts)
-    if count > 1 and dry_run:
-        return _joined("", [f"[{number}/{count}] {text}." for number, text in enumerate(texts, 1)], " ")
+    descriptions = report.texts()
+    first = report.obstacles[0]
+    if dry_run and len(descriptions) > 1:
+        total = len(descriptions)
+        numbered = [f"[{number}/{total}] {description}." for number, description in enumerate(descriptions, start=1)]
+        return _join_within_limit(numbered, separator=" ")
+
     if first.is_config:
-        configs = f"{len(report.obstacles)} config{'s'[: len(report.obstacles) != 1]}"
-        head = first.update.refused(f"{configs} would be against its rules: ")
-        return _joined(head, [obstacle.found.reason for obstacle in report.obstacles], "; ")
+        config_count = len(report.obstacles)
+        noun = "config" if config_count == 1 else "configs"
+        prefix = first.update.refused(f"{config_count} {noun} would be against its rules: ")
+        reasons = [obstacle.found.reason for obstacle in report.obstacles]
+        return _join_within_limit(reasons, separator="; ", prefix=prefix)
     if dry_run:
-        return _joined("", texts, "")
+        return _join_within_limit(descriptions, separator="")
+
+    # A node that blocks several features counts as one obstacle.
     count = len({obstacle.in_the_way for obstacle in report.obstacles})
     if count > 1:
         return f"{first.text} (first of {count}{report.or_more} obstacles; the controller's log and a dry run name all)"
     return first.text
 
 
-def _joined(head: str, parts: Sequence[str], separator: str) -> str:
-    """Join the parts, within the protocol's string limit.
+def _join_within_limit(parts: Sequence[str], *, separator: str, prefix: str = "") -> str:
+    """Join the parts into a text that fits a protocol string.
 
-    If it is too long, each part is cut, so that none is missing.
+    If the text is too long, every part is truncated to an equal share, so that no part is missing.
     """
-    text = head + separator.join(parts)
+    text = prefix + separator.join(parts)
     if len(text.encode("utf-8", "replace")) <= MAX_TEXT:
         return text
-    room = (MAX_TEXT - len(f"{head}{_CUT}".encode())) // len(parts) - len(separator)
-    return _within(head + separator.join(_within(part, room, "…") for part in parts) + _CUT, MAX_TEXT, _CUT)
+
+    available_bytes = MAX_TEXT - len(f"{prefix}{_TRUNCATION_NOTICE}".encode())
+    bytes_per_part = available_bytes // len(parts) - len(separator)
+    short_parts = [_truncate(part, bytes_per_part, suffix="…") for part in parts]
+    return _truncate(prefix + separator.join(short_parts) + _TRUNCATION_NOTICE, MAX_TEXT, _TRUNCATION_NOTICE)
 
 
-def _within(text: str, most: int, cut: str) -> str:
-    """Truncate the text to this many bytes, ending with ``cut``."""
-    data = text.encode("utf-8", "replace")
-    if len(data) <= most:
+def _truncate(text: str, max_bytes: int, suffix: str) -> str:
+    """Truncate the text to ``max_bytes`` of UTF-8. A truncated text ends with ``suffix``."""
+    encoded = text.encode("utf-8", "replace")
+    if len(encoded) <= max_bytes:
         return text
-    return data[: max(0, most - len(cut.encode()))].decode("utf-8", "ignore") + cut
+    kept_bytes = max(0, max_bytes - len(suffix.encode()))
+    # A character that is cut in the middle is dropped.
+    return encoded[:kept_bytes].decode("utf-8", "ignore") + suffix
 
 
-def _log_skipped(situation: FeatureContext, updates: list[Update]) -> None:
-    names = ", ".join(f"{update.feature}={update.level}" for update in updates)
-    for controller_id in situation.skipped():
-        logger.info("deciding on %s without controller %d: it is decommissioned", names or "nothing", controller_id)
+def _log_skipped_controllers(feature_context: FeatureContext, updates: list[Update]) -> None:
+    summary = ", ".join(f"{update.feature}={update.level}" for update in updates) or "nothing"
+    for controller_id in feature_context.skipped():
+        logger.info("deciding on %s without controller %d: it is decommissioned", summary, controller_id)
 
 
-def _known_voters(node: NodeState) -> list[Voter]:
-    """The voters with the ids of their directories, which configured voters don't have.
+def _list_voters_with_directories(node: NodeState) -> list[Voter]:
+    """Return the voters with their directory ids, which the voters of a static quorum lack.
 
-    For a node that doesn't run here, the id is made up.
+    A node that does not run in this mock gets a generated directory id.
     """
-    return [
-        voter._replace(directory_id=node.raft.directory_id(voter.voter_id, node.random))
-        if voter.directory_id == ZERO_UUID
-        else voter
-        for voter in node.live_voters()
-    ]
+    voters = []
+    for voter in node.live_voters():
+        if voter.directory_id == ZERO_UUID:
+            voter = voter._replace(directory_id=node.raft.directory_id(voter.voter_id, node.random))
+        voters.append(voter)
+    return voters

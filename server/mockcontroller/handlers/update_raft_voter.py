@@ -5,7 +5,7 @@ Errors, in this order:
 1. CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION.
 2. INCONSISTENT_CLUSTER_ID (104) for the id of another cluster.
 3. FENCED_LEADER_EPOCH (74) for an earlier epoch than the leader's, and UNKNOWN_LEADER_EPOCH (75) for a later one.
-4. NOT_LEADER_OR_FOLLOWER (6) if the node does not lead.
+4. NOT_LEADER_OR_FOLLOWER (6) if the node is not the leader.
 5. INVALID_REQUEST (42) without a valid id and directory id, without an endpoint for the leader's listener, or with an
    invalid range of kraft.version.
 6. REQUEST_TIMED_OUT (7) while another change waits for its new voter.
@@ -14,7 +14,7 @@ Errors, in this order:
 9. INVALID_REQUEST (42) if the range lacks the finalized kraft.version.
 10. VOTER_NOT_FOUND (127) if no voter has this id and directory. At kraft.version 0 only the id counts.
 
-Every response but the first error names the leader.
+Every response names the leader, except for CLUSTER_AUTHORIZATION_FAILED (31).
 
 Success is sent before the commit. A record is written even if nothing changes, except at kraft.version 0, where a real
 leader keeps the update in memory for a later upgrade and the mock does not.
@@ -40,42 +40,47 @@ from mockcontroller.metadata.quorum import Voter
 from mockcontroller.state.node import NodeState
 
 FIRST_RELEASE = "4.0"
-"""Kept for compatibility. The handler uses `KRAFT_VERSION_UPGRADE`."""
+"""Unused, and kept because it is a released name. The handler uses `KRAFT_VERSION_UPGRADE`."""
 
 
 @decides_itself(ApiKey.UPDATE_RAFT_VOTER, operation=AclOperation.CLUSTER_ACTION)
 def update_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Write the voters with that one's new endpoints and range."""
+    """Write the voter set with the new endpoints and kraft.version range of the requested voter."""
     request = context.request.body
     assert isinstance(request, UpdateRaftVoterRequest)
     rejection = changes.find_first_error(
         changes.check_cluster_id(node, request.cluster_id),
-        _other_epoch(node, request.current_leader_epoch),
+        _check_leader_epoch(node, request.current_leader_epoch),
         changes.check_leader(node),
         changes.check_voter_key(request.voter_id, request.voter_directory_id),
         changes.check_endpoint(node, request.listeners),
-        _no_range(request),
+        _check_range_is_valid(request),
         changes.check_no_pending_change(node),
-        changes.check_dynamic_quorum(node) if not is_since(node.config.release, KRAFT_VERSION_UPGRADE) else None,
+        _check_quorum_allows_updates(node),
         changes.check_voters_committed(node),
-        _range_without_finalized(node, request),
+        _check_range_has_finalized_level(node, request),
     )
     if rejection is not None:
-        return ControllerResult.reject(_response(node, rejection[0]))
-    static = node.pending.quorum.kraft_version == 0
-    voters = [_updated(voter, request) if _is_meant(voter, request, static) else voter for voter in node.live_voters()]
-    if not any(_is_meant(voter, request, static) for voter in voters):
-        return ControllerResult.reject(_response(node, ErrorCode.VOTER_NOT_FOUND))
-    done = _response(node, ErrorCode.NONE)
-    batches = () if static else (changes.voters_batch(voters),)
-    return ControllerResult(done, batches, waits=False)
+        # The response has no field for an error message.
+        code, _ = rejection
+        return ControllerResult.reject(_build_response(node, code))
+
+    is_static = node.pending.quorum.kraft_version == 0
+    voters = []
+    is_voter = False
+    for voter in node.live_voters():
+        if voter.voter_id == request.voter_id and (is_static or voter.directory_id == request.voter_directory_id):
+            is_voter = True
+            voter = _apply_update(voter, request)
+        voters.append(voter)
+    if not is_voter:
+        return ControllerResult.reject(_build_response(node, ErrorCode.VOTER_NOT_FOUND))
+
+    batches = () if is_static else (changes.voters_batch(voters),)
+    return ControllerResult(_build_response(node, ErrorCode.NONE), batches, waits=False)
 
 
-def _is_meant(voter: Voter, request: UpdateRaftVoterRequest, static: bool) -> bool:
-    return voter.voter_id == request.voter_id and (static or voter.directory_id == request.voter_directory_id)
-
-
-def _updated(voter: Voter, request: UpdateRaftVoterRequest) -> Voter:
+def _apply_update(voter: Voter, request: UpdateRaftVoterRequest) -> Voter:
     feature = request.kraft_version_feature
     return voter._replace(
         endpoints=changes.endpoints(request.listeners),
@@ -83,26 +88,33 @@ def _updated(voter: Voter, request: UpdateRaftVoterRequest) -> Voter:
     )
 
 
-def _other_epoch(node: NodeState, epoch: int) -> changes.Rejection | None:
+def _check_leader_epoch(node: NodeState, epoch: int) -> changes.Rejection | None:
     code = check_epoch(node, epoch)
     return None if code is None else (code, "")
 
 
-def _no_range(request: UpdateRaftVoterRequest) -> changes.Rejection | None:
+def _check_range_is_valid(request: UpdateRaftVoterRequest) -> changes.Rejection | None:
     feature = request.kraft_version_feature
-    return (
-        None if 0 <= feature.min_supported_version <= feature.max_supported_version else (ErrorCode.INVALID_REQUEST, "")
-    )
-
-
-def _range_without_finalized(node: NodeState, request: UpdateRaftVoterRequest) -> changes.Rejection | None:
-    feature, level = request.kraft_version_feature, node.pending.quorum.kraft_version
-    if feature.min_supported_version <= level <= feature.max_supported_version:
+    if 0 <= feature.min_supported_version <= feature.max_supported_version:
         return None
     return ErrorCode.INVALID_REQUEST, ""
 
 
-def _response(node: NodeState, code: ErrorCode) -> UpdateRaftVoterResponse:
+def _check_quorum_allows_updates(node: NodeState) -> changes.Rejection | None:
+    """Reject an update in a static quorum, unless the release can upgrade such a quorum."""
+    if is_since(node.config.release, KRAFT_VERSION_UPGRADE):
+        return None
+    return changes.check_dynamic_quorum(node)
+
+
+def _check_range_has_finalized_level(node: NodeState, request: UpdateRaftVoterRequest) -> changes.Rejection | None:
+    feature = request.kraft_version_feature
+    if feature.min_supported_version <= node.pending.quorum.kraft_version <= feature.max_supported_version:
+        return None
+    return ErrorCode.INVALID_REQUEST, ""
+
+
+def _build_response(node: NodeState, code: ErrorCode) -> UpdateRaftVoterResponse:
     leader = CurrentLeader(leader_id=node.leader_id, leader_epoch=node.epoch)
     if node.leader_address is not None:
         leader.host, leader.port = node.leader_address

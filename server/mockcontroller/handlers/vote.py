@@ -2,15 +2,20 @@
 
 A real node requests votes when its leader has not responded for 2 s.
 
-Errors of the whole request: CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER;
-INCONSISTENT_CLUSTER_ID (104); INVALID_REQUEST (42) for anything but partition 0 of __cluster_metadata.  Errors of the
-partition: FENCED_LEADER_EPOCH (74) for an epoch that is over; 42 for one close to the last that an int32 can name.
+Errors of the whole request:
 
-A later epoch ends the leadership of this node. The vote is granted if there is no leader, to the first candidate of an
-epoch that has all of this node's log. A pre-vote changes nothing.
+* CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION on CLUSTER.
+* INCONSISTENT_CLUSTER_ID (104) for the id of another cluster.
+* INVALID_REQUEST (42) for anything but partition 0 of __cluster_metadata.
 
-Unlike a real node, the mock denies a candidate that needs it for a majority. The mock never fetches, so that leader
-could commit nothing.
+The partition gets FENCED_LEADER_EPOCH (74) for an older epoch, and INVALID_REQUEST (42) for an epoch that is close to
+the int32 maximum.
+
+A newer epoch ends the leadership of this node. While there is no leader, the vote goes to the first candidate of an
+epoch whose log is at least as recent as this node's. A pre-vote changes nothing.
+
+Unlike a real node, the mock denies its vote to a candidate that would need the mock for a majority. The mock never
+fetches, so such a leader could commit nothing.
 """
 
 from __future__ import annotations
@@ -29,26 +34,37 @@ from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 
 @decides_itself(ApiKey.VOTE)
 def vote(node: NodeState, context: RequestContext) -> ControllerResult:
-    """Whether the candidate has this node's vote."""
+    """Grant or deny this node's vote to a candidate."""
 
-    def decide(candidate: Candidate) -> PartitionData:
+    def respond_to_candidate(candidate: Candidate) -> PartitionData:
         node.raft.record_voter_contact(candidate.replica_id, candidate.replica_directory_id, node.live_voters())
-        rejection = check_new_epoch(node, candidate.replica_epoch)
-        if rejection is not None:
-            return PartitionData(error_code=int(rejection))
-        if not candidate.pre_vote:
-            node.raft.adopt_leader(LeaderAndEpoch(candidate.replica_epoch))
-        return PartitionData(vote_granted=_grants(node, candidate))
+        code = check_new_epoch(node, candidate.replica_epoch)
+        if code is not None:
+            return PartitionData(error_code=int(code))
+        if candidate.pre_vote:
+            return PartitionData(vote_granted=_is_electable(node, candidate))
 
-    return respond_as_voter(node, context, VoteResponse, decide)
+        # The node enters the candidate's epoch, which has no leader yet.
+        node.raft.adopt_leader(LeaderAndEpoch(candidate.replica_epoch))
+        if not _is_electable(node, candidate):
+            return PartitionData(vote_granted=False)
+        is_granted = node.raft.vote((candidate.replica_id, candidate.replica_directory_id))
+        return PartitionData(vote_granted=is_granted)
+
+    return respond_as_voter(node, context, VoteResponse, respond_to_candidate)
 
 
-def _grants(node: NodeState, candidate: Candidate) -> bool:
+def _is_electable(node: NodeState, candidate: Candidate) -> bool:
+    """Return whether the candidate may get this node's vote, regardless of votes that the node has already cast."""
     raft = node.raft
-    own = raft.log.end_of_epoch(raft.epoch).epoch, raft.log.end_offset
-    if raft.leader_id != NO_LEADER or (candidate.last_offset_epoch, candidate.last_offset) < own:
+    if raft.leader_id != NO_LEADER:
         return False
-    real = candidate.replica_id in node.voter_ids and candidate.replica_id in raft.real
-    if real and not raft.remote_voters_have_majority(node.voter_ids):
+
+    # Logs are compared by their last epoch first, and then by their end offset.
+    local_log_end = (raft.log.end_of_epoch(raft.epoch).epoch, raft.log.end_offset)
+    candidate_log_end = (candidate.last_offset_epoch, candidate.last_offset)
+    if candidate_log_end < local_log_end:
         return False
-    return candidate.pre_vote or raft.vote((candidate.replica_id, candidate.replica_directory_id))
+
+    is_real_voter = candidate.replica_id in node.voter_ids and candidate.replica_id in raft.real
+    return not is_real_voter or raft.remote_voters_have_majority(node.voter_ids)
