@@ -1,8 +1,10 @@
-"""The planner's pure stages. ``mockcontroller.planner`` inspects a cluster and returns ``facts``; then:
+"""The stages of the upgrade planner that do no I/O.
 
-* ``check`` applies the ``rules`` to a ``situation``, which is the facts with a ``goal``;
-* ``planning`` orders the ``steps``, and a ``simulation`` checks the invariants after each;
-* ``rendering`` and ``json_report`` present the ``assessment``.
+``mockcontroller.planner`` inspects a cluster and returns its ``facts``. Three stages follow:
 
-``blockers`` lists what blocks a feature update, also for the mock's own responses.
+* ``check`` applies the ``rules`` to a ``situation``, which combines the facts with a ``goal``.
+* ``planning`` orders the ``steps``, and a ``simulation`` checks the invariants after each step.
+* ``rendering`` and ``json_report`` present the resulting ``assessment``.
+
+``blockers`` finds everything that blocks a feature update. The mock's UpdateFeatures handler uses that module too.
 """

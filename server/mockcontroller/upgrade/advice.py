@@ -1,4 +1,7 @@
-"""What to do about a blocker, as data. The mock's error messages, reports and their JSON are derived from it."""
+"""Structured advice on how to resolve a blocker.
+
+The mock's error messages, the planner's reports and their JSON are all derived from these types.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,10 @@ class Action(StrEnum):
 
 
 class Clause(NamedTuple):
-    """Part of a sentence, and the command that it introduces. A later clause begins with its own punctuation."""
+    """A part of a sentence, and the command line that this part introduces.
+
+    Clauses are joined without a separator, so each clause after the first begins with its own punctuation.
+    """
 
     text: str
     command: str = ""
@@ -30,14 +36,17 @@ class Clause(NamedTuple):
 
 
 class Advice(NamedTuple):
+    """A sentence that tells the operator what to do, together with the command lines to run."""
+
     clauses: tuple[Clause, ...]
     action: Action = Action.OTHER
 
     @classmethod
     def of(cls, text: str, *commands: str, action: Action = Action.OTHER) -> Advice:
-        """One clause, followed by any number of commands."""
-        first, *others = commands or ("",)
-        return cls((Clause(text, first), *(Clause("", command) for command in others)), action)
+        """Build advice from a single clause that is followed by any number of commands."""
+        first_command = commands[0] if commands else ""
+        further_clauses = [Clause(text="", command=command) for command in commands[1:]]
+        return cls((Clause(text, first_command), *further_clauses), action)
 
     @property
     def text(self) -> str:
@@ -46,10 +55,11 @@ class Advice(NamedTuple):
 
     @property
     def commands(self) -> tuple[str, ...]:
+        """The command lines, in the order of their clauses."""
         return tuple(clause.command for clause in self.clauses if clause.command)
 
     def __str__(self) -> str:
-        """One line, with each command in its place."""
+        """Format the advice as one line, with each command after the clause that introduces it."""
         line = ""
         for clause in self.clauses:
             if line and not clause.text:

@@ -1,15 +1,15 @@
-"""Runs the check and plan stages on facts, and holds their result for the render stage."""
+"""Runs the check and plan stages on a cluster's facts, and holds their result for the render stage."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import cached_property
 
 from mockcontroller.upgrade import check
 from mockcontroller.upgrade.facts import ClusterFacts
-from mockcontroller.upgrade.findings import Finding, Outage, OutageKind, RuleResult, Severity
+from mockcontroller.upgrade.findings import Finding, Outage, OutageKind, RuleResult, Severity, chain_findings
 from mockcontroller.upgrade.goal import Goal, GoalError
 from mockcontroller.upgrade.planning import plan_steps
 from mockcontroller.upgrade.rules.partitions import describe_outage
@@ -20,6 +20,8 @@ from mockcontroller.upgrade.wording import format_names
 
 
 class Outcome(StrEnum):
+    """The overall verdict of an assessment."""
+
     PASSED = "passed"
     BLOCKED = "blocked"
     INCOMPLETE = "incomplete"
@@ -30,7 +32,10 @@ _EXIT_CODES = {Outcome.PASSED: 0, Outcome.BLOCKED: 1, Outcome.INCOMPLETE: 3}
 
 @dataclass(frozen=True)
 class Assessment:
-    """The result of each rule, on the present cluster and during the plan. ``steps`` are set only for a plan."""
+    """The result of every rule, both on the present cluster and during the plan.
+
+    ``steps`` is ``None`` unless a plan was requested.
+    """
 
     situation: Situation
     results: tuple[RuleResult, ...]
@@ -38,114 +43,162 @@ class Assessment:
 
     @cached_property
     def findings(self) -> tuple[Finding, ...]:
-        return tuple(finding for result in self.results for finding in result.findings)
+        """The findings of all rules, in the order of the rules."""
+        return tuple(chain_findings(self.results))
 
     def select(self, severity: Severity) -> list[Finding]:
+        """Return the findings that have this severity."""
         return [finding for finding in self.findings if finding.severity is severity]
 
     @property
     def blockers(self) -> list[Finding]:
+        """The findings that make the outcome ``BLOCKED``."""
         return [finding for finding in self.findings if self.blocks(finding)]
 
     @property
     def warnings(self) -> list[Finding]:
-        """Violations that do not count for the verdict come first."""
+        """The hazards that do not block the goal, followed by the plain warnings."""
         tolerated = [finding for finding in self.select(Severity.HAZARD) if not self.blocks(finding)]
         return [*tolerated, *self.select(Severity.WARNING)]
 
     def blocks(self, finding: Finding) -> bool:
+        """Return whether the finding blocks the goal.
+
+        A hazard does not block a goal that only predicts Kafka's response, since Kafka may accept the upgrade anyway.
+        """
         if self.situation.goal.predicts_kafka:
             return finding.severity is Severity.BLOCKER
         return finding.is_violation
 
     @property
     def is_complete(self) -> bool:
+        """Whether every rule could be checked."""
         return not self.select(Severity.NOT_CHECKED)
 
     @property
     def outcome(self) -> Outcome:
+        """The overall verdict, in which a blocker takes precedence over an incomplete check."""
         if self.blockers:
             return Outcome.BLOCKED
         return Outcome.PASSED if self.is_complete else Outcome.INCOMPLETE
 
     @property
     def exit_code(self) -> int:
-        """That of ``kafka-upgrade``: 0 passed, 1 blocked, 3 incomplete."""
+        """The exit code of ``kafka-upgrade``: 0 if passed, 1 if blocked, 3 if incomplete."""
         return _EXIT_CODES[self.outcome]
 
     @property
     def outages(self) -> list[Outage]:
-        """The present outages, or those of the stop that was asked about."""
+        """The present outages, or the outages that stopping the situation's node would cause."""
         outages = [finding.outage for finding in self.findings if finding.outage is not None]
         return [outage for outage in outages if outage.node_id in (None, self.situation.stopped_id)]
 
 
 def check_cluster(facts: ClusterFacts, goal: Goal | None = None) -> Assessment:
-    """Check the cluster, and each step that would lead to the goal. Raises ``GoalError``."""
+    """Check the cluster and each step towards the goal, but leave the steps out of the result.
+
+    Raises ``GoalError`` if the goal contradicts the facts.
+    """
     return replace(plan_upgrade(facts, goal), steps=None)
 
 
 def plan_upgrade(facts: ClusterFacts, goal: Goal | None = None) -> Assessment:
-    """The same verdict as `check_cluster`, with the steps. Raises ``GoalError``."""
+    """Return the same verdict as `check_cluster`, together with the steps.
+
+    Raises ``GoalError`` if the goal contradicts the facts.
+    """
     situation = Situation(facts, goal or Goal())
     check.validate_goal(situation)
     return assess(situation)
 
 
 def assess(situation: Situation) -> Assessment:
-    """Like `plan_upgrade`, but trusts the goal."""
+    """Check the cluster and plan the steps like `plan_upgrade`, but without validating the goal."""
     results = check.apply_rules(check.list_present_rules(situation), situation)
-    present = [finding for result in results for finding in result.findings]
-    steps = plan_steps(situation, present)
-    foreseen = _list_new_findings(present, steps)
-    merged = []
+    present_findings = list(chain_findings(results))
+    steps = plan_steps(situation, present_findings)
+    step_findings = _list_new_findings(present_findings, steps)
+
+    merged_results = []
     for rule, findings in results:
-        merged.append(RuleResult(rule, (*findings, *(finding for finding in foreseen if finding.rule == rule.name))))
-    return Assessment(situation, tuple(merged), tuple(steps))
+        added_findings = [finding for finding in step_findings if finding.rule == rule.name]
+        merged_results.append(RuleResult(rule, (*findings, *added_findings)))
+    return Assessment(situation, tuple(merged_results), tuple(steps))
 
 
-def _list_new_findings(present: Sequence[Finding], steps: Iterable[Step]) -> list[Finding]:
-    """What the steps add to the findings about the present, with the outages of all restarts summarized."""
-    known = {(finding.rule, finding.severity, finding.text, finding.node_ids) for finding in present}
-    new = []
-    stops: dict[tuple[OutageKind, bool], list[Finding]] = {}
+def _list_new_findings(present_findings: Sequence[Finding], steps: Iterable[Step]) -> list[Finding]:
+    """Return the findings of the steps that are not among the present findings.
+
+    The outages during restarts are merged into one finding per kind of outage.
+    """
+    seen_keys = {_identify_finding(finding) for finding in present_findings}
+    new_findings = []
+    stop_findings: dict[tuple[OutageKind, bool], list[Finding]] = {}
     for step in steps:
         for finding in step.findings:
-            key = finding.rule, finding.severity, finding.text, finding.node_ids
-            if finding.outage is not None and finding.outage.node_id is not None:
-                stops.setdefault((finding.outage.kind, finding.outage.unavoidable), []).append(finding)
-            elif key not in known:
-                known.add(key)
-                new.append(finding)
-    return [*new, *map(_summarize_stops, stops.values())]
+            key = _identify_finding(finding)
+            outage = finding.outage
+            if outage is not None and outage.node_id is not None:
+                stop_findings.setdefault((outage.kind, outage.unavoidable), []).append(finding)
+            elif key not in seen_keys:
+                seen_keys.add(key)
+                new_findings.append(finding)
+
+    summaries = [_summarize_stops(findings) for findings in stop_findings.values()]
+    return new_findings + summaries
+
+
+def _identify_finding(finding: Finding) -> Hashable:
+    """Return a key that is equal for findings that would repeat each other in a report."""
+    return finding.rule, finding.severity, finding.text, finding.node_ids
 
 
 def _summarize_stops(findings: Sequence[Finding]) -> Finding:
+    """Merge the findings about one kind of outage during several restarts into a single finding."""
     outages = [finding.outage for finding in findings if finding.outage is not None]
     if outages[0].kind is OutageKind.QUORUM:
+        # A quorum outage has no topics to merge.
         return findings[0]
+
     node_ids = sorted({outage.node_id for outage in outages if outage.node_id is not None})
-    topics = sorted(set().union(*(outage.topics for outage in outages)))
-    whole = outages[0]._replace(topics=tuple(topics))
-    text = describe_outage(whole, f"during the restart of {format_names('node', node_ids)}")
-    if whole.unavoidable:
+    topics: set[str] = set()
+    for outage in outages:
+        topics.update(outage.topics)
+    merged_outage = outages[0]._replace(topics=tuple(sorted(topics)))
+
+    text = describe_outage(merged_outage, f"during the restart of {format_names('node', node_ids)}")
+    if merged_outage.unavoidable:
         text += " They have too few replicas for any restart."
-    return replace(findings[0], text=text, advice=None, outage=whole, node_ids=tuple(node_ids))
+    return replace(findings[0], text=text, advice=None, outage=merged_outage, node_ids=tuple(node_ids))
 
 
 def check_stop(facts: ClusterFacts, node_id: int, *, accept_unavoidable: bool = False) -> Assessment:
-    """Whether a node can be stopped now without losing the majority or a partition. Raises ``GoalError``."""
-    is_known = node_id in facts.controllers or node_id in facts.brokers
+    """Check whether a node can be stopped now without losing the quorum's majority or a partition.
+
+    With ``accept_unavoidable``, an outage that no waiting could prevent is only a warning. Raises ``GoalError`` if the
+    cluster has no such node.
+    """
+    is_known_node = node_id in facts.controllers or node_id in facts.brokers
     lists_all_nodes = not isinstance(facts.partitions, Unknown) and not isinstance(facts.quorum.voters, Unknown)
-    if not is_known and lists_all_nodes:
+    if not is_known_node and lists_all_nodes:
         raise GoalError(f"--node-id {node_id}: the cluster has no such node")
-    # A broker that neither responded nor fetched was not seen alive, even if the leader is too new to remember it.
-    unseen = [broker for broker in facts.brokers.values() if broker.is_silent and broker.running is not True]
-    facts = facts.with_brokers(*(replace(broker, running=False) for broker in unseen if broker.node_id != node_id))
-    situation = Situation(facts, Goal(), stopped_id=node_id)
+
+    situation = Situation(_mark_silent_brokers_down(facts, node_id), Goal(), stopped_id=node_id)
     results = []
     for rule, findings in check.apply_rules((*check.STOP_INVARIANTS, *check.STOP_EVIDENCE), situation):
         if not accept_unavoidable:
             findings = tuple(map(check.reject_unavoidable, findings))
         results.append(RuleResult(rule, findings))
     return Assessment(situation, tuple(results))
+
+
+def _mark_silent_brokers_down(facts: ClusterFacts, stopped_id: int) -> ClusterFacts:
+    """Return facts in which every other broker that neither responded nor fetched counts as down.
+
+    Such a broker was not seen alive, so a stop must not rely on it, even if the leader is too new to remember it.
+    """
+    down_brokers = []
+    for broker in facts.brokers.values():
+        if broker.is_silent and broker.running is not True and broker.node_id != stopped_id:
+            down_brokers.append(replace(broker, running=False))
+    return facts.with_brokers(*down_brokers)

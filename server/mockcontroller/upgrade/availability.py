@@ -1,4 +1,4 @@
-"""Works out which partitions are offline or below min.insync.replicas, now or while one more broker is stopped."""
+"""Finds the partitions that are offline or below min.insync.replicas, now or while one more broker is stopped."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
 
 from mockcontroller.metadata.configs import ALL_BROKERS
-from mockcontroller.upgrade.facts import ClusterFacts
+from mockcontroller.upgrade.facts import Broker, ClusterFacts
 from mockcontroller.upgrade.findings import Outage, OutageKind
 from mockcontroller.upgrade.node_settings import read_min_isr
 from mockcontroller.upgrade.partitions import Layout, Partitions
@@ -15,19 +15,27 @@ from mockcontroller.upgrade.unknown import Unknown
 
 _LOWEST_MIN_ISR = 1
 
+_OutageKey = tuple[OutageKind, bool]
+"""The kind of an outage, and whether the outage is unavoidable."""
+
 
 def find_dynamic_min_isr(facts: ClusterFacts, owner_name: str) -> int | Unknown | None:
-    """``owner_name`` is a broker's id, or empty for the cluster-wide value."""
+    """Return the dynamic min.insync.replicas of a broker, or ``None`` if none is set.
+
+    ``owner_name`` is the broker's id, or empty for the cluster-wide value.
+    """
     if isinstance(facts.dynamic_configs, Unknown):
         return facts.dynamic_configs
     return facts.dynamic_configs.broker_min_isrs.get(owner_name)
 
 
 def find_default_min_isr(facts: ClusterFacts, broker_id: int) -> int | Unknown:
-    """The value that a broker applies to topics without their own."""
+    """Return the min.insync.replicas that a broker applies to topics that do not set their own."""
     reported = facts.brokers[broker_id].reported_min_isr
     if reported is not None:
         return reported
+
+    # A broker's own dynamic value overrides the cluster-wide value, and both override its static config.
     for owner_name in (str(broker_id), ALL_BROKERS.name):
         dynamic = find_dynamic_min_isr(facts, owner_name)
         if dynamic is not None:
@@ -36,132 +44,170 @@ def find_default_min_isr(facts: ClusterFacts, broker_id: int) -> int | Unknown:
 
 
 class Availability:
-    """The partitions of a situation. An unknown minimum counts as the lowest, so the caller must report it."""
+    """Evaluates which partitions of a situation have an outage.
+
+    An unknown min.insync.replicas counts as the lowest possible value, so the caller must report it as not checked.
+    """
 
     def __init__(self, situation: Situation) -> None:
-        facts = situation.facts
         self._partitions = situation.partitions
         self._stopped_id = situation.stopped_id
-        self._defaults: dict[int, int] = {}
+        self._default_min_isrs: dict[int, int] = {}
+        """The default min.insync.replicas of each broker that may be running."""
         self._unknown_defaults: dict[int, Unknown] = {}
-        self.doubtful: dict[int, Unknown] = {}
-        """The brokers that may or may not be running."""
+        self.doubtful_brokers: dict[int, Unknown] = {}
+        """The brokers that may or may not be running, each with the reason for the doubt."""
         for member in situation.broker_members:
             assert member.broker is not None
-            running = member.broker.running
-            # Not having seen the broker to stop is no reason to take its partitions for abandoned.
-            may_serve = member.node_id == self._stopped_id and not member.broker.fenced
-            if running is False and not may_serve:
-                continue
-            if isinstance(running, Unknown) and member.node_id != self._stopped_id:
-                self.doubtful[member.node_id] = running
-            default = find_default_min_isr(facts, member.node_id)
-            if isinstance(default, Unknown):
-                self._unknown_defaults[member.node_id] = default
-                default = _LOWEST_MIN_ISR
-            self._defaults[member.node_id] = default
-        possible_defaults = (value for node_id, value in self._defaults.items() if node_id != self._stopped_id)
-        self._highest_default = max(possible_defaults, default=_LOWEST_MIN_ISR)
-        self._down = self._partitions.broker_ids.difference(self._defaults)
+            self._add_broker(situation.facts, member.broker)
+
+        remaining_defaults = [
+            min_isr for broker_id, min_isr in self._default_min_isrs.items() if broker_id != self._stopped_id
+        ]
+        self._highest_default = max(remaining_defaults, default=_LOWEST_MIN_ISR)
+        self._down_ids = self._partitions.broker_ids.difference(self._default_min_isrs)
+
+    def _add_broker(self, facts: ClusterFacts, broker: Broker) -> None:
+        """Record the state and the default min.insync.replicas of a broker, unless the broker is down."""
+        is_being_stopped = broker.node_id == self._stopped_id
+        # While the broker to stop is unfenced, it may serve its partitions even if it was not seen running.
+        may_serve = is_being_stopped and not broker.fenced
+        if broker.running is False and not may_serve:
+            return
+        if isinstance(broker.running, Unknown) and not is_being_stopped:
+            self.doubtful_brokers[broker.node_id] = broker.running
+
+        default = find_default_min_isr(facts, broker.node_id)
+        if isinstance(default, Unknown):
+            self._unknown_defaults[broker.node_id] = default
+            default = _LOWEST_MIN_ISR
+        self._default_min_isrs[broker.node_id] = default
 
     @cached_property
-    def affected(self) -> Sequence[Layout]:
+    def affected_layouts(self) -> Sequence[Layout]:
         """The layouts that may have an outage."""
-        return self._list_affected(self._partitions, self._down.union(self.doubtful))
+        return self._list_affected(self._partitions, self._down_ids.union(self.doubtful_brokers))
 
-    def _list_affected(self, partitions: Partitions, absent: frozenset[int]) -> Sequence[Layout]:
+    def _list_affected(self, partitions: Partitions, absent_ids: frozenset[int]) -> Sequence[Layout]:
+        """Return the layouts that may have an outage now or, if a broker is being stopped, because of that stop."""
         stopped_id = self._stopped_id
         if stopped_id is None:
-            return [*partitions.unsettled, *partitions.find_on([*self._down, *self.doubtful])]
-        if stopped_id not in self._defaults:
+            on_absent_brokers = partitions.find_layouts_on([*self._down_ids, *self.doubtful_brokers])
+            return [*partitions.unsettled, *on_absent_brokers]
+        if stopped_id not in self._default_min_isrs:
+            # The broker is down already, so stopping it changes nothing.
             return []
-        hosted = partitions.find_on([stopped_id])
+
+        hosted = partitions.find_layouts_on([stopped_id])
         if partitions.unsettled:
-            hosted = [layout for layout in hosted if _may_depend_on(layout, stopped_id, absent)]
-        return [*hosted, *(layout for layout in partitions.with_unplaced if stopped_id not in layout.replicas)]
+            hosted = [layout for layout in hosted if _may_depend_on(layout, stopped_id, absent_ids)]
+        possibly_hosted = [layout for layout in partitions.with_unplaced if stopped_id not in layout.replicas]
+        return hosted + possibly_hosted
 
     def find_outages(self, also_down: Iterable[int] = ()) -> list[Outage]:
-        """One outage for each kind that occurs, apart for the avoidable and the unavoidable."""
-        absent = self._down.union(also_down)
-        if self._stopped_id is not None:
-            absent |= {self._stopped_id}
-        layouts_by_outage: dict[tuple[OutageKind, bool], list[Layout]] = {}
-        for layout in self._list_endangered(absent):
-            outage = self._judge(layout, absent)
-            if outage is not None:
-                layouts_by_outage.setdefault(outage, []).append(layout)
-        return [
-            Outage(self._stopped_id, kind, unavoidable, self._partitions.list_topics(layouts))
-            for (kind, unavoidable), layouts in sorted(layouts_by_outage.items())
-        ]
+        """Return one outage for each kind that occurs, with avoidable and unavoidable outages kept separate.
 
-    def _list_endangered(self, absent: frozenset[int]) -> list[Layout]:
-        """A cheap first pass, which drops the partitions that keep enough replicas under any broker's default."""
+        ``also_down`` has the ids of further brokers to count as down.
+        """
+        absent_ids = self._down_ids.union(also_down)
+        if self._stopped_id is not None:
+            absent_ids |= {self._stopped_id}
+
+        layouts_by_outage: dict[_OutageKey, list[Layout]] = {}
+        for layout in self._list_endangered(absent_ids):
+            outage_key = self._predict_outage(layout, absent_ids)
+            if outage_key is not None:
+                layouts_by_outage.setdefault(outage_key, []).append(layout)
+
+        outages = []
+        for (kind, unavoidable), layouts in sorted(layouts_by_outage.items()):
+            topics = self._partitions.list_topics(layouts)
+            outages.append(Outage(self._stopped_id, kind, unavoidable, topics))
+        return outages
+
+    def _list_endangered(self, absent_ids: frozenset[int]) -> list[Layout]:
+        """Return the affected layouts, except those that keep enough replicas under every broker's default.
+
+        This is a cheap first pass that leaves few layouts for `_predict_outage`.
+        """
         candidates = self._partitions
         if self._stopped_id is not None:
-            # Most partitions have replicas to spare even if all absent brokers are among them.
-            candidates = candidates.select_vulnerable(len(absent), self._highest_default)
+            # Most partitions have replicas to spare even if all absent brokers are among their replicas.
+            candidates = candidates.select_vulnerable(len(absent_ids), self._highest_default)
         return [
             layout
-            for layout in self._list_affected(candidates, absent)
-            if not layout.is_served_by(len(layout.isr - absent), self._highest_default)
+            for layout in self._list_affected(candidates, absent_ids)
+            if not layout.is_served_by(len(layout.isr - absent_ids), self._highest_default)
         ]
 
-    def _judge(self, layout: Layout, absent: frozenset[int]) -> tuple[OutageKind, bool] | None:
-        """The kind of the outage, and whether it is unavoidable."""
+    def _predict_outage(self, layout: Layout, absent_ids: frozenset[int]) -> _OutageKey | None:
+        """Return the outage that the layout has without the absent brokers, or ``None`` if it stays available."""
         is_stop = self._stopped_id is not None
         if not layout.has_leader:
+            # A partition that is offline already is not an outage that the stop causes.
             return None if is_stop else (OutageKind.OFFLINE, False)
-        survivors = layout.isr - absent
-        unplaced = layout.unplaced
+
+        survivor_ids = layout.isr - absent_ids
+        unplaced_count = layout.unplaced
         if is_stop and self._stopped_id not in layout.replicas:
             # The operator may have chosen this broker for one of the new replicas.
-            unplaced -= 1
-        required = self._count_required(layout, survivors, has_unplaced=unplaced > 0)
-        kind = _classify(len(survivors) + unplaced, required)
+            unplaced_count -= 1
+
+        required_count = self._count_required(layout, survivor_ids, has_unplaced=unplaced_count > 0)
+        kind = _classify_outage(len(survivor_ids) + unplaced_count, required_count)
         if kind is None:
             return None
-        return kind, is_stop and kind is _classify(layout.size - 1, required)
+        # The outage is unavoidable if it would also occur with every other replica in sync.
+        is_unavoidable = is_stop and kind is _classify_outage(layout.size - 1, required_count)
+        return kind, is_unavoidable
 
-    def _count_required(self, layout: Layout, survivors: frozenset[int], *, has_unplaced: bool) -> int:
+    def _count_required(self, layout: Layout, survivor_ids: frozenset[int], *, has_unplaced: bool) -> int:
+        """Return how many in-sync replicas the layout needs for a write with acks=all."""
         if isinstance(layout.min_isr, int):
             minimum = layout.min_isr
         elif isinstance(layout.min_isr, Unknown):
             minimum = _LOWEST_MIN_ISR
         elif has_unplaced:
+            # Any broker may receive an unplaced replica and become the leader.
             minimum = self._highest_default
         else:
             # Any survivor may become the leader, whose default then applies.
-            minimum = max((self._defaults[broker_id] for broker_id in survivors), default=_LOWEST_MIN_ISR)
+            minimum = max((self._default_min_isrs[broker_id] for broker_id in survivor_ids), default=_LOWEST_MIN_ISR)
         # Kafka never requires more replicas than the partition has.
         return min(minimum, layout.size)
 
     def find_unknown_defaults(self) -> Mapping[int, Unknown]:
-        """The brokers whose unknown default may apply to an affected partition."""
+        """Return the brokers whose unknown default min.insync.replicas may apply to an affected partition."""
         if not self._unknown_defaults:
             return {}
-        leaders: set[int] = set()
-        for layout in self.affected:
-            if layout.min_isr is None and layout.has_leader:
-                leaders.update(self._defaults if layout.unplaced else layout.isr)
+
+        possible_leader_ids: set[int] = set()
+        for layout in self.affected_layouts:
+            if layout.min_isr is not None or not layout.has_leader:
+                continue
+            if layout.unplaced:
+                possible_leader_ids.update(self._default_min_isrs)
+            else:
+                possible_leader_ids.update(layout.isr)
         return {
             broker_id: unknown
             for broker_id, unknown in self._unknown_defaults.items()
-            if broker_id in leaders - {self._stopped_id}
+            if broker_id in possible_leader_ids and broker_id != self._stopped_id
         }
 
 
-def _may_depend_on(layout: Layout, replica_id: int, absent: frozenset[int]) -> bool:
-    # An unconfirmed ISR may have the replica although it does not say so.
+def _may_depend_on(layout: Layout, replica_id: int, absent_ids: frozenset[int]) -> bool:
+    """Return whether the availability of the layout may depend on this replica."""
+    # An unconfirmed ISR may contain the replica although it does not list it.
     if replica_id in layout.isr or not layout.is_confirmed:
         return True
     # Once a dead ISR is fenced, the next leader comes from outside it: an eligible replica, or any if unclean.
-    return layout.has_leader and layout.isr <= absent
+    return layout.has_leader and layout.isr <= absent_ids
 
 
-def _classify(in_sync: int, required: int) -> OutageKind | None:
-    if in_sync == 0:
+def _classify_outage(in_sync_count: int, required_count: int) -> OutageKind | None:
+    if in_sync_count == 0:
         return OutageKind.OFFLINE
-    if in_sync < required:
+    if in_sync_count < required_count:
         return OutageKind.UNDER_MIN_ISR
     return None

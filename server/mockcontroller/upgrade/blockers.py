@@ -21,7 +21,7 @@ from mockcontroller.upgrade.advice import Action, Advice, Clause
 from mockcontroller.upgrade.document import escape_markdown
 
 if TYPE_CHECKING:
-    from mockcontroller.decisions.configs.audit import Audit, Omission
+    from mockcontroller.decisions.configs.audit import Omission
     from mockcontroller.decisions.configs.findings import Finding
     from mockcontroller.decisions.configs.rules import ConfigRules
     from mockcontroller.options.configs import ConfigSettings
@@ -45,13 +45,14 @@ class Role(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class UpgradeContext:
-    """The inputs besides the image.
+    """The inputs of `find_blockers` that the metadata image does not contain.
 
-    * ``voters`` are the live voters.
-    * ``behaviour`` is how API key 94 is handled.
+    * ``voters`` are the ids of the current voters.
+    * ``behaviour`` selects how API key 94 is handled.
     * ``is_connected`` returns whether a controller is running. It is ``None`` if that is unknown.
-    * ``rules`` are those of configs. They are ``None`` if a change of metadata.version does not look at configs.
-    * ``topic_names`` replace those of the image.
+    * ``rules`` are the config validation rules. They are ``None`` if a metadata.version change does not audit configs.
+    * ``connection`` has the options for the suggested command lines.
+    * ``topic_names``, if set, replace the topic names of the image.
     """
 
     voters: frozenset[int]
@@ -62,46 +63,55 @@ class UpgradeContext:
     topic_names: Sequence[str] | None = None
 
     def is_running(self, controller_id: int) -> bool | None:
+        """Return whether the controller is running, or ``None`` if that is unknown."""
         return None if self.is_connected is None else self.is_connected(controller_id)
 
     def role_of(self, controller_id: int) -> Role:
+        """Return a controller's role, according to whether it is a voter and whether it is running."""
         running = self.is_running(controller_id)
         if controller_id in self.voters:
             return Role.GONE_VOTER if running is False else Role.VOTER
-        return Role.NO_VOTER if running is None else Role.OBSERVER if running else Role.STALE
+        if running is None:
+            return Role.NO_VOTER
+        return Role.OBSERVER if running else Role.STALE
 
     @classmethod
     def of(cls, node: NodeState) -> UpgradeContext:
-        """What a running node knows of them."""
-        voters = frozenset(voter.voter_id for voter in node.live_voters())
-        return cls(voters, node.config.behaviour, node.is_connected, rules_if_checked(node.config.configs))
+        """Build the context from the state of a running node."""
+        return cls(
+            voters=frozenset(voter.voter_id for voter in node.live_voters()),
+            behaviour=node.config.behaviour,
+            is_connected=node.is_connected,
+            rules=rules_if_checked(node.config.configs),
+        )
 
 
 def rules_if_checked(settings: ConfigSettings) -> ConfigRules | None:
-    """The rules that configs are checked by when metadata.version changes. ``None`` without validation."""
+    """Return the rules by which a metadata.version change audits configs, or ``None`` if validation is off."""
     if not settings.validation:
         return None
-    # Imported only here, because most nodes have no validation, and need no definitions of configs.
+    # Imported here because most nodes run without validation, and so need not load the config definitions.
     from mockcontroller.decisions.configs.rules import rules_of
 
     return rules_of(settings)
 
 
 OBSTACLES_MAX = 1_000
-"""The most rejections that a report names. A request may have thousands of features."""
+"""The maximum number of rejections in a report. A request may have thousands of features."""
 
-_UPGRADE = "start it with a release that supports the level"
-_UNLIST = "remove its id from controller.quorum.voters on every node and restart them"
+_UPGRADE_NODE = "start it with a release that supports the level"
+_REMOVE_FROM_LISTS = "remove its id from controller.quorum.voters on every node and restart them"
 
 CONFIG = "config"
-"""The cause of an obstacle that the audit of configs found."""
+"""The ``cause`` in the JSON of a blocker that the config audit found."""
 
 
 @dataclass(frozen=True, slots=True)
 class Blocker:
-    """One thing that blocks ``update``: a rejection by feature validation, or a config that the audit found.
+    """A single reason why ``update`` is blocked.
 
-    ``role`` is ``None`` if the obstacle is not a node of the cluster. ``remedy`` is the ``advice`` as one line.
+    ``found`` is the rejection by feature validation, or the invalid config that the audit found. ``role`` is ``None``
+    if the blocker is not a node of the cluster. ``remedy`` is the ``advice`` as one line.
     """
 
     update: Update
@@ -112,16 +122,18 @@ class Blocker:
 
     @classmethod
     def of(cls, update: Update, found: Rejection | Finding, role: Role | None, advice: Advice | None) -> Blocker:
-        return cls(update, found, role, "" if advice is None else str(advice), advice)
+        """Build a blocker whose ``remedy`` is derived from the advice."""
+        remedy = "" if advice is None else str(advice)
+        return cls(update=update, found=found, role=role, remedy=remedy, advice=advice)
 
     @property
     def is_config(self) -> bool:
-        """Whether the audit found it."""
+        """Whether the blocker is an invalid config rather than a rejection."""
         return not isinstance(self.found, Rejection)
 
     @property
     def node_id(self) -> int | None:
-        """``None`` if the obstacle is a rule, or a config that belongs to no single node."""
+        """The id of the blocking node, or ``None`` for a rule or for a config that belongs to no single node."""
         if isinstance(self.found, Rejection):
             return self.found.node_id if self.role is not None else None
         return self.found.broker_id
@@ -129,45 +141,65 @@ class Blocker:
     @property
     def text(self) -> str:
         """A one-line description."""
-        return _text([self])
+        return _describe_group([self])
 
     @property
     def in_the_way(self) -> object:
-        """A node, which is the same one whatever features it lacks, or else a single rule or config."""
+        """A key that identifies the blocking node, rule or config.
+
+        All blockers of one node have the same key, whichever features the node lacks.
+        """
         if self.is_config or self.node_id is None:
             return self.update, self.found.reason
         return self.role, self.node_id
 
     @property
     def solution(self) -> object:
-        """Equal for what the same remedy helps against, be it at one node or at several."""
+        """A key that is equal for blockers with the same remedy, even if they concern different nodes."""
         if not self.remedy or self.node_id is None:
             return self.in_the_way
         if self.advice is None:
             return self.update, self.role, self.remedy
         if isinstance(self.found, Rejection):
             return self.update, self.role, self.advice.action, self.advice.text
-        return self.update, self.role, self.found.static or self.found.violation.config
+        # All static configs share one remedy, whereas the command for a dynamic config names that config.
+        if self.found.static:
+            return self.update, self.role, self.found.static
+        return self.update, self.role, self.found.violation.config
 
     def as_json(self) -> dict[str, object]:
-        found = self.found
-        supported = found.supported if isinstance(found, Rejection) else None
-        shown: dict[str, object] = {
-            "feature": self.update.feature, "level": self.update.level,
-            "cause": str(found.cause) if isinstance(found, Rejection) else CONFIG, "nodeId": self.node_id,
-            "role": None if self.role is None else str(self.role),
-            "supported": None if supported is None else {"min": supported[0], "max": supported[1]},
-            "config": None if isinstance(found, Rejection) else found.as_json(),
-            "reason": found.reason, "remedy": self.remedy or None,
-        }  # fmt: skip
-        return shown
+        """Return the blocker as a JSON object."""
+        supported = None
+        config = None
+        if isinstance(self.found, Rejection):
+            cause = str(self.found.cause)
+            if self.found.supported is not None:
+                lowest, highest = self.found.supported
+                supported = {"min": lowest, "max": highest}
+        else:
+            cause = CONFIG
+            config = self.found.as_json()
+
+        role = None if self.role is None else str(self.role)
+        return {
+            "feature": self.update.feature,
+            "level": self.update.level,
+            "cause": cause,
+            "nodeId": self.node_id,
+            "role": role,
+            "supported": supported,
+            "config": config,
+            "reason": self.found.reason,
+            "remedy": self.remedy or None,
+        }
 
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """``obstacles`` are in the order of a controller's checks.
+    """Everything that blocks a set of feature updates.
 
-    ``skipped`` are the decommissioned controllers, and ``omissions`` the configs that could not be checked.
+    ``obstacles`` are in the order of a controller's checks. ``skipped`` has the ids of the decommissioned controllers,
+    and ``omissions`` the configs that could not be checked.
     """
 
     updates: tuple[Update, ...]
@@ -177,21 +209,26 @@ class Report:
 
     @property
     def blocked(self) -> bool:
+        """Whether there is any obstacle."""
         return bool(self.obstacles)
 
     def texts(self) -> list[str]:
-        """One description per group of blockers."""
-        return [_text(alike) for alike in self.groups()]
+        """Return one description for each group of blockers."""
+        return [_describe_group(group) for group in self.groups()]
 
     def groups(self) -> list[list[Blocker]]:
-        """The blockers, grouped by remedy. Each node appears once, for metadata.version if it blocks that."""
-        once: dict[object, Blocker] = {}
-        for obstacle in sorted(self.obstacles, key=lambda it: (it.is_config, it.update.feature != METADATA_VERSION)):
-            once.setdefault(obstacle.in_the_way, obstacle)
-        together: dict[object, list[Blocker]] = {}
-        for obstacle in once.values():
-            together.setdefault(obstacle.solution, []).append(obstacle)
-        return list(together.values())
+        """Group the blockers by remedy.
+
+        Each node appears only once. If a node blocks several features, its metadata.version blocker is kept.
+        """
+        unique_blockers: dict[object, Blocker] = {}
+        for blocker in sorted(self.obstacles, key=_rank_blocker):
+            unique_blockers.setdefault(blocker.in_the_way, blocker)
+
+        blockers_by_remedy: dict[object, list[Blocker]] = {}
+        for blocker in unique_blockers.values():
+            blockers_by_remedy.setdefault(blocker.solution, []).append(blocker)
+        return list(blockers_by_remedy.values())
 
     @property
     def or_more(self) -> str:
@@ -199,39 +236,42 @@ class Report:
         return "" if len(self.obstacles) < OBSTACLES_MAX else " or more"
 
     def lines(self) -> Iterator[str]:
-        """A heading, then a line for each of the texts and of the notes."""
+        """Yield the report as text: a heading, a line for each group of blockers, and the notes."""
         texts = self.texts()
-        yield self._heading(len(texts))
-        for number, text in enumerate(texts, 1):
+        yield self._format_heading(len(texts))
+        for number, text in enumerate(texts, start=1):
             yield f"obstacle {number} of {len(texts)}: {text}"
-        yield from self._notes()
+        yield from self._iter_notes()
 
     def markdown(self) -> Iterator[str]:
-        """The same as Markdown, with the obstacles as a numbered list."""
+        """Yield the report as lines of Markdown, with the obstacles as a numbered list."""
         texts = self.texts()
-        yield f"**{escape_markdown(self._heading(len(texts)))}**"
-        for lines in (
-            [f"{number}. {escape_markdown(text)}" for number, text in enumerate(texts, 1)],
-            [f"- {escape_markdown(note)}" for note in self._notes()],
-        ):
+        yield f"**{escape_markdown(self._format_heading(len(texts)))}**"
+
+        obstacle_lines = [f"{number}. {escape_markdown(text)}" for number, text in enumerate(texts, start=1)]
+        note_lines = [f"- {escape_markdown(note)}" for note in self._iter_notes()]
+        for lines in (obstacle_lines, note_lines):
             if lines:
                 yield ""
                 yield from lines
 
-    def _heading(self, count: int) -> str:
-        wanted = ", ".join(f"{update.feature}={update.level}" for update in self.updates)
-        plural = "" if count == 1 and not self.or_more else "s"
-        verdict = f"blocked by {count}{self.or_more} obstacle{plural}" if count else "not blocked"
-        return f"update of {wanted}: {verdict}"
+    def _format_heading(self, group_count: int) -> str:
+        levels = ", ".join(f"{update.feature}={update.level}" for update in self.updates)
+        verdict = "not blocked"
+        if group_count:
+            plural = "" if group_count == 1 and not self.or_more else "s"
+            verdict = f"blocked by {group_count}{self.or_more} obstacle{plural}"
+        return f"update of {levels}: {verdict}"
 
-    def _notes(self) -> Iterator[str]:
-        """Each controller that was skipped, and each broker that was not audited."""
+    def _iter_notes(self) -> Iterator[str]:
+        """Yield a line for each controller that was skipped and for each broker that was not audited."""
         for controller_id in self.skipped:
             yield f"controller {controller_id} is decommissioned and was not asked"
         for omission in self.omissions:
             yield omission.text
 
     def as_json(self) -> dict[str, Any]:
+        """Return the report as a JSON object, in which the obstacles are not grouped."""
         return {
             "blocked": self.blocked,
             "updates": [{"feature": update.feature, "level": update.level} for update in self.updates],
@@ -241,112 +281,161 @@ class Report:
         }
 
 
-def _text(alike: Sequence[Blocker]) -> str:
-    """One line for obstacles with the same remedy."""
-    first = alike[0]
-    text = first.update.refused("; ".join(obstacle.found.reason for obstacle in alike))
-    node_ids = dict.fromkeys(blocker.node_id for blocker in alike)
-    others = [str(node_id) for node_id in node_ids if node_id != first.node_id]
+def _rank_blocker(blocker: Blocker) -> tuple[bool, bool]:
+    """Return a sort key that puts rejections before configs, and metadata.version before other features."""
+    return blocker.is_config, blocker.update.feature != METADATA_VERSION
+
+
+def _describe_group(group: Sequence[Blocker]) -> str:
+    """Describe blockers that have the same remedy in one line."""
+    first = group[0]
+    reasons = "; ".join(blocker.found.reason for blocker in group)
+    node_ids = dict.fromkeys(blocker.node_id for blocker in group)
+    other_ids = [str(node_id) for node_id in node_ids if node_id != first.node_id]
+
+    text = first.update.refused(reasons)
     if first.role is not None:
-        text += f" [each: {first.role}]" if others else f" [{first.role}]"
+        text += f" [each: {first.role}]" if other_ids else f" [{first.role}]"
     if first.remedy:
         text += f"; {first.remedy}"
-    return f"{text}; the same for {', '.join(others)}" if others else text
+    if other_ids:
+        text += f"; the same for {', '.join(other_ids)}"
+    return text
 
 
 def find_blockers(situation: FeatureContext, updates: Sequence[Update], around: UpgradeContext) -> Report:
-    """Make the whole report. It has no obstacles if the updates can be made."""
-    obstacles = []
+    """Report everything that blocks the updates, each with its remedy.
+
+    ``situation`` is the input of feature validation, and ``around`` has the inputs that the image lacks. The report has
+    no obstacles if the updates can be made.
+    """
+    blockers = []
     for rejection in islice(find_rejections(situation, updates), OBSTACLES_MAX):
-        role = _role(situation, rejection, around)
-        obstacles.append(Blocker.of(rejection.update, rejection, role, _advise(situation, rejection, role, around)))
-    change, found = _audited(situation, updates, around)
-    if change is None or found is None:
-        return Report(tuple(updates), tuple(obstacles), situation.skipped())
-    image = situation.image
-    for finding in found.findings:
-        role = _broker_role(image, finding.broker_id)
-        obstacles.append(Blocker.of(change, finding, role, _advise_on_config(image, finding, around.connection)))
-    return Report(tuple(updates), tuple(obstacles), situation.skipped(), found.omissions)
+        role = _find_role(situation, rejection, around)
+        advice = _advise_on_rejection(situation, rejection, role, around)
+        blockers.append(Blocker.of(rejection.update, rejection, role, advice))
+
+    config_blockers, omissions = _audit_configs(situation, updates, around)
+    return Report(
+        updates=tuple(updates),
+        obstacles=(*blockers, *config_blockers),
+        skipped=situation.skipped(),
+        omissions=omissions,
+    )
 
 
-def _audited(
-    situation: FeatureContext, updates: Sequence[Update], around: UpgradeContext
-) -> tuple[Update | None, Audit | None]:
-    """The change of metadata.version, if one is wanted, and the audit of configs for it."""
-    if around.rules is None:
-        return None, None
+def _audit_configs(
+    features: FeatureContext, updates: Sequence[Update], context: UpgradeContext
+) -> tuple[list[Blocker], tuple[Omission, ...]]:
+    """Return the configs that block a change of metadata.version, and the configs that could not be checked."""
+    if context.rules is None:
+        return [], ()
+    # Imported here for the same reason as in `rules_if_checked`.
     from mockcontroller.decisions.configs.audit import audit, find_version_update
 
-    change = find_version_update(situation, updates)
-    return change, None if change is None else audit(situation.image, around.rules, change.level, around.topic_names)
+    version_update = find_version_update(features, updates)
+    if version_update is None:
+        return [], ()
+
+    image = features.image
+    result = audit(image, context.rules, version_update.level, context.topic_names)
+    blockers = []
+    for finding in result.findings:
+        role = _find_broker_role(image, finding.broker_id)
+        advice = _advise_on_config(image, finding, context.connection)
+        blockers.append(Blocker.of(version_update, finding, role, advice))
+    return blockers, result.omissions
 
 
-def _role(situation: FeatureContext, rejection: Rejection, around: UpgradeContext) -> Role | None:
+def _find_role(features: FeatureContext, rejection: Rejection, context: UpgradeContext) -> Role | None:
+    """Return the role of the node that causes the rejection, or ``None`` if no node causes it."""
     node_id = rejection.node_id
     if node_id is None or rejection.cause is Cause.UNKNOWN_FEATURE:
         return None
     if rejection.cause is Cause.LOCAL:
         return Role.ACTIVE
     if rejection.cause is Cause.BROKER:
-        return _broker_role(situation.image, node_id)
+        return _find_broker_role(features.image, node_id)
     if rejection.cause is Cause.NOT_REGISTERED:
         return Role.STATIC
-    return around.role_of(node_id)
+    return context.role_of(node_id)
 
 
-def _broker_role(image: Image, broker_id: int | None) -> Role | None:
+def _find_broker_role(image: Image, broker_id: int | None) -> Role | None:
     broker = None if broker_id is None else image.brokers.get(broker_id)
     if broker is None:
         return None
     return Role.FENCED_BROKER if broker.fenced else Role.BROKER
 
 
-def _advise(
+def _advise_on_rejection(
     features: FeatureContext, rejection: Rejection, role: Role | None, context: UpgradeContext
 ) -> Advice | None:
-    """Choose the remedy for a rejection."""
-    node_id, at = rejection.node_id, context.connection
+    """Choose the remedy for a rejection, or return ``None`` if there is no remedy."""
+    node_id = rejection.node_id
     if role is None:
         if rejection.needs is None:
             return None
-        return Advice.of("first, or with it", remedies.upgrade_feature(*rejection.needs, at))
+        feature, level = rejection.needs
+        return Advice.of("first, or with it", remedies.upgrade_feature(feature, level, context.connection))
+
     if role is Role.ACTIVE:
         return Advice.of("run a release that supports the level on the controllers", action=Action.UPGRADE_CONTROLLERS)
+
     if role in (Role.BROKER, Role.FENCED_BROKER):
-        unregister = remedies.unregister_broker(node_id, at)
-        return Advice.of(f"{_UPGRADE}, or if it is gone", unregister, action=Action.UPGRADE_OR_UNREGISTER)
+        command = remedies.unregister_broker(node_id, context.connection)
+        return Advice.of(f"{_UPGRADE_NODE}, or if it is gone", command, action=Action.UPGRADE_OR_UNREGISTER)
+
     if role is Role.STATIC:
-        text = f"start it, so that it registers, or {_UNLIST}"
+        text = f"start it, so that it registers, or {_REMOVE_FROM_LISTS}"
         if node_id in features.image.registrations:
             text += "; it is decommissioned"
         return Advice.of(text, action=Action.START_OR_UNLIST)
-    retire = remedies.retire(context.behaviour, features.level(METADATA_VERSION), node_id, at)
+
+    return _advise_on_registered_controller(features, node_id, role, context)
+
+
+def _advise_on_registered_controller(
+    features: FeatureContext, node_id: int | None, role: Role, context: UpgradeContext
+) -> Advice:
+    """Choose the remedy for a controller whose registration does not support the level."""
+    retire_command = remedies.retire(context.behaviour, features.level(METADATA_VERSION), node_id, context.connection)
     if role is Role.OBSERVER:
-        return Advice.of(f"{_UPGRADE}, or stop it and then", retire, action=Action.UPGRADE_OR_STOP)
+        return Advice.of(f"{_UPGRADE_NODE}, or stop it and then", retire_command, action=Action.UPGRADE_OR_STOP)
     if role is Role.STALE:
-        return Advice.of("", retire, action=Action.DECOMMISSION)
+        return Advice.of("", retire_command, action=Action.DECOMMISSION)
     if role is Role.NO_VOTER:
-        clauses = Clause("if it is gone", retire), Clause(f"; if it runs, {_UPGRADE}")
+        clauses = (Clause("if it is gone", retire_command), Clause(f"; if it runs, {_UPGRADE_NODE}"))
         return Advice(clauses, Action.DECOMMISSION_IF_GONE)
-    removal = Clause(f"{_UPGRADE}, or if it is gone: {_UNLIST}")
-    if features.image.quorum.kraft_version > 0:
-        removal = Clause(f"{_UPGRADE}, or if it is gone", remedies.remove_voter(features.image.quorum, node_id, at))
-    return Advice((removal, Clause(", then", retire)), Action.UPGRADE_OR_REMOVE_VOTER)
+
+    # A voter has to leave the quorum before its registration is retired.
+    quorum = features.image.quorum
+    if quorum.kraft_version > 0:
+        remove_command = remedies.remove_voter(quorum, node_id, context.connection)
+        removal = Clause(f"{_UPGRADE_NODE}, or if it is gone", remove_command)
+    else:
+        removal = Clause(f"{_UPGRADE_NODE}, or if it is gone: {_REMOVE_FROM_LISTS}")
+    return Advice((removal, Clause(", then", retire_command)), Action.UPGRADE_OR_REMOVE_VOTER)
 
 
-def _advise_on_config(image: Image, finding: Finding, at: remedies.Connection) -> Advice:
-    resource, config, broker_id = finding.resource, finding.violation.config, finding.broker_id
+def _advise_on_config(image: Image, finding: Finding, connection: remedies.Connection) -> Advice:
+    """Choose the remedy for an invalid config."""
+    broker_id = finding.broker_id
     if finding.static:
         text = f"change it in server.properties of broker {broker_id} and restart the broker, or if it is gone"
-        return Advice.of(text, remedies.unregister_broker(broker_id, at))
+        return Advice.of(text, remedies.unregister_broker(broker_id, connection))
+
+    resource = finding.resource
+    config_name = finding.violation.config
     has_eligible_replicas = image.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION)
-    is_pinned = not resource.name and config == MIN_INSYNC_REPLICAS and has_eligible_replicas
-    if is_pinned or config not in image.configs.get(resource, {}):
-        # Neither a default can be deleted, nor the cluster-wide value while the feature is enabled.
-        return Advice.of("", remedies.alter_configs(resource, {config: "VALUE"}, at))
-    delete = remedies.alter_configs(resource, {config: None}, at)
+    is_pinned = not resource.name and config_name == MIN_INSYNC_REPLICAS and has_eligible_replicas
+    if is_pinned or config_name not in image.configs.get(resource, {}):
+        # A default cannot be deleted, nor can the cluster-wide min.insync.replicas while that feature is enabled.
+        return Advice.of("", remedies.alter_configs(resource, {config_name: "VALUE"}, connection))
+
+    delete_command = remedies.alter_configs(resource, {config_name: None}, connection)
     if broker_id is not None and broker_id not in image.brokers and broker_id not in image.registrations:
         # Configs outlive a registration, but can be altered only while the node is registered.
-        return Advice.of(f"start a broker with the id {broker_id}, as no such node is registered, then", delete)
-    return Advice.of("give it another value, or", delete)
+        text = f"start a broker with the id {broker_id}, as no such node is registered, then"
+        return Advice.of(text, delete_command)
+    return Advice.of("give it another value, or", delete_command)

@@ -1,4 +1,4 @@
-"""The check stage: which rules apply to the present cluster, to a stop, to a start and after a command."""
+"""The check stage, which selects the rules for the present cluster, for a stop, for a start and after a command."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dataclasses import replace
 from kafkaproto.client.quorum_info import RUNNING_MS
 from mockcontroller.upgrade.advice import Advice
 from mockcontroller.upgrade.facts import Broker, Controller
-from mockcontroller.upgrade.findings import Finding, Rule, RuleResult, Severity
+from mockcontroller.upgrade.findings import Finding, Rule, RuleResult, Severity, chain_findings
 from mockcontroller.upgrade.goal import GoalError
 from mockcontroller.upgrade.rules import (
     addresses,
@@ -32,10 +32,10 @@ STOP_INVARIANTS = (
     partitions.partitions_are_available,
     partitions.topics_are_visible,
 )
-"""What must hold while a node is stopped."""
+"""The rules that must hold while a node is stopped."""
 
 STOP_EVIDENCE = (completeness.cluster_was_observed, addresses.next_leader_is_reachable)
-"""What ``ok-to-stop`` needs besides. A plan may assume it, since that command precedes each of its stops."""
+"""The additional rules of ``ok-to-stop``. A plan assumes them, since that command precedes each of its stops."""
 
 START_INVARIANTS = (
     startup.log_can_be_replayed,
@@ -45,7 +45,7 @@ START_INVARIANTS = (
     configs.voter_list_may_change,
     startup.nodes_support_finalized_levels,
 )
-"""What must hold for a node to start."""
+"""The rules that must hold for a node to start."""
 
 INVARIANTS = (
     *STOP_INVARIANTS,
@@ -59,9 +59,9 @@ INVARIANTS = (
     partitions.no_only_copy_is_given_up,
     *START_INVARIANTS,
 )
-"""What must hold now, and after each command."""
+"""The rules that must hold now and after each command."""
 
-_HEALTH = (
+_HEALTH_RULES = (
     quorum.voters_have_their_directories,
     quorum.nodes_are_running,
     quorum.static_voter_lists_agree,
@@ -71,7 +71,7 @@ _HEALTH = (
     partitions.min_isr_can_be_met,
     completeness.releases_are_known,
 )
-_UPGRADE = (
+_UPGRADE_RULES = (
     features.leader_accepts_target,
     features.every_voter_accepts_target,
     features.kafka_accepts_dry_run,
@@ -83,7 +83,7 @@ _UPGRADE = (
     configs.release_notes_are_heeded,
     binaries.binaries_accept_their_inputs,
 )
-_DOWNGRADE = (
+_DOWNGRADE_RULES = (
     features.downgrade_is_requested_and_allowed,
     startup.older_binaries_can_read_log,
     binaries.binaries_accept_their_inputs,
@@ -91,31 +91,33 @@ _DOWNGRADE = (
 
 
 def list_present_rules(situation: Situation) -> list[Rule]:
-    """The rules for the cluster as it is, in the order in which their findings should be resolved."""
+    """Return the rules for the present cluster, in the order in which their findings should be resolved."""
     rules = [completeness.facts_were_readable, startup.migration_is_finalized, *INVARIANTS]
     if not isinstance(situation.facts.levels, Unknown) and situation.is_downgrade:
-        rules += _DOWNGRADE
+        rules += _DOWNGRADE_RULES
     elif situation.goal.updates:
-        rules += _UPGRADE
-    return [*rules, *_HEALTH]
+        rules += _UPGRADE_RULES
+    return [*rules, *_HEALTH_RULES]
 
 
 def list_all_rules() -> list[Rule]:
-    """Every rule, for the manual."""
+    """Return every rule once, for the documentation."""
     rules = [completeness.facts_were_readable, startup.migration_is_finalized, *INVARIANTS, *STOP_EVIDENCE]
-    return list(dict.fromkeys([*rules, *_UPGRADE, *_DOWNGRADE, *_HEALTH]))
+    return list(dict.fromkeys([*rules, *_UPGRADE_RULES, *_DOWNGRADE_RULES, *_HEALTH_RULES]))
 
 
 def apply_rules(rules: Iterable[Rule], situation: Situation) -> list[RuleResult]:
+    """Apply the rules to the situation, and return one result for each rule."""
     return [rule.apply(situation) for rule in rules]
 
 
 def collect_findings(rules: Iterable[Rule], situation: Situation) -> list[Finding]:
-    return [finding for result in apply_rules(rules, situation) for finding in result.findings]
+    """Apply the rules to the situation, and return the findings of all rules."""
+    return list(chain_findings(apply_rules(rules, situation)))
 
 
 def reject_unavoidable(finding: Finding) -> Finding:
-    """Make an unavoidable outage a violation, for an operator who has not accepted it."""
+    """Turn an unavoidable outage into a violation, for an operator who has not accepted such outages."""
     if finding.outage is not None and finding.outage.unavoidable:
         advice = Advice.of("that cannot be avoided by waiting; to accept it, pass --accept-unavoidable")
         return replace(finding, severity=Severity.HAZARD, advice=advice)
@@ -124,47 +126,62 @@ def reject_unavoidable(finding: Finding) -> Finding:
 
 def validate_goal(situation: Situation) -> None:
     """Raise ``GoalError`` if the goal contradicts the facts."""
-    facts, goal = situation.facts, situation.goal
+    facts = situation.facts
+    goal = situation.goal
+
     # Without a leader no broker is fenced, and the plan removes nothing.
     if facts.quorum.has_leader is True or situation.is_copy:
         for node_id in sorted(goal.gone):
-            _validate_gone(situation, node_id)
+            _validate_gone_node(situation, node_id)
     if quorum.are_indispensable(situation, goal.gone):
         raise GoalError("--gone: the remaining voters are not a majority, so the quorum cannot elect a leader")
-    if goal.downgrade and goal.level is None:
+
+    if goal.downgrade:
+        _validate_downgrade(situation)
+
+
+def _validate_downgrade(situation: Situation) -> None:
+    goal = situation.goal
+    if goal.level is None:
         raise GoalError("--downgrade needs --release-version")
-    if goal.downgrade and goal.dynamic_quorum:
+    if goal.dynamic_quorum:
         raise GoalError("--downgrade cannot be combined with --dynamic-quorum")
-    if goal.downgrade and not isinstance(facts.levels, Unknown) and (goal.level or 0) > situation.level:
+    if not isinstance(situation.facts.levels, Unknown) and goal.level > situation.level:
         raise GoalError(f"--downgrade: {goal.release_version} is above the cluster's metadata.version")
 
 
-def _validate_gone(situation: Situation, node_id: int) -> None:
+def _validate_gone_node(situation: Situation, node_id: int) -> None:
+    """Raise ``GoalError`` if a node that was declared gone does not exist, or may be running."""
     facts = situation.facts
-    controller, broker = facts.controllers.get(node_id), facts.brokers.get(node_id)
-    roles = [role for role in (controller, broker) if role is not None]
-    if not roles:
+    controller = facts.controllers.get(node_id)
+    broker = facts.brokers.get(node_id)
+
+    if controller is None and broker is None:
         has_replicas = not isinstance(facts.partitions, Unknown) and node_id in facts.partitions.broker_ids
-        # Without the log, the node may be registered all the same.
+        # If the log is unknown, the node may have a registration that the facts do not show.
         if not has_replicas and not isinstance(facts.log, Unknown):
             raise GoalError(f"--gone {node_id}: the cluster has no such node; omit it once it has been removed")
         return
+
     if controller is not None and controller.new_directory_id is not None:
         raise GoalError(
             f"--gone {node_id}: this node is running with a new directory; the plan repairs it without --gone"
         )
-    # A running broker may have taken over the id of a controller that is gone.
-    shares_id = controller is not None and broker is not None and broker.running is True
-    for role in roles:
-        if _shows_signs_of_life(role) and not (shares_id and role is broker):
-            seconds = RUNNING_MS // 1000
-            raise GoalError(
-                f"--gone {node_id}: this node is running or has just been; stop it and retry after {seconds} s"
-            )
+
+    # A running broker may have taken over the id of a controller that is gone. Only the controller is meant then.
+    has_reused_id = controller is not None and broker is not None and broker.running is True
+    is_controller_alive = controller is not None and _shows_signs_of_life(controller)
+    is_broker_alive = broker is not None and not has_reused_id and _shows_signs_of_life(broker)
+    if is_controller_alive or is_broker_alive:
+        seconds = RUNNING_MS // 1000
+        raise GoalError(f"--gone {node_id}: this node is running or has just been; stop it and retry after {seconds} s")
 
 
 def _shows_signs_of_life(role: Controller | Broker) -> bool:
-    """A node that fetched a moment ago may only be paused."""
-    if role.running is True or (isinstance(role, Broker) and not role.fenced):
+    """Return whether the role is running, is an unfenced broker, or has fetched recently."""
+    if role.running is True:
         return True
+    if isinstance(role, Broker) and not role.fenced:
+        return True
+    # A node that fetched a moment ago may only be paused.
     return role.last_fetch_age_ms is not None and role.last_fetch_age_ms < RUNNING_MS

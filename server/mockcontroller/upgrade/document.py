@@ -1,10 +1,16 @@
-"""The layout of a report, rendered as text or Markdown here and as HTML by the live page."""
+"""The layout of a report, and its rendering as text or Markdown. The live page renders the same layout as HTML."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
+
+_MARKDOWN_SPECIAL = (
+    r"[\\`*_<>|\[\]&~$@]"  # formatting, links, images, entities and mentions
+    r"|:(?=//)"  # the colon of a bare URL, which would become a link
+    r"|(?<=www)\."  # the first dot of a bare host name, for the same reason
+)
 
 
 class Item(NamedTuple):
@@ -16,7 +22,7 @@ class Item(NamedTuple):
 
 
 class Section(NamedTuple):
-    """A list, or a table whose first row is its header."""
+    """A titled part of a report: a list of items, or a table whose first row is its header."""
 
     title: str
     items: Sequence[Item] = ()
@@ -24,52 +30,83 @@ class Section(NamedTuple):
     numbered: bool = False
 
     def as_json(self) -> dict[str, object]:
+        """Return the section as a JSON object."""
         return {**self._asdict(), "items": [item._asdict() for item in self.items]}
 
 
 def render_text(sections: Iterable[Section]) -> Iterator[str]:
-    return map(_escape_controls, _text_lines(sections))
+    """Render the sections as lines of plain text."""
+    return map(_escape_control_characters, _iter_text_lines(sections))
 
 
 def render_markdown(sections: Iterable[Section]) -> Iterator[str]:
-    return map(_escape_controls, _markdown_lines(sections))
+    """Render the sections as lines of Markdown."""
+    return map(_escape_control_characters, _iter_markdown_lines(sections))
 
 
-def _escape_controls(line: str) -> str:
+def _escape_control_characters(line: str) -> str:
     """Keep a line break or a terminal escape sequence in a name or value from taking effect."""
-    return line if line.isprintable() else "".join(char if char.isprintable() else repr(char)[1:-1] for char in line)
+    if line.isprintable():
+        return line
+    return "".join(map(_escape_character, line))
 
 
-def _text_lines(sections: Iterable[Section]) -> Iterator[str]:
+def _escape_character(character: str) -> str:
+    if character.isprintable():
+        return character
+    # The repr without its quotes is the character's Python escape sequence.
+    return repr(character)[1:-1]
+
+
+def _iter_text_lines(sections: Iterable[Section]) -> Iterator[str]:
     for section in sections:
-        yield from ("", section.title)
-        widths = [max(map(len, column)) for column in zip(*section.rows, strict=True)]
+        yield ""
+        yield section.title
+
+        columns = zip(*section.rows, strict=True)
+        widths = [max(map(len, column)) for column in columns]
         for row in section.rows:
-            yield "  " + "  ".join(map(str.ljust, row, widths)).rstrip()
-        for bullet, item in _bullets(section):
+            padded_cells = map(str.ljust, row, widths)
+            yield "  " + "  ".join(padded_cells).rstrip()
+
+        for bullet, item in _pair_with_bullets(section):
+            indent = " " * len(bullet)
             yield f"  {bullet}{item.text}"
-            yield from (f"  {' ' * len(bullet)}- {detail}" for detail in item.details)
-            yield from (f"    {' ' * len(bullet)}{command}" for command in item.commands)
+            for detail in item.details:
+                yield f"  {indent}- {detail}"
+            for command in item.commands:
+                yield f"    {indent}{command}"
 
 
-def _markdown_lines(sections: Iterable[Section]) -> Iterator[str]:
+def _iter_markdown_lines(sections: Iterable[Section]) -> Iterator[str]:
     for section in sections:
-        yield from ("", f"### {section.title}", "")
+        yield ""
+        yield f"### {section.title}"
+        yield ""
+
         for index, row in enumerate(section.rows):
-            yield f"| {' | '.join(map(escape_markdown, row))} |"
+            cells = " | ".join(map(escape_markdown, row))
+            yield f"| {cells} |"
             if index == 0:
                 yield "|" + " --- |" * len(row)
-        for bullet, item in _bullets(section):
+
+        for bullet, item in _pair_with_bullets(section):
+            indent = " " * len(bullet)
             yield bullet + escape_markdown(item.text)
-            yield from (f"{' ' * len(bullet)}- {escape_markdown(detail)}" for detail in item.details)
+            for detail in item.details:
+                yield f"{indent}- {escape_markdown(detail)}"
             if item.commands:
-                yield from (" " * len(bullet) + line for line in ("```sh", *item.commands, "```"))
+                for line in ("```sh", *item.commands, "```"):
+                    yield indent + line
 
 
 def escape_markdown(text: str) -> str:
     """Escape everything that Markdown could read as formatting, a link, an image or an entity."""
-    return re.sub(r"[\\`*_<>|\[\]&~$@]|:(?=//)|(?<=www)\.", r"\\\g<0>", text)
+    return re.sub(_MARKDOWN_SPECIAL, r"\\\g<0>", text)
 
 
-def _bullets(section: Section) -> Iterator[tuple[str, Item]]:
-    return ((f"{number}. " if section.numbered else "- ", item) for number, item in enumerate(section.items, 1))
+def _pair_with_bullets(section: Section) -> Iterator[tuple[str, Item]]:
+    """Yield each item of the section together with the number or dash that precedes it."""
+    for number, item in enumerate(section.items, start=1):
+        bullet = f"{number}. " if section.numbered else "- "
+        yield bullet, item

@@ -1,6 +1,6 @@
-"""What is known about a cluster: the result of the inspect stage, and the state after each planned step.
+"""The facts about a cluster, as the inspect stage returns them and as each planned step changes them.
 
-Facts are immutable. One that could not be read is an `Unknown` with the reason, never a default.
+Facts are immutable. A fact that could not be read is an `Unknown` with the reason, never a default value.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ class Controller:
     registered: Ranges | Unknown | None
     """The ranges in its registration, which Kafka validates. ``None`` if it has no registration."""
     ranges: Ranges | Unknown
-    """What its binaries support. Decommissioning replaces the registered ranges, but not these."""
+    """The ranges that its binaries support. Decommissioning replaces the registered ranges, but not these."""
     running: bool | Unknown
     caught_up: bool | Unknown
     """Whether it fetches from the leader, and has reached the high watermark."""
@@ -48,11 +48,11 @@ class Controller:
     patched: bool = False
     """Whether it skips decommissioned registrations when it leads."""
     new_directory_id: uuid.UUID | None = None
-    """Set if it runs with another directory than the voter of its id has. It then does not vote."""
+    """The id of its directory, if that differs from the id in the voter set. Such a controller does not vote."""
     has_reported: bool = True
-    """Whether the current leader has its kraft.version range."""
+    """Whether it has reported its kraft.version range to the current leader."""
     last_fetch_age_ms: int | None = None
-    """Set if it has stopped fetching, and the leader remembers its last fetch."""
+    """The time since its last fetch, if it has stopped fetching and the leader remembers that fetch."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -65,39 +65,44 @@ class Broker:
     running: bool | Unknown
     """Whether it serves its replicas. A killed broker stays unfenced and in each ISR until its session expires."""
     is_silent: bool = False
-    """Whether the leader saw no fetch of it during the inspection."""
+    """Whether the leader saw no fetch from this broker during the inspection."""
     hidden_topics: frozenset[str] | Unknown = frozenset()
     """The topics in its log directories that the source does not describe."""
     reported_min_isr: int | Unknown | None = None
-    """The min.insync.replicas that it says its topics inherit. With ``None``, that follows from the configs."""
+    """The default min.insync.replicas that the broker reports. If ``None``, the default follows from the configs."""
     registered_configs: tuple[tuple[str, str | None], ...] = field(default=(), repr=False)
     """The static configs in its registration, which config validation audits."""
     last_fetch_age_ms: int | None = None
+    """The time since its last fetch, if it has stopped fetching and the leader remembers that fetch."""
 
 
 @dataclass(frozen=True, slots=True)
 class StaticConfig:
-    """What a node runs with, and what it will start with. They differ once its file has been edited."""
+    """The static configs that a node runs with (``current``) and that it will start with (``next``).
+
+    The two differ once the node's file has been edited.
+    """
 
     current: Properties | Unknown = field(repr=False)
     next: Properties | Unknown = field(repr=False)
     is_from_file: bool = False
-    """Whether ``current`` is only taken from the file, since the node did not describe it."""
+    """Whether ``current`` was only taken from the file, because the node did not describe its configs."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Quorum:
-    """The metadata quorum. A voter of a dynamic quorum is an id with a directory id."""
+    """The state of the metadata quorum."""
 
     voters: tuple[Voter, ...] | Unknown
+    """The leader's voter set. A dynamic quorum identifies each voter by its node id and its directory id."""
     is_dynamic: bool | Unknown
     has_leader: bool | Unknown
     leader_id: int | None = None
-    """The leader, or in a copy the last one."""
+    """The id of the leader or, in a copy of a metadata directory, of the last leader."""
     declared_voter_ids: frozenset[int] | None = None
-    """The leader's ``controller.quorum.voters``, if the operator gave it."""
+    """The ids in the leader's ``controller.quorum.voters``, if the operator supplied them."""
     planned_lists: Mapping[int, frozenset[int]] = field(default_factory=dict)
-    """The ids in that setting on each node that a plan has restarted."""
+    """The ids in ``controller.quorum.voters`` of each node that a plan has restarted, by node id."""
 
 
 class UnreplayableRecord(NamedTuple):
@@ -109,19 +114,24 @@ class UnreplayableRecord(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LogFacts:
-    """What a node replays when it starts from the log and snapshot that were read."""
+    """The facts about the metadata log and snapshot that were read, which a node replays when it starts."""
 
     has_legacy_level: bool = False
-    """Whether it has a metadata.version that Kafka 4.0 and later cannot read."""
+    """Whether the log has a metadata.version that Kafka 4.0 and later cannot read."""
     highest_level: int = 0
+    """The highest metadata.version in the log."""
     begins_with_snapshot: bool = False
-    """If so, other nodes may still have earlier records."""
+    """Whether the replay starts from a snapshot. If so, other nodes may still have earlier records."""
     migration_state: int = 0
+    """The state of the ZooKeeper migration, or 0 if there is no migration."""
     unreplayable: tuple[UnreplayableRecord, ...] = ()
 
 
 class StoredIdentity(NamedTuple):
-    """The ids that a file has for the node ``node_id``. It ``is_certain`` unless the file may be another node's."""
+    """The node id and cluster id that the file ``origin`` stores for the node ``node_id``.
+
+    ``is_certain`` is false if the file may belong to another node.
+    """
 
     node_id: int
     origin: str
@@ -138,12 +148,12 @@ class DryRun(NamedTuple):
 
 
 class Gap(NamedTuple):
-    """Something else that could not be read."""
+    """A failure to read something that has no field of its own in `ClusterFacts`."""
 
     subject: str
     unknown: Unknown
     concerns_stops: bool = False
-    """Whether it casts doubt on the state of the voters or partitions."""
+    """Whether the gap casts doubt on the state of the voters or partitions."""
 
 
 class DynamicConfigs(Mapping[Resource, Mapping[str, str]]):
@@ -151,7 +161,7 @@ class DynamicConfigs(Mapping[Resource, Mapping[str, str]]):
 
     def __init__(self, values: Mapping[Resource, Mapping[str, str]]) -> None:
         self._values = {resource: MappingProxyType(dict(configs)) for resource, configs in values.items()}
-        self._invalid: dict[str, list[tuple[Resource, Violation]]] = {}
+        self._invalid_by_release: dict[str, list[tuple[Resource, Violation]]] = {}
 
     def __getitem__(self, resource: Resource) -> Mapping[str, str]:
         return self._values[resource]
@@ -163,31 +173,54 @@ class DynamicConfigs(Mapping[Resource, Mapping[str, str]]):
         return len(self._values)
 
     def find_owners(self, name: str) -> tuple[Resource, ...]:
-        """The resources that set this config. Rules ask at each planned restart, so it does not scan all topics."""
+        """Return the resources that set this config.
+
+        Rules call this at each planned restart, so it uses an index instead of scanning all topics.
+        """
         return self._owners.get(name, ())
 
     def find_invalid_topic_values(self, release: str) -> Sequence[tuple[Resource, Violation]]:
-        """What a release from 3.7 on rejects. All restarts of a plan share the result."""
-        if release not in self._invalid:
-            topic_configs = definitions("topic", release)
-            invalid = self._invalid[release] = []
-            for name in sorted(self._owners.keys() & topic_configs.keys.keys()):
-                topics = [owner for owner in self._owners[name] if owner.type == ConfigResourceType.TOPIC]
-                texts = {self._values[topic][name] for topic in topics}
-                rejected = {text: each for text in texts for each in topic_configs.violations(name, text, None)}
-                if rejected:
-                    values = ((topic, self._values[topic][name]) for topic in topics)
-                    invalid += [(topic, rejected[text]) for topic, text in values if text in rejected]
-        return self._invalid[release]
+        """Return each topic and value that the release rejects. The release must be 3.7 or later.
+
+        The result is cached, so that all restarts of a plan share it.
+        """
+        if release not in self._invalid_by_release:
+            self._invalid_by_release[release] = self._validate_topic_values(release)
+        return self._invalid_by_release[release]
+
+    def _validate_topic_values(self, release: str) -> list[tuple[Resource, Violation]]:
+        topic_definitions = definitions("topic", release)
+        invalid_values = []
+        for name in sorted(self._owners.keys() & topic_definitions.keys.keys()):
+            topics = [owner for owner in self._owners[name] if owner.type == ConfigResourceType.TOPIC]
+
+            # Many topics share a value, so each distinct value is validated only once.
+            distinct_values = {self._values[topic][name] for topic in topics}
+            violations_by_value = {}
+            for value in distinct_values:
+                for violation in topic_definitions.violations(name, value, metadata_version=None):
+                    violations_by_value[value] = violation
+            if not violations_by_value:
+                continue
+
+            for topic in topics:
+                value = self._values[topic][name]
+                if value in violations_by_value:
+                    invalid_values.append((topic, violations_by_value[value]))
+        return invalid_values
 
     @cached_property
     def broker_min_isrs(self) -> Mapping[str, int | None]:
-        """The min.insync.replicas by broker id, with the empty id for all. Each planned restart asks for each one."""
+        """The dynamic min.insync.replicas by broker id, where the empty id holds the cluster-wide value.
+
+        An invalid value is ``None``. The mapping is cached, because each planned restart looks up every broker.
+        """
         owners = (owner for owner in self.find_owners(MIN_INSYNC_REPLICAS) if owner.type == ConfigResourceType.BROKER)
         return {owner.name: parse_min_isr(self._values[owner][MIN_INSYNC_REPLICAS]) for owner in owners}
 
     @cached_property
     def _owners(self) -> Mapping[str, tuple[Resource, ...]]:
+        """The resources that set each config, by config name."""
         owners: dict[str, list[Resource]] = {}
         for resource, configs in self._values.items():
             for name in configs:
@@ -200,45 +233,53 @@ _NOT_READ = Unknown("pass --server-properties", inherent=True)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClusterFacts:
-    """Everything that the check and plan stages may use. A combined node is both a controller and a broker."""
+    """All facts that the check and plan stages may use.
+
+    A combined node appears both among the controllers and among the brokers.
+    """
 
     cluster_id: str | Unknown
     levels: Mapping[str, int] | Unknown
-    """The finalized levels other than kraft.version, which `Quorum.is_dynamic` stands for."""
+    """The finalized feature levels except kraft.version, which `Quorum.is_dynamic` represents."""
     quorum: Quorum
     controllers: Mapping[int, Controller]
     brokers: Mapping[int, Broker]
     partitions: Partitions | Unknown
     dynamic_configs: DynamicConfigs | Unknown = field(repr=False)
     log: LogFacts | Unknown
-    """If it is unknown, further controllers and fenced brokers may be registered."""
+    """The facts about the metadata log. If they are unknown, more controllers and fenced brokers may be registered."""
     topic_names: tuple[str, ...] = field(default=(), repr=False)
-    """Those that the source shows, also without a replica."""
+    """The names of all topics that the source shows, including topics without a replica."""
     static_configs: Mapping[int, StaticConfig] = field(default_factory=dict)
     identities: tuple[StoredIdentity, ...] = ()
     dry_run: DryRun | Unknown | None = None
     verdicts: BinaryVerdicts | None = None
-    """Set if the target's binaries were asked."""
+    """The verdicts of the target's own binaries, or ``None`` if those were not run."""
     gaps: tuple[Gap, ...] = ()
     assumptions: tuple[str, ...] = ()
     connection: Connection = field(default_factory=Connection)
 
     def __post_init__(self) -> None:
+        # Store read-only copies in key order, so that the facts stay immutable and reports list nodes by id.
         for name in ("levels", "controllers", "brokers", "static_configs"):
             mapping = getattr(self, name)
             if isinstance(mapping, dict):
                 object.__setattr__(self, name, MappingProxyType(dict(sorted(mapping.items()))))
 
     def get_static_config(self, node_id: int) -> StaticConfig:
+        """Return a node's static configs, which are unknown if they were not read."""
         return self.static_configs.get(node_id) or StaticConfig(_NOT_READ, _NOT_READ)
 
     def with_controllers(self, *controllers: Controller) -> ClusterFacts:
+        """Return a copy in which these controllers are added or replaced."""
         changed = {controller.node_id: controller for controller in controllers}
         return replace(self, controllers={**self.controllers, **changed})
 
     def with_brokers(self, *brokers: Broker) -> ClusterFacts:
+        """Return a copy in which these brokers are added or replaced."""
         changed = {broker.node_id: broker for broker in brokers}
         return replace(self, brokers={**self.brokers, **changed})
 
     def with_static_configs(self, configs: Mapping[int, StaticConfig]) -> ClusterFacts:
+        """Return a copy in which the static configs of these nodes are added or replaced."""
         return replace(self, static_configs={**self.static_configs, **configs})

@@ -23,50 +23,63 @@ from mockcontroller.upgrade.steps import Phase, Step
 
 
 def plan_finalization(situation: Situation, updates: Sequence[Update]) -> Step:
-    """The step that raises the selected levels of the target."""
+    """Plan the step that raises the selected feature levels to those of the target."""
     step = plan_raise(situation, updates, "Finalize the features.", Phase.FINALIZE)
+
     version = situation.goal.release_version
     if version is not None and _is_whole_release(situation, version, updates):
         step = replace(step, command=remedies.upgrade_release(version, situation.connection))
+
     if situation.is_strimzi and updates[0].feature == METADATA_VERSION:
-        name = known_metadata_versions()[updates[0].level].version
+        version_name = known_metadata_versions()[updates[0].level].version
         about = (
-            f"{step.about} Under Strimzi, set spec.kafka.metadataVersion to {name} in the Kafka resource first, "
-            "so that it agrees with the cluster."
+            f"{step.about} Under Strimzi, set spec.kafka.metadataVersion to {version_name} in the Kafka resource "
+            "first, so that it agrees with the cluster."
         )
         step = replace(step, about=about)
     return step
 
 
 def _is_whole_release(situation: Situation, version: str, updates: Sequence[Update]) -> bool:
-    """Whether ``upgrade --release-version`` changes exactly these levels."""
-    changed = {name: level for name, level in upgrade_levels(version).items() if level != situation.get_level(name)}
-    return changed == {update.feature: update.level for update in updates}
+    """Return whether ``upgrade --release-version`` would change exactly the levels of these updates."""
+    release_levels = upgrade_levels(version)
+    changed_levels = {name: level for name, level in release_levels.items() if level != situation.get_level(name)}
+    return changed_levels == _map_levels(updates)
 
 
 def plan_raise(situation: Situation, updates: Sequence[Update], about: str, phase: Phase) -> Step:
+    """Plan a step that raises these feature levels, and note the effect of each update.
+
+    ``about`` is the description of the step.
+    """
     effects = []
     is_reversible = True
     for update in updates:
-        before = situation.get_level(update.feature)
-        effect = "" if before else FEATURE_EFFECTS.get(update.feature, "")
-        if not _is_reversible(update, before):
+        current_level = situation.get_level(update.feature)
+        effect = ""
+        if current_level == 0:
+            # A feature's effect begins when the feature is enabled, not when its level rises further.
+            effect = FEATURE_EFFECTS.get(update.feature, "")
+        if not _is_reversible(update, current_level):
             is_reversible = False
-            effect = effect or f"cannot be downgraded to {format_level(update.feature, before)}"
+            effect = effect or f"cannot be downgraded to {format_level(update.feature, current_level)}"
         effects.append(f"{_format_update(update)} {effect}".strip())
+
     command = remedies.upgrade_features(_map_levels(updates), situation.connection)
     step = _build_step(situation, command, about, updates)
     return replace(step, phase=phase, has_way_back=is_reversible, effects=tuple(effects))
 
 
-def _is_reversible(update: Update, before: int) -> bool:
+def _is_reversible(update: Update, current_level: int) -> bool:
     # Disabling eligible leader replicas does not restore min.insync.replicas.
     if update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION:
         return False
-    return can_downgrade(release_facts(RELEASES[-1]), update.feature, update.level, before)
+    latest_release = release_facts(RELEASES[-1])
+    return can_downgrade(latest_release, update.feature, update.level, current_level)
 
 
 def plan_downgrade(situation: Situation) -> Step:
+    """Plan the step that lowers the feature levels to those of the target."""
     updates = select_downgrades(situation)
     command = remedies.downgrade_features(_map_levels(updates), situation.connection)
     about = "Downgrade the features. The nodes keep their binaries; read the warnings before installing older ones."

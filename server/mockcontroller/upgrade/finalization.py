@@ -1,4 +1,4 @@
-"""Predicts how a leader responds to a feature update, by the validation that the mock itself uses."""
+"""Predicts how a leader responds to a feature update, using the mock controller's own validation."""
 
 from __future__ import annotations
 
@@ -32,33 +32,45 @@ from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
 
 _NO_NODE = -1
-"""As the id of the deciding node, it makes validation check the leader like any other controller."""
+"""An id that no node has. As the id of the deciding node, it makes validation treat the leader like any controller."""
 
 
 def select_updates(situation: Situation) -> list[Update]:
-    """The levels that the plan raises, metadata.version first."""
-    omitted = set()
+    """Return the updates that the plan makes, with metadata.version first.
+
+    kraft.version and eligible.leader.replicas.version are left out unless raising them is known to be safe.
+    """
+    omitted_features = set()
     if not converts_quorum(situation):
-        omitted.add(KRAFT_VERSION)
+        omitted_features.add(KRAFT_VERSION)
     if not compare_min_isr(situation).safe:
-        omitted.add(ELIGIBLE_LEADER_REPLICAS_VERSION)
-    raised = [update for update in situation.goal.updates if situation.raises(update.feature)]
-    selected = [update for update in raised if update.feature not in omitted]
-    return sorted(selected, key=lambda update: update.feature != METADATA_VERSION)
+        omitted_features.add(ELIGIBLE_LEADER_REPLICAS_VERSION)
+
+    raising_updates = [update for update in situation.goal.updates if situation.raises(update.feature)]
+    selected_updates = [update for update in raising_updates if update.feature not in omitted_features]
+    return _put_metadata_version_first(selected_updates)
 
 
 def select_downgrades(situation: Situation) -> list[Update]:
-    """The levels that a lower target lowers. Older binaries would exit on a feature that stayed at its level."""
-    targets = {update.feature: update.level for update in situation.goal.updates}
+    """Return a downgrade for each finalized level that is above the target, with metadata.version first.
+
+    A feature that the target lacks is disabled, because older binaries would exit if it stayed at its level.
+    """
+    target_levels = {update.feature: update.level for update in situation.goal.updates}
     downgrades = []
     for feature, level in situation.levels.items():
-        if targets.get(feature, 0) < level:
-            downgrades.append(Update(feature, targets.get(feature, 0), UpgradeType.SAFE_DOWNGRADE))
-    return sorted(downgrades, key=lambda update: update.feature != METADATA_VERSION)
+        target_level = target_levels.get(feature, 0)
+        if target_level < level:
+            downgrades.append(Update(feature, target_level, UpgradeType.SAFE_DOWNGRADE))
+    return _put_metadata_version_first(downgrades)
+
+
+def _put_metadata_version_first(updates: Sequence[Update]) -> list[Update]:
+    return sorted(updates, key=lambda update: update.feature != METADATA_VERSION)
 
 
 def list_judged_updates(situation: Situation) -> Sequence[Update]:
-    """The updates that the verdict is about."""
+    """Return the updates that the verdict of a report refers to."""
     goal = situation.goal
     if situation.is_downgrade and goal.downgrade:
         return select_downgrades(situation)
@@ -67,34 +79,39 @@ def list_judged_updates(situation: Situation) -> Sequence[Update]:
     return select_updates(situation)
 
 
-def validate(situation: Situation, updates: Sequence[Update], leader_id: int | None) -> Report:
-    """Everything that blocks these updates while this controller leads, or that would not survive them."""
+def validate_under_leader(situation: Situation, updates: Sequence[Update], leader_id: int | None) -> Report:
+    """Report what blocks the updates while this controller leads, and which nodes would not survive them."""
     features, context = build_contexts(situation, leader_id)
     return find_blockers(features, updates, context)
 
 
 def build_contexts(situation: Situation, leader_id: int | None) -> tuple[FeatureContext, UpgradeContext]:
-    """The situation as the mock's validation takes it."""
+    """Convert the situation to the inputs of `find_blockers`, assuming that this controller leads."""
     facts = situation.facts
     leader = None if leader_id is None else facts.controllers.get(leader_id)
-    patched = any(controller.patched for controller in facts.controllers.values())
-    release = None
-    if leader is not None:
+    if leader is None:
+        patched = any(controller.patched for controller in facts.controllers.values())
+        release = None
+    else:
         patched = leader.patched
         release = _find_known_release(leader.ranges)
+
+    list_owner_id = _NO_NODE if leader_id is None else leader_id
     features = FeatureContext(
         image=_build_image(situation),
         facts=release_facts(RELEASES[-1]),
         node_id=_NO_NODE,
-        static_voters=tuple(sorted(situation.list_configured_voters(_NO_NODE if leader_id is None else leader_id))),
+        static_voters=tuple(sorted(situation.list_configured_voters(list_owner_id))),
         patched=patched,
         silent_voters=_find_silent_voters(situation, leader_id),
         release=release,
         advertised=_find_unregistered_ranges(situation, leader_id),
     )
+
+    behaviour = Behaviour(escalate=True) if patched else VANILLA
     context = UpgradeContext(
         voters=situation.voter_ids,
-        behaviour=Behaviour(escalate=True) if patched else VANILLA,
+        behaviour=behaviour,
         is_connected=partial(_is_running, facts),
         rules=situation.goal.config_rules,
         connection=situation.connection,
@@ -104,31 +121,38 @@ def build_contexts(situation: Situation, leader_id: int | None) -> tuple[Feature
 
 
 def validate_under_each_voter(situation: Situation, updates: Sequence[Update]) -> Mapping[int, Report]:
-    """The report for each voter as the leader. Voters that decide alike share one."""
+    """Return the report that each voter would produce as the leader, by voter id.
+
+    Voters that validate with the same inputs share one report.
+    """
     reports: dict[int, Report] = {}
-    reports_by_kind: dict[object, Report] = {}
+    reports_by_inputs: dict[object, Report] = {}
     for member in situation.voting_members:
         controller = member.controller
         assert controller is not None
-        listed = situation.list_configured_voters(member.node_id)
-        # A leader needs no registration of its own, so one without is a kind of its own.
+        listed_ids = situation.list_configured_voters(member.node_id)
+        # A leader needs no registration of its own, so a voter that lacks a registration cannot share a report.
         lacks_registration = controller.registered is None or controller.decommissioned
         exempt_id = member.node_id if lacks_registration else None
-        kind = listed, controller.patched, _find_known_release(controller.ranges), exempt_id
-        if kind not in reports_by_kind:
-            reports_by_kind[kind] = validate(situation, updates, member.node_id)
-        reports[member.node_id] = reports_by_kind[kind]
+
+        inputs = (listed_ids, controller.patched, _find_known_release(controller.ranges), exempt_id)
+        if inputs not in reports_by_inputs:
+            reports_by_inputs[inputs] = validate_under_leader(situation, updates, member.node_id)
+        reports[member.node_id] = reports_by_inputs[inputs]
     return reports
 
 
 def find_obstacles(situation: Situation, updates: Sequence[Update]) -> tuple[Blocker, ...]:
-    """What blocks these updates under any leader."""
+    """Return each blocker of the updates that at least one possible leader would report."""
     reports = list(validate_under_each_voter(situation, updates).values())
-    obstacles: dict[object, Blocker] = {}
-    for report in reports or [validate(situation, updates, None)]:
+    if not reports:
+        reports = [validate_under_leader(situation, updates, leader_id=None)]
+
+    unique_blockers: dict[tuple[Update, str], Blocker] = {}
+    for report in reports:
         for blocker in report.obstacles:
-            obstacles.setdefault((blocker.update, blocker.found.reason), blocker)
-    return tuple(obstacles.values())
+            unique_blockers.setdefault((blocker.update, blocker.found.reason), blocker)
+    return tuple(unique_blockers.values())
 
 
 def _find_known_release(ranges: Ranges | Unknown) -> str | None:
@@ -144,21 +168,21 @@ def _is_running(facts: ClusterFacts, controller_id: int) -> bool | None:
 
 
 def _find_silent_voters(situation: Situation, leader_id: int | None) -> frozenset[int]:
-    """The voters that cannot have reported their kraft.version range to the leader."""
-    silent = set()
+    """Return the ids of the voters that cannot have reported their kraft.version range to the leader."""
+    silent_ids = set()
     for voter_id in situation.voter_ids & situation.facts.controllers.keys():
         controller = situation.facts.controllers[voter_id]
         release = _find_known_release(controller.ranges) or RELEASES[-1]
         if not controller.has_reported or not is_since(release, KRAFT_VERSION_UPGRADE):
-            silent.add(voter_id)
-    return frozenset(silent - {leader_id})
+            silent_ids.add(voter_id)
+    return frozenset(silent_ids - {leader_id})
 
 
 def _find_unregistered_ranges(situation: Situation, leader_id: int | None) -> dict[int, Ranges]:
-    """The real ranges that count instead of a registration.
+    """Return the ranges of the binaries for each controller that must not be judged by its registration.
 
-    A leader checks its own. Kafka does not check a controller that is unregistered or decommissioned, but if that one
-    is to run, it must survive the update.
+    A leader checks the ranges of its own binaries. Kafka does not check a controller that is unregistered or
+    decommissioned, but if that controller is to keep running, it must survive the update.
     """
     ranges = {}
     for node_id, member in situation.members.items():
@@ -166,15 +190,16 @@ def _find_unregistered_ranges(situation: Situation, leader_id: int | None) -> di
         if controller is None or isinstance(controller.ranges, Unknown):
             continue
         is_active = node_id == leader_id and controller.running is True
-        is_unchecked = controller.registered is None or isinstance(controller.registered, Unknown)
-        is_endangered = not member.supports(situation.goal.updates) and (is_unchecked or controller.decommissioned)
+        is_unregistered = controller.registered is None or isinstance(controller.registered, Unknown)
+        is_unchecked = is_unregistered or controller.decommissioned
+        is_endangered = not member.supports(situation.goal.updates) and is_unchecked
         if is_active or is_endangered:
             ranges[node_id] = controller.ranges
     return ranges
 
 
 def _build_image(situation: Situation) -> Image:
-    """An image with just what feature validation and the config audit read."""
+    """Build an image that has only the parts that feature validation and the config audit read."""
     facts = situation.facts
     image = Image()
     image.features = FinalizedFeatures(situation.levels)
@@ -212,9 +237,15 @@ def _build_controller_registrations(situation: Situation) -> dict[int, Controlle
         if ranges is None:
             continue
         if isinstance(ranges, Unknown):
-            # It is reported as not checked. As a missing registration, it would be reported as a blocker too.
+            # Unknown ranges are reported as not checked. Omitting the registration would also report it as a blocker.
             ranges = {update.feature: (0, update.level) for update in situation.goal.updates}
-        registrations[node_id] = ControllerRegistration(node_id, ZERO_UUID, False, (), _list_features(ranges))
+        registrations[node_id] = ControllerRegistration(
+            controller_id=node_id,
+            incarnation_id=ZERO_UUID,
+            zk_migration_ready=False,
+            endpoints=(),
+            features=_list_features(ranges),
+        )
     return registrations
 
 

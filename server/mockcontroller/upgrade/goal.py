@@ -1,4 +1,4 @@
-"""What the operator wants, and has declared."""
+"""The operator's goal: the target release, the options of the plan, and the nodes that are declared gone."""
 
 from __future__ import annotations
 
@@ -26,24 +26,25 @@ class Goal:
     """The target of a check or plan. Raises ``GoalError`` for an invalid ``release_version``."""
 
     release_version: str | None = None
-    """As in Kafka's ``upgrade --release-version``. With ``None``, the cluster is checked as it is."""
+    """The target, as for Kafka's ``upgrade --release-version``. If ``None``, the cluster is checked as it is."""
     gone: AbstractSet[int] = frozenset()
-    """The voters and brokers that are permanently gone. A plan removes no others."""
+    """The ids of the voters and brokers that are permanently gone. A plan removes no other voter or broker."""
     dynamic_quorum: bool = False
-    """Whether to convert a static quorum."""
+    """Whether to convert a static quorum to a dynamic quorum."""
     downgrade: bool = False
     """Whether to plan the command for a lower ``release_version``."""
     config_rules: ConfigRules | None = None
     """The constraints that config validation applies when metadata.version changes."""
     explicit_updates: tuple[Update, ...] | None = None
-    """The levels to finalize, if not those of ``release_version``."""
+    """The levels to finalize instead of the levels of ``release_version``."""
     predicts_kafka: bool = False
-    """Whether the verdict is only whether ``upgrade --release-version`` succeeds now and every node survives it."""
+    """Whether the verdict only predicts that ``upgrade --release-version`` succeeds now and every node survives it."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "gone", frozenset(self.gone))
         if self.release_version is None or self.explicit_updates is not None:
             return
+
         try:
             version = metadata_version(self.release_version)
         except ToolError as error:
@@ -53,9 +54,10 @@ class Goal:
 
     @cached_property
     def updates(self) -> tuple[Update, ...]:
-        """All levels of the target, including those that a plan leaves out."""
+        """All feature levels of the target, including the levels that a plan leaves out."""
         if self.explicit_updates is not None:
             return self.explicit_updates
+
         levels = {}
         if self.release_version is not None:
             levels = upgrade_levels(self.release_version)
@@ -65,12 +67,15 @@ class Goal:
 
     @cached_property
     def level(self) -> int | None:
-        """The target metadata.version."""
-        return next((update.level for update in self.updates if update.feature == METADATA_VERSION), None)
+        """The target metadata.version, or ``None`` if the goal has no target."""
+        for update in self.updates:
+            if update.feature == METADATA_VERSION:
+                return update.level
+        return None
 
     @cached_property
     def release(self) -> str | None:
-        """The release that introduced the target level."""
+        """The release that introduced the target level, or the latest known release if the level is unknown."""
         if self.level is None:
             return None
         version = known_metadata_versions().get(self.level)

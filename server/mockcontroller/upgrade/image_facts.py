@@ -1,4 +1,7 @@
-"""Converts a metadata image to facts. What only running nodes can show is unknown here, and inspectors add it."""
+"""Converts a metadata image to facts.
+
+An image cannot show the state of the running nodes. That state is unknown here, and the inspectors add it.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,6 @@ from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from mockcontroller.decisions.features.validation import LACKS_IT, range_map
 from mockcontroller.decisions.quorum.decommission import PERMISSIVE_HIGHEST
 from mockcontroller.metadata.bootstrap import MIN_INSYNC_REPLICAS
-from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.quorum import Voter
 from mockcontroller.metadata.registrations import ControllerRegistration
@@ -29,34 +31,33 @@ _RANGES_REPLACED = Unknown("decommissioning has replaced the registered ranges",
 
 
 def build_facts(image: Image, static_voter_ids: Iterable[int], leader_id: int | None) -> ClusterFacts:
-    """``static_voter_ids`` are the voters of a static quorum, which the image lacks. They are empty if unknown."""
+    """Build the facts that a metadata image shows.
+
+    ``static_voter_ids`` are the voters of a static quorum, which the image lacks. They are empty if they are unknown.
+    """
     is_dynamic = image.quorum.kraft_version > 0
-    voters: tuple[Voter, ...] | Unknown = image.quorum.recorded_voters
-    if not is_dynamic:
+    if is_dynamic:
+        voters = image.quorum.recorded_voters
+    else:
         voters = tuple(map(Voter, sorted(static_voter_ids)))
-    assert not isinstance(voters, Unknown)
+    quorum = Quorum(
+        voters=voters or Unknown("the log names none; pass --static-voters"),
+        is_dynamic=is_dynamic,
+        has_leader=NOT_IN_THE_LOG,
+        leader_id=leader_id,
+    )
+
     controller_ids = {*image.registrations, *(voter.voter_id for voter in voters)}
-    if not voters:
-        voters = Unknown("the log names none; pass --static-voters")
-    brokers = {}
-    for node_id, broker in image.brokers.items():
-        brokers[node_id] = Broker(
-            node_id=node_id,
-            ranges=range_map(broker.features),
-            fenced=broker.fenced,
-            running=broker.active,
-            registered_configs=broker.static_configs,
-        )
+    controllers = {node_id: build_controller(node_id, image.registrations.get(node_id)) for node_id in controller_ids}
+
     configs = DynamicConfigs(image.configs)
     return ClusterFacts(
         cluster_id=Unknown("the source does not show it", inherent=True),
         # Kafka 3.9 and 4.0 store a kraft.version that has no effect.
         levels={name: level for name, level in image.features.items() if name != KRAFT_VERSION},
-        quorum=Quorum(voters=voters, is_dynamic=is_dynamic, has_leader=NOT_IN_THE_LOG, leader_id=leader_id),
-        controllers={
-            node_id: build_controller(node_id, image.registrations.get(node_id)) for node_id in controller_ids
-        },
-        brokers=brokers,
+        quorum=quorum,
+        controllers=controllers,
+        brokers=_build_brokers(image),
         partitions=_group_partitions(image, configs),
         topic_names=tuple(image.topics.names()),
         dynamic_configs=configs,
@@ -68,17 +69,32 @@ def build_facts(image: Image, static_voter_ids: Iterable[int], leader_id: int | 
     )
 
 
+def _build_brokers(image: Image) -> dict[int, Broker]:
+    brokers = {}
+    for node_id, registration in image.brokers.items():
+        brokers[node_id] = Broker(
+            node_id=node_id,
+            ranges=range_map(registration.features),
+            fenced=registration.fenced,
+            running=registration.active,
+            registered_configs=registration.static_configs,
+        )
+    return brokers
+
+
 def build_controller(node_id: int, registration: ControllerRegistration | None = None) -> Controller:
-    """A controller as far as its registration describes it."""
+    """Build the facts about a controller that its registration shows, if it has a registration."""
     if registration is None:
         return Controller(
             node_id=node_id, registered=None, ranges=_NOT_REGISTERED, running=NOT_IN_THE_LOG, caught_up=NOT_IN_THE_LOG
         )
-    registered = range_map(registration.features)
+
+    registered_ranges = range_map(registration.features)
+    binary_ranges = _RANGES_REPLACED if is_open(registered_ranges) else registered_ranges
     return Controller(
         node_id=node_id,
-        registered=registered,
-        ranges=_RANGES_REPLACED if is_open(registered) else registered,
+        registered=registered_ranges,
+        ranges=binary_ranges,
         running=NOT_IN_THE_LOG,
         caught_up=NOT_IN_THE_LOG,
         endpoints=registration.endpoints,
@@ -87,40 +103,46 @@ def build_controller(node_id: int, registration: ControllerRegistration | None =
 
 
 def is_open(ranges: Ranges) -> bool:
-    """Whether these are the ranges that decommissioning writes, which admit any level."""
+    """Return whether these are the ranges that decommissioning writes, which admit any level."""
     _, highest = ranges.get(METADATA_VERSION, LACKS_IT)
     return highest == PERMISSIVE_HIGHEST
 
 
 def _group_partitions(image: Image, configs: DynamicConfigs) -> Partitions:
-    own_minimums = _read_topic_minimums(configs)
-    # Nearly all partitions are in sync. Their replicas are a much cheaper key for them than a layout.
-    in_sync: dict[int | None, dict[frozenset[int], list[str]]] = defaultdict(lambda: defaultdict(list))
+    """Group the names of the image's topics by the layouts of their partitions."""
+    topic_min_isrs = _read_topic_min_isrs(configs)
+    # Nearly all partitions are in sync. They are first grouped by their min.insync.replicas and replica set, because
+    # those are much cheaper keys than a layout.
+    in_sync_topics: dict[int | None, dict[frozenset[int], list[str]]] = defaultdict(lambda: defaultdict(list))
     topics_by_layout: dict[Layout, list[str]] = {}
     for topic in image.topics.all():
         name = topic.name
-        min_isr = own_minimums.get(name)
-        topics_by_replicas = in_sync[min_isr]
+        min_isr = topic_min_isrs.get(name)
+        topics_by_replicas = in_sync_topics[min_isr]
         for partition in topic.partitions.values():
             replicas = partition.replicas
-            if len(partition.isr) == len(replicas) and partition.leader >= 0 and not partition.removing_replicas:
+            has_full_isr = len(partition.isr) == len(replicas)
+            if has_full_isr and partition.leader >= 0 and not partition.removing_replicas:
                 topics_by_replicas[frozenset(replicas)].append(name)
             elif replicas:
                 # A mock without brokers has partitions without replicas, which no step can affect.
                 topics_by_layout.setdefault(_build_layout(partition, min_isr), []).append(name)
-    for min_isr, topics_by_replicas in in_sync.items():
-        for brokers, names in topics_by_replicas.items():
-            known_names = topics_by_layout.setdefault(Layout(brokers, brokers, min_isr), names)
-            if known_names is not names:
-                known_names += names
+
+    for min_isr, topics_by_replicas in in_sync_topics.items():
+        for replica_ids, names in topics_by_replicas.items():
+            layout = Layout(replicas=replica_ids, isr=replica_ids, min_isr=min_isr)
+            # Looking up a layout is costly, so one call both finds an existing list and inserts a new one.
+            stored_names = topics_by_layout.setdefault(layout, names)
+            if stored_names is not names:
+                stored_names.extend(names)
     return Partitions(topics_by_layout)
 
 
-def _read_topic_minimums(configs: DynamicConfigs) -> Mapping[str, int | None]:
-    owners: Iterable[Resource] = configs.find_owners(MIN_INSYNC_REPLICAS)
+def _read_topic_min_isrs(configs: DynamicConfigs) -> Mapping[str, int | None]:
+    """Return the min.insync.replicas of each topic that sets its own, by topic name. An invalid value is ``None``."""
     return {
         owner.name: parse_min_isr(configs[owner][MIN_INSYNC_REPLICAS])
-        for owner in owners
+        for owner in configs.find_owners(MIN_INSYNC_REPLICAS)
         if owner.type == ConfigResourceType.TOPIC
     }
 

@@ -1,4 +1,4 @@
-"""The render stage: an assessment as JSON."""
+"""Renders an assessment as JSON."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 from kafkaproto.protocol.releases import METADATA_VERSION
 from mockcontroller.upgrade.assessment import Assessment, Outcome
 from mockcontroller.upgrade.blockers import Blocker, Report
-from mockcontroller.upgrade.findings import Finding
+from mockcontroller.upgrade.findings import Finding, RuleResult
 from mockcontroller.upgrade.node_table import list_nodes_json
 from mockcontroller.upgrade.rendering import describe_finding, describe_verdict, list_assumptions, list_not_checked
 from mockcontroller.upgrade.rules.features import leader_accepts_target, validate_now
@@ -16,13 +16,14 @@ from mockcontroller.upgrade.unknown import Unknown, UnknownFactError
 
 
 def render_json(assessment: Assessment) -> dict[str, Any]:
-    """The report for programs. docs/upgrading.md describes its keys."""
+    """Render the assessment as a JSON object. docs/upgrading.md describes its keys."""
     situation = assessment.situation
     cluster_id = situation.facts.cluster_id
     validation = validate_target(situation)
-    value = {
+    report = {
         "verdict": describe_verdict(assessment),
         "outcome": str(assessment.outcome),
+        # The keys below override "blocked", "updates" and "obstacles", which cover only the leader's validation here.
         **validation.as_json(),
         "blocked": assessment.outcome is Outcome.BLOCKED,
         "complete": assessment.is_complete,
@@ -35,59 +36,73 @@ def render_json(assessment: Assessment) -> dict[str, Any]:
         "notChecked": list_not_checked(assessment),
         "assumptions": list_assumptions(assessment),
         "outages": [outage.as_json() for outage in assessment.outages],
-        "rules": [
-            {
-                "name": result.rule.name,
-                "status": str(result.status),
-                "reason": result.rule.reason,
-                "source": result.rule.source,
-            }
-            for result in assessment.results
-        ],
+        "rules": [_render_rule_result(result) for result in assessment.results],
     }
     if assessment.steps is not None:
-        value["plan"] = [step.as_json() for step in assessment.steps]
-    return value
+        report["plan"] = [step.as_json() for step in assessment.steps]
+    return report
+
+
+def _render_rule_result(result: RuleResult) -> dict[str, object]:
+    return {
+        "name": result.rule.name,
+        "status": str(result.status),
+        "reason": result.rule.reason,
+        "source": result.rule.source,
+    }
 
 
 def validate_target(situation: Situation) -> Report:
-    """The present leader's validation of the target. It is empty if there is none, or if it cannot be made."""
+    """Return the present leader's validation of the target.
+
+    The report is empty if the goal has no target, or if the validation needs a fact that is unknown.
+    """
     try:
         return validate_now(situation)
     except UnknownFactError:
-        return Report(situation.goal.updates, (), ())
+        # The rules report the unknown fact as not checked.
+        return Report(situation.goal.updates, obstacles=(), skipped=())
 
 
 def list_obstacles(assessment: Assessment, validation: Report) -> list[Blocker | Finding]:
-    """Each feature of each node, each config, and each other blocker. The leader's are in the order of its checks."""
+    """Return one obstacle for each unsupported feature of each node, each invalid config, and each other blocker.
+
+    The leader's obstacles are taken from ``validation``, which has them ungrouped and in the order of its checks.
+    """
     obstacles: list[Blocker | Finding] = []
     for result in assessment.results:
-        blockers = [finding for finding in result.findings if assessment.blocks(finding)]
         if result.rule is leader_accepts_target:
             obstacles += validation.obstacles
             continue
-        for finding in blockers:
-            obstacles += finding.obstacles or [finding]
+        for finding in result.findings:
+            if assessment.blocks(finding):
+                obstacles += finding.obstacles or [finding]
     return obstacles
 
 
 def list_obstacles_json(assessment: Assessment, validation: Report) -> list[dict[str, object]]:
-    return [
-        obstacle.as_json() if isinstance(obstacle, Blocker) else _describe_as_obstacle(assessment.situation, obstacle)
-        for obstacle in list_obstacles(assessment, validation)
-    ]
+    """Return the result of `list_obstacles` as JSON objects that all have the same keys."""
+    json_objects = []
+    for obstacle in list_obstacles(assessment, validation):
+        if isinstance(obstacle, Blocker):
+            json_objects.append(obstacle.as_json())
+        else:
+            json_objects.append(_render_as_obstacle(assessment.situation, obstacle))
+    return json_objects
 
 
-def _describe_as_obstacle(situation: Situation, finding: Finding) -> dict[str, object]:
-    """A violation of a rule, with the keys of a rejection."""
+def _render_as_obstacle(situation: Situation, finding: Finding) -> dict[str, object]:
+    """Render the violation of a rule with the same keys as `Blocker.as_json`."""
+    node_id = finding.node_ids[0] if len(finding.node_ids) == 1 else None
+    remedy = None if finding.advice is None else str(finding.advice)
     return {
         "feature": METADATA_VERSION,
         "level": situation.goal.level,
         "cause": finding.rule,
-        "nodeId": finding.node_ids[0] if len(finding.node_ids) == 1 else None,
+        "nodeId": node_id,
         "role": None,
         "supported": None,
         "config": None,
         "reason": finding.text,
-        "remedy": None if finding.advice is None else str(finding.advice),
+        "remedy": remedy,
     }

@@ -1,4 +1,4 @@
-"""The nodes that stay in the cluster, each with the facts of all its roles."""
+"""The nodes that stay in the cluster, and the releases that their feature ranges indicate."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ from mockcontroller.upgrade.unknown import Unknown
 
 @dataclass(frozen=True)
 class Member:
-    """One process. It has no ``controller`` if that role is stale, and no ``broker`` if that one is gone."""
+    """A Kafka process that stays in the cluster, with the facts of each of its roles.
+
+    ``controller`` and ``broker`` are ``None`` if the process lacks that role, or if the role is stale or gone.
+    """
 
     node_id: int
     controller: Controller | None
@@ -33,50 +36,63 @@ class Member:
 
     @property
     def roles(self) -> tuple[Controller | Broker, ...]:
+        """The roles that the process has, with the controller first."""
         return tuple(role for role in (self.controller, self.broker) if role is not None)
 
     @property
     def is_down(self) -> bool:
-        """Whether the process does not run. A combined node whose broker is only fenced still runs."""
+        """Whether the process is not running. A combined node whose broker is only fenced is still running."""
         return self.has_down_role and not any(role.running is True for role in self.roles)
 
     @property
     def has_down_role(self) -> bool:
+        """Whether at least one of the roles is known not to be running."""
         return any(role.running is False for role in self.roles)
 
     @property
     def runs_as_controller(self) -> bool:
-        """If so, ``--gone`` is rejected for it, whatever the state of its broker."""
+        """Whether the controller role is running, in which case ``--gone`` is rejected whatever the broker's state."""
         return self.controller is not None and self.controller.running is True
 
     @cached_property
     def release(self) -> str | Unknown:
-        """The oldest release that one of its roles shows. The roles share their binaries, so one is enough."""
+        """The oldest release that any of the roles indicates.
+
+        The roles share their binaries, so the release is unknown only if no role indicates it.
+        """
         releases = [find_release(role.ranges) for role in self.roles]
-        known = [release for release in releases if isinstance(release, str)]
-        return min(known, key=release_number, default=releases[0])
+        known_releases = [release for release in releases if isinstance(release, str)]
+        return min(known_releases, key=release_number, default=releases[0])
 
     def predates(self, release: str) -> bool:
-        """Whether it may be running an earlier release."""
-        own = self.release
-        return isinstance(own, Unknown) or not is_since(own, release)
+        """Return whether the node runs an earlier release than this, or has an unknown release."""
+        return isinstance(self.release, Unknown) or not is_since(self.release, release)
 
     def supports(self, updates: Collection[Update]) -> bool:
-        """Whether it is known to support these levels."""
-        known = [role.ranges for role in self.roles if not isinstance(role.ranges, Unknown)]
-        if not known:
+        """Return whether the node is known to support the levels of all these updates."""
+        known_ranges = [role.ranges for role in self.roles if not isinstance(role.ranges, Unknown)]
+        if not known_ranges:
             return not updates
-        return all(supports(ranges, update) for update in updates for ranges in known)
+        for ranges in known_ranges:
+            if not all(supports(ranges, update) for update in updates):
+                return False
+        return True
 
 
 def supports(ranges: Ranges, update: Update) -> bool:
-    """Whether the level is not too high. A level that is too low is a matter of the log, and has its own rule."""
+    """Return whether the update's level does not exceed the highest level in the ranges.
+
+    The lowest level is not compared. A level that is too low concerns the metadata log, and has its own rule.
+    """
     _, highest = ranges.get(update.feature, LACKS_IT)
     return update.level <= highest
 
 
 def find_release(ranges: Ranges | Unknown) -> str | Unknown:
-    """The release of a node with these ranges. One that is newer than all known ones counts as the latest."""
+    """Return the release of a node with these ranges.
+
+    A release that is newer than every known release counts as the latest known release.
+    """
     if isinstance(ranges, Unknown):
         return ranges
     _, highest = ranges.get(METADATA_VERSION, LACKS_IT)
@@ -87,9 +103,14 @@ def find_release(ranges: Ranges | Unknown) -> str | Unknown:
 
 @cache
 def find_release_ranges(release: str) -> Ranges:
-    """What a release supports. Before controllers registered, metadata.version was the only feature."""
+    """Return the feature ranges that a release supports."""
     if release in REGISTERING_RELEASES:
         return registered_features(release)
+
+    # A newer release is assumed to have the features of the latest known release. An older release predates
+    # controller registration, when metadata.version was the only feature.
+    features: Ranges = {}
+    if is_since(release, RELEASES[-1]):
+        features = registered_features(RELEASES[-1])
     levels = [level for level, version in known_metadata_versions().items() if is_since(release, version.release)]
-    features = registered_features(RELEASES[-1]) if is_since(release, RELEASES[-1]) else {}
     return {**features, METADATA_VERSION: (min(levels), max(levels))}

@@ -1,4 +1,7 @@
-"""Reads the settings that rules need from a node's static configs. An unknown input gives an unknown result."""
+"""Reads the settings that the rules need from a node's static configs.
+
+Each reader returns an `Unknown` if the configs, or the value that it needs, are unknown.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +23,7 @@ _LOCAL_HOSTS = ("localhost", "127.0.0.1", "::1")
 
 
 def read_setting(properties: Properties | Unknown, name: str, default: str = "") -> str | Unknown:
+    """Return the text of a setting, or the default if it is not set."""
     if isinstance(properties, Unknown):
         return properties
     return properties.get(name, default)
@@ -27,14 +31,15 @@ def read_setting(properties: Properties | Unknown, name: str, default: str = "")
 
 @lru_cache(maxsize=64)
 def parse_min_isr(text: str) -> int | None:
-    """``None`` for an invalid value, which a broker ignores."""
-    number = whole_number(text.strip(), 32)
+    """Parse a min.insync.replicas value. Return ``None`` for an invalid value, which a broker ignores."""
+    number = whole_number(text.strip(), bits=32)
     if number is None or number < 1:
         return None
     return number
 
 
 def read_min_isr(properties: Properties | Unknown) -> int | Unknown:
+    """Return the static min.insync.replicas, or Kafka's default if it is not set."""
     text = read_setting(properties, MIN_INSYNC_REPLICAS, DEFAULT_MIN_INSYNC_REPLICAS)
     if isinstance(text, Unknown):
         return text
@@ -42,7 +47,7 @@ def read_min_isr(properties: Properties | Unknown) -> int | Unknown:
 
 
 def read_voter_list(properties: Properties | Unknown) -> Mapping[int, Address] | Unknown:
-    """The entries of ``controller.quorum.voters``."""
+    """Return the addresses in ``controller.quorum.voters`` by voter id. The mapping is empty if it is not set."""
     text = read_setting(properties, STATIC_VOTERS)
     if isinstance(text, Unknown):
         return text
@@ -51,7 +56,7 @@ def read_voter_list(properties: Properties | Unknown) -> Mapping[int, Address] |
 
 @lru_cache(maxsize=64)
 def _parse_voter_list(text: str) -> Mapping[int, Address] | Unknown:
-    # Each planned restart asks for every node's list, and nearly all are the same.
+    # Cached because each planned restart reads the list of every node, and nearly all lists are the same.
     try:
         return parse_voter_list(text)
     except ValueError as error:
@@ -59,6 +64,7 @@ def _parse_voter_list(text: str) -> Mapping[int, Address] | Unknown:
 
 
 def read_bootstrap_servers(properties: Properties | Unknown) -> tuple[Address, ...] | Unknown:
+    """Return the addresses in ``controller.quorum.bootstrap.servers``. The tuple is empty if it is not set."""
     text = read_setting(properties, QUORUM_BOOTSTRAP_SERVERS)
     if isinstance(text, Unknown):
         return text
@@ -71,6 +77,7 @@ def read_bootstrap_servers(properties: Properties | Unknown) -> tuple[Address, .
 
 
 def has_controller_role(properties: Properties | Unknown) -> bool | Unknown:
+    """Return whether ``process.roles`` includes the controller role."""
     roles = read_setting(properties, PROCESS_ROLES)
     if isinstance(roles, Unknown):
         return roles
@@ -78,7 +85,7 @@ def has_controller_role(properties: Properties | Unknown) -> bool | Unknown:
 
 
 def read_listener_name(properties: Properties | Unknown) -> str | Unknown:
-    """The first controller listener, which is the one that voters use among themselves."""
+    """Return the name of the first controller listener, which the voters use to connect to each other."""
     text = read_setting(properties, node_listeners.OF_CONTROLLERS)
     if isinstance(text, Unknown):
         return text
@@ -89,7 +96,7 @@ def read_listener_name(properties: Properties | Unknown) -> str | Unknown:
 
 
 def read_bound_address(properties: Properties | Unknown) -> Address | Unknown:
-    """Where the first controller listener accepts connections."""
+    """Return the address at which the first controller listener accepts connections."""
     address = _read_controller_address(properties, node_listeners.LISTENERS)
     if address is None:
         return Unknown(f"{node_listeners.LISTENERS} has no controller listener", inherent=True)
@@ -97,7 +104,10 @@ def read_bound_address(properties: Properties | Unknown) -> Address | Unknown:
 
 
 def read_advertised_address(properties: Properties | Unknown) -> Address | Unknown:
-    """The address that a controller reports as its own. If it is a wildcard, Kafka derives a host name."""
+    """Return the address that a controller reports as its own, which defaults to its bound address.
+
+    If the result is a wildcard address, Kafka advertises a host name that it derives instead.
+    """
     address = _read_controller_address(properties, node_listeners.ADVERTISED)
     if address is None:
         return read_bound_address(properties)
@@ -105,6 +115,7 @@ def read_advertised_address(properties: Properties | Unknown) -> Address | Unkno
 
 
 def _read_controller_address(properties: Properties | Unknown, setting: str) -> Address | Unknown | None:
+    """Return the address of the first controller listener in a list of listeners, or ``None`` if it is not listed."""
     name = read_listener_name(properties)
     if isinstance(name, Unknown):
         return name
@@ -118,10 +129,13 @@ def _read_controller_address(properties: Properties | Unknown, setting: str) -> 
 
 
 def is_same_address(first: Address, second: Address) -> bool:
-    """Names are compared as text, since only the nodes' own resolvers know where they lead."""
+    """Return whether two addresses have the same port and host name.
+
+    Host names are compared as text, since only the nodes' own resolvers know which machine a name refers to.
+    """
     return first.port == second.port and first.host.lower() == second.host.lower()
 
 
 def is_local_only(address: Address) -> bool:
-    """Whether the address leads every machine that dials it to itself."""
+    """Return whether every machine that connects to the address would reach only itself."""
     return address.is_wildcard or address.host.lower() in _LOCAL_HOSTS

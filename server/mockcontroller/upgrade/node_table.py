@@ -15,10 +15,13 @@ from mockcontroller.upgrade.wording import format_metadata_version
 
 _HEADER = ("ID", "ROLE", "STATE", "RELEASE", "SUPPORTS UP TO")
 _MAX_SEPARATE_ROWS = 12
+"""The number of nodes above which nodes with identical cells share a row."""
 _UNKNOWN = "unknown"
 
 
 class _Row(NamedTuple):
+    """The cells of a table row that follow the node id."""
+
     role: str
     state: str
     release: str
@@ -26,13 +29,14 @@ class _Row(NamedTuple):
 
 
 def list_nodes_json(situation: Situation) -> list[dict[str, object]]:
+    """Return one JSON object for each controller and for each broker."""
     roles: list[Controller | Broker] = [*situation.facts.controllers.values(), *situation.facts.brokers.values()]
     return [
         {
             "nodeId": role.node_id,
-            "kind": _name_kind(situation, role),
-            "state": _name_state(situation, role),
-            "release": _name_release(role),
+            "kind": _classify_role(situation, role),
+            "state": _classify_state(situation, role),
+            "release": _infer_role_release(role),
             "lastFetchAgeMs": role.last_fetch_age_ms,
         }
         for role in roles
@@ -40,67 +44,101 @@ def list_nodes_json(situation: Situation) -> list[dict[str, object]]:
 
 
 def build_node_rows(situation: Situation) -> list[Sequence[str]]:
-    """A header and the rows. In a large cluster, nodes that are alike share a row."""
+    """Return the header and the rows of the node table, or an empty list if there are no nodes.
+
+    In a large cluster, nodes with identical cells share a row.
+    """
+    node_rows = _build_row_per_node(situation)
+    if not node_rows:
+        return []
+
+    table: list[Sequence[str]] = [_HEADER]
+    if len(node_rows) <= _MAX_SEPARATE_ROWS:
+        for node_id, row in node_rows:
+            table.append((str(node_id), *row))
+        return table
+
+    ids_by_row: dict[_Row, list[int]] = {}
+    for node_id, row in node_rows:
+        ids_by_row.setdefault(row, []).append(node_id)
+    for row, node_ids in ids_by_row.items():
+        table.append((_format_id_ranges(node_ids), *row))
+    return table
+
+
+def _build_row_per_node(situation: Situation) -> list[tuple[int, _Row]]:
+    """Return the id and the row of each node, controllers first. A combined node has a single row."""
     facts = situation.facts
-    rows: list[tuple[int, _Row]] = []
+    node_rows = []
     combined_ids = set()
     for node_id, controller in facts.controllers.items():
         row = _build_row(situation, controller)
-        if node_id in facts.brokers and _is_one_process(situation, controller, facts.brokers[node_id]):
-            row = _combine(row, _build_row(situation, facts.brokers[node_id]))
+        broker = facts.brokers.get(node_id)
+        if broker is not None and _is_one_process(situation, controller, broker):
+            row = _combine_rows(row, _build_row(situation, broker))
             combined_ids.add(node_id)
-        rows.append((node_id, row))
+        node_rows.append((node_id, row))
+
     for node_id, broker in facts.brokers.items():
         if node_id not in combined_ids:
-            rows.append((node_id, _build_row(situation, broker)))
-    if not rows:
-        return []
-    if len(rows) <= _MAX_SEPARATE_ROWS:
-        return [_HEADER, *((str(node_id), *row) for node_id, row in rows)]
-    ids_by_row: dict[_Row, list[int]] = {}
-    for node_id, row in rows:
-        ids_by_row.setdefault(row, []).append(node_id)
-    return [_HEADER, *((_format_ranges(node_ids), *row) for row, node_ids in ids_by_row.items())]
+            node_rows.append((node_id, _build_row(situation, broker)))
+    return node_rows
 
 
-def _format_ranges(node_ids: Sequence[int]) -> str:
-    """Such as ``1-3,7``."""
+def _format_id_ranges(node_ids: Sequence[int]) -> str:
+    """Format node ids with consecutive ids collapsed to a range, as in ``1-3,7``."""
     runs: list[list[int]] = []
     for node_id in node_ids:
         if runs and runs[-1][-1] == node_id - 1:
             runs[-1].append(node_id)
         else:
             runs.append([node_id])
-    return ",".join(str(run[0]) if len(run) == 1 else f"{run[0]}-{run[-1]}" for run in runs)
+    return ",".join(map(_format_run, runs))
+
+
+def _format_run(consecutive_ids: Sequence[int]) -> str:
+    if len(consecutive_ids) == 1:
+        return str(consecutive_ids[0])
+    return f"{consecutive_ids[0]}-{consecutive_ids[-1]}"
 
 
 def _is_one_process(situation: Situation, controller: Controller, broker: Broker) -> bool:
-    """A running broker may have taken over the id of a stale controller."""
+    """Return whether a controller and a broker with the same id are the roles of one combined node.
+
+    They are not if a running broker has taken over the id of a stale controller.
+    """
     return not situation.is_stale(controller) or broker.running is False
 
 
-def _combine(controller: _Row, broker: _Row) -> _Row:
-    known = broker if controller.release == _UNKNOWN else controller
-    state = ", ".join(dict.fromkeys((controller.state, broker.state)))
-    return known._replace(role=f"{controller.role}, {broker.role}", state=state)
+def _combine_rows(controller_row: _Row, broker_row: _Row) -> _Row:
+    """Merge the rows of a combined node. The release is the controller's, unless that is unknown."""
+    release_row = broker_row if controller_row.release == _UNKNOWN else controller_row
+    distinct_states = dict.fromkeys((controller_row.state, broker_row.state))
+    return _Row(
+        role=f"{controller_row.role}, {broker_row.role}",
+        state=", ".join(distinct_states),
+        release=release_row.release,
+        highest_level=release_row.highest_level,
+    )
 
 
 def _build_row(situation: Situation, role: Controller | Broker) -> _Row:
     return _Row(
-        role=_name_kind(situation, role),
+        role=_classify_role(situation, role),
         state=_describe_state(situation, role),
-        release=_name_release(role) or _UNKNOWN,
+        release=_infer_role_release(role) or _UNKNOWN,
         highest_level=_describe_highest_level(role),
     )
 
 
-def _name_kind(situation: Situation, role: Controller | Broker) -> str:
+def _classify_role(situation: Situation, role: Controller | Broker) -> str:
     if isinstance(role, Broker):
         return "broker"
     return "voter" if role.node_id in situation.voter_ids else "non-voter"
 
 
-def _name_state(situation: Situation, role: Controller | Broker) -> str:
+def _classify_state(situation: Situation, role: Controller | Broker) -> str:
+    """Return the short state of a role, as the JSON report has it."""
     if situation.is_gone(role):
         return "gone"
     if isinstance(role, Broker):
@@ -115,13 +153,14 @@ def _name_state(situation: Situation, role: Controller | Broker) -> str:
 
 
 def _describe_state(situation: Situation, role: Controller | Broker) -> str:
-    """The state, with what makes it misleading alone."""
-    state = _name_state(situation, role)
+    """Return the state for the table, with details where the short state alone would mislead."""
+    state = _classify_state(situation, role)
     if state == "unfenced" and role.running is False:
         return "unfenced but not serving"
     if state == "not fetching" and role.last_fetch_age_ms is not None:
         # A node that fetched a short while ago may only be paused.
         return f"not fetching (last fetch {role.last_fetch_age_ms // 1000} s ago)"
+
     if isinstance(role, Broker) or role.running is not True:
         return state
     if role.new_directory_id is not None:
@@ -131,15 +170,18 @@ def _describe_state(situation: Situation, role: Controller | Broker) -> str:
     return "lagging" if role.caught_up is False else state
 
 
-def _name_release(role: Controller | Broker) -> str | None:
+def _infer_role_release(role: Controller | Broker) -> str | None:
     return None if isinstance(role.ranges, Unknown) else infer_release(role.ranges)
 
 
 def _describe_highest_level(role: Controller | Broker) -> str:
+    """Describe the highest metadata.version that the role supports."""
     if not isinstance(role.ranges, Unknown):
         _, highest = role.ranges.get(METADATA_VERSION, LACKS_IT)
         return format_metadata_version(highest)
+
+    # The ranges of a decommissioned controller's binaries are unknown, but its registration admits any level.
     registered = role.registered if isinstance(role, Controller) else None
-    if registered is None or isinstance(registered, Unknown) or not is_open(registered):
+    if registered is None or isinstance(registered, Unknown):
         return _UNKNOWN
-    return "any level"
+    return "any level" if is_open(registered) else _UNKNOWN

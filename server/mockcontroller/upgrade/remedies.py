@@ -1,4 +1,7 @@
-"""The command lines that reports and error messages suggest, quoted for a POSIX shell."""
+"""Builds the command lines that reports and error messages suggest, quoted for a POSIX shell.
+
+No function here runs a command. The parameter ``at`` is the `Connection` at which the command reaches the cluster.
+"""
 
 from __future__ import annotations
 
@@ -19,37 +22,45 @@ class Connection(NamedTuple):
 
     options: tuple[str, ...] = ()
     controller_options: tuple[str, ...] = ()
-    """For commands that work only at controllers."""
+    """The options for commands that work only at controllers."""
     planner_options: tuple[str, ...] = ()
-    """For ``kafka-upgrade``, which needs both brokers and controllers."""
+    """The options for ``kafka-upgrade``, which needs both brokers and controllers."""
 
     def pin(self, cluster_id: str, *, every_command: bool) -> Connection:
-        """The same connection, which fails at another cluster: for ``kafka-upgrade``, or for every command."""
-        pinned = self._replace(planner_options=_pin(self.planner_options, cluster_id))
+        """Return a connection whose commands fail at a cluster with another id.
+
+        Only ``kafka-upgrade`` gets that check, unless ``every_command`` is set.
+        """
+        pinned = self._replace(planner_options=_add_expected_cluster_id(self.planner_options, cluster_id))
         if not every_command:
             return pinned
         return pinned._replace(
-            options=_pin(self.options, cluster_id), controller_options=_pin(self.controller_options, cluster_id)
+            options=_add_expected_cluster_id(self.options, cluster_id),
+            controller_options=_add_expected_cluster_id(self.controller_options, cluster_id),
         )
 
     def as_fallback(self) -> Connection:
-        """The same connection, in a form that a script can override by inserting its own bootstrap option."""
+        """Return the connection in a form that a script can override by inserting its own bootstrap option."""
         return self._replace(
-            options=format_as_fallback(self.options), controller_options=format_as_fallback(self.controller_options)
+            options=format_as_fallback(self.options),
+            controller_options=format_as_fallback(self.controller_options),
         )
 
 
-_NONE = Connection()
+_NO_OPTIONS = Connection()
 _STOP_WAIT_S = 600
 
 
-def _pin(options: tuple[str, ...], cluster_id: str) -> tuple[str, ...]:
-    if any(option.partition("=")[0] == EXPECT_CLUSTER_ID for option in options):
-        return options
+def _add_expected_cluster_id(options: tuple[str, ...], cluster_id: str) -> tuple[str, ...]:
+    for option in options:
+        name, _, _ = option.partition("=")
+        if name == EXPECT_CLUSTER_ID:
+            return options
     return (*options, *format_option(EXPECT_CLUSTER_ID, cluster_id))
 
 
 def wait_until_ok_to_stop(node_id: int, at: Connection, *, accept_unavoidable: bool) -> str:
+    """Return the command that waits until the node can be stopped safely."""
     command = ["kafka-upgrade", "ok-to-stop", *at.planner_options, "--node-id", str(node_id)]
     command += ["--wait", str(_STOP_WAIT_S)]
     if accept_unavoidable:
@@ -57,89 +68,117 @@ def wait_until_ok_to_stop(node_id: int, at: Connection, *, accept_unavoidable: b
     return shlex.join(command)
 
 
-def unregister_broker(broker_id: int | None, at: Connection = _NONE) -> str:
+def unregister_broker(broker_id: int | None, at: Connection = _NO_OPTIONS) -> str:
+    """Return the command that deletes a broker's registration."""
     return shlex.join(["kafka-cluster", "unregister", *at.options, "--id", str(broker_id)])
 
 
-def unregister_controller(controller_id: int | None, at: Connection = _NONE) -> str:
+def unregister_controller(controller_id: int | None, at: Connection = _NO_OPTIONS) -> str:
+    """Return the command that deletes a controller's registration."""
     return shlex.join(["kafka-cluster", "unregister-controller", *at.options, "--id", str(controller_id)])
 
 
-def decommission(controller_id: int | None, at: Connection = _NONE) -> str:
-    """The guarded command, which works with every release."""
+def decommission(controller_id: int | None, at: Connection = _NO_OPTIONS) -> str:
+    """Return the guarded command that decommissions a controller, which works with every release."""
     target = ["--controller-id", str(controller_id), "--reregister"]
     return shlex.join(["kafka-cluster", "decommission-controller", *at.controller_options, *target])
 
 
-def retire(behaviour: Behaviour, metadata_version: int, controller_id: int | None, at: Connection = _NONE) -> str:
-    """The simplest command that stops a controller's registration from blocking upgrades."""
+def retire(behaviour: Behaviour, metadata_version: int, controller_id: int | None, at: Connection = _NO_OPTIONS) -> str:
+    """Return the simplest command that stops a controller's registration from blocking upgrades."""
     if behaviour.deletes(metadata_version):
         return unregister_controller(controller_id, at)
     command = decommission(controller_id, at)
-    return command.removesuffix(" --reregister") if behaviour.patched else command
+    if behaviour.patched:
+        # A patched leader skips a decommissioned registration, so the registration need not be replaced.
+        return command.removesuffix(" --reregister")
+    return command
 
 
-def upgrade_feature(feature: str, level: int, at: Connection = _NONE) -> str:
+def upgrade_feature(feature: str, level: int, at: Connection = _NO_OPTIONS) -> str:
+    """Return the command that raises one feature to this level."""
     return upgrade_features({feature: level}, at)
 
 
 def upgrade_features(levels: Mapping[str, int], at: Connection) -> str:
+    """Return the command that raises the features to these levels."""
     return _change_features("upgrade", levels, at)
 
 
 def downgrade_features(levels: Mapping[str, int], at: Connection) -> str:
-    """Never with ``--unsafe``, which would discard metadata."""
+    """Return the command that lowers the features to these levels.
+
+    The command never has ``--unsafe``, which would discard metadata.
+    """
     return _change_features("downgrade", levels, at)
 
 
 def _change_features(direction: str, levels: Mapping[str, int], at: Connection) -> str:
-    features = [argument for name, level in levels.items() for argument in ("--feature", f"{name}={level}")]
-    return shlex.join(["kafka-features", *at.options, direction, *features])
+    command = ["kafka-features", *at.options, direction]
+    for name, level in levels.items():
+        command += ["--feature", f"{name}={level}"]
+    return shlex.join(command)
 
 
 def upgrade_release(version: str, at: Connection) -> str:
+    """Return the command that raises all features to the levels of a release."""
     return shlex.join(["kafka-features", *at.options, "upgrade", "--release-version", version])
 
 
 def as_dry_run(features_command: str) -> str:
+    """Return the variant of a ``kafka-features`` command that only validates."""
     return f"{features_command} --dry-run"
 
 
-def remove_voter(quorum: QuorumState, voter_id: int | None, at: Connection = _NONE) -> str:
-    """For a voter of a dynamic quorum."""
-    return remove_controller(next(voter for voter in quorum.recorded_voters if voter.voter_id == voter_id), at)
+def remove_voter(quorum: QuorumState, voter_id: int | None, at: Connection = _NO_OPTIONS) -> str:
+    """Return the command that removes the voter with this id from a dynamic quorum."""
+    voter = next(voter for voter in quorum.recorded_voters if voter.voter_id == voter_id)
+    return remove_controller(voter, at)
 
 
 def remove_controller(voter: Voter, at: Connection) -> str:
+    """Return the command that removes this voter from a dynamic quorum."""
     directory = format_option("--controller-directory-id", uuid_to_text(voter.directory_id))
     target = ["--controller-id", str(voter.voter_id), *directory]
     return shlex.join(["kafka-metadata-quorum", *at.options, "remove-controller", *target])
 
 
 def add_controller(at: Connection) -> str:
-    """To be run on the new voter's machine: the tool reads the id, directory and listeners from the node's file."""
+    """Return the command that adds a voter to a dynamic quorum.
+
+    The command must run on the new voter's machine, because it reads the id, directory and listeners from the node's
+    server.properties.
+    """
     options = list(at.options)
     if "--command-config" in options:
+        # The node's file takes the place of the client's file, so drop that option and its value.
         position = options.index("--command-config")
         del options[position : position + 2]
     return shlex.join(["kafka-metadata-quorum", *options, "--command-config", "server.properties", "add-controller"])
 
 
-def alter_configs(resource: Resource, changes: Mapping[str, str | None], at: Connection = _NONE) -> str:
-    """Set these configs of a topic or broker. A value of ``None`` deletes the config."""
-    entity = format_option("--entity-name", resource.name) if resource.name else ("--entity-default",)
-    return _alter("topics" if resource.type == ConfigResourceType.TOPIC else "brokers", entity, changes, at)
+def alter_configs(resource: Resource, changes: Mapping[str, str | None], at: Connection = _NO_OPTIONS) -> str:
+    """Return the command that sets these configs of a topic or broker. A value of ``None`` deletes the config."""
+    entity_type = "topics" if resource.type == ConfigResourceType.TOPIC else "brokers"
+    entity_options = format_option("--entity-name", resource.name) if resource.name else ("--entity-default",)
+    return _format_alter_command(entity_type, entity_options, changes, at)
 
 
 def alter_topics(topics: Sequence[str], changes: Mapping[str, str | None], at: Connection) -> str:
-    """One command line that makes the same changes to many topics. It fails if any of them does."""
-    return f"printf '%s\\n' {shlex.join(topics)} | xargs -I{{}} {_alter('topics', ['--entity-name={}'], changes, at)}"
+    """Return one command line that makes the same changes to many topics, and fails if it fails for any topic."""
+    command_template = _format_alter_command("topics", ["--entity-name={}"], changes, at)
+    return f"printf '%s\\n' {shlex.join(topics)} | xargs -I{{}} {command_template}"
 
 
-def _alter(entity_type: str, entity: Sequence[str], changes: Mapping[str, str | None], at: Connection) -> str:
-    command = ["kafka-configs", *at.options, "--alter", "--entity-type", entity_type, *entity]
-    if added := [f"{name}={value}" for name, value in changes.items() if value is not None]:
-        command += format_option("--add-config", ",".join(added))
-    if deleted := [name for name, value in changes.items() if value is None]:
-        command += format_option("--delete-config", ",".join(deleted))
+def _format_alter_command(
+    entity_type: str, entity_options: Sequence[str], changes: Mapping[str, str | None], at: Connection
+) -> str:
+    assignments = [f"{name}={value}" for name, value in changes.items() if value is not None]
+    deleted_names = [name for name, value in changes.items() if value is None]
+
+    command = ["kafka-configs", *at.options, "--alter", "--entity-type", entity_type, *entity_options]
+    if assignments:
+        command += format_option("--add-config", ",".join(assignments))
+    if deleted_names:
+        command += format_option("--delete-config", ",".join(deleted_names))
     return shlex.join(command)

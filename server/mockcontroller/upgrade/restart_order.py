@@ -17,33 +17,38 @@ from mockcontroller.upgrade.unknown import Unknown
 
 
 def order_restarts(situation: Situation, restarts: Iterable[Restart]) -> list[Restart]:
-    """The preferred order, except that a voter is postponed while the majority depends on it."""
+    """Return the restarts in the preferred order, but postpone a voter while the majority depends on it."""
     preferred = _sort_by_preference(situation, restarts)
-    # The voters of a dynamic quorum share one voter set, which no restart changes. So each order is equally safe.
-    # If the kind of quorum is unknown, the rule cannot rate any order, and the step is reported as not verified.
+    # The voters of a dynamic quorum share one voter set, which no restart changes, so every order is equally safe.
+    # If the kind of quorum is unknown, no order can be rated, and the step is reported as not verified.
     if situation.facts.quorum.is_dynamic is not False:
         return preferred
+
     starts = [restart for restart in preferred if situation.members[restart.node_id].is_down]
     stops = [restart for restart in preferred if not situation.members[restart.node_id].is_down]
     situation = _assume_voters(situation)
     for restart in starts:
-        situation = _start(situation, restart)
+        situation = _simulate_start(situation, restart)
     caught_up = Situation(transitions.catch_up(situation), situation.goal)
     return [*starts, *_postpone_needed_voters(caught_up, stops)]
 
 
 def _sort_by_preference(situation: Situation, restarts: Iterable[Restart]) -> list[Restart]:
-    """Nodes that are down, then standby controllers, the active controller, and brokers. So the leader changes once."""
+    """Sort the restarts: nodes that are down, standby controllers, the active controller, and then brokers.
+
+    In this order, the quorum's leader changes only once.
+    """
     lagging_ids = find_lagging_brokers(situation).keys()
 
     def rank(restart: Restart) -> tuple[bool, ...]:
+        # False sorts before True, so each condition moves a node towards the end.
         member = situation.members[restart.node_id]
         return (
             not member.is_down,
             not member.has_down_role,
             member.controller is None,
             member.node_id == situation.facts.quorum.leader_id,
-            # Stopping a broker that is out of sync costs nothing, and may be what it needs.
+            # Stopping a broker that is out of sync costs nothing, and the restart may let it catch up.
             member.node_id not in lagging_ids,
         )
 
@@ -51,16 +56,23 @@ def _sort_by_preference(situation: Situation, restarts: Iterable[Restart]) -> li
 
 
 def _assume_voters(situation: Situation) -> Situation:
-    """A guess at unknown voters still gives a better order than none. The step reports what was not checked."""
+    """Return the situation with every controller as a voter, if the voters are unknown.
+
+    That guess still gives a better order than ignoring the majority. The step reports the voters as not checked.
+    """
     quorum = situation.facts.quorum
     if not isinstance(quorum.voters, Unknown):
         return situation
-    assumed = replace(quorum, voters=tuple(map(Voter, sorted(situation.voter_ids))))
-    return Situation(replace(situation.facts, quorum=assumed), situation.goal)
+    voters = tuple(Voter(voter_id) for voter_id in sorted(situation.voter_ids))
+    facts = replace(situation.facts, quorum=replace(quorum, voters=voters))
+    return Situation(facts, situation.goal)
 
 
 def _postpone_needed_voters(situation: Situation, restarts: list[Restart]) -> list[Restart]:
-    """Each static voter counts votes by its own list, so the only one that can win must outlast another's restart.
+    """Reorder the restarts so that another voter goes first whenever the next stop would lose the majority.
+
+    Each static voter counts votes by its own list. If only one voter can win an election by its list, that voter must
+    keep running until another voter has restarted with a corrected list.
 
     Dropping gone voters never raises a majority, so there is no need to look further ahead than the next stop.
     """
@@ -68,23 +80,26 @@ def _postpone_needed_voters(situation: Situation, restarts: list[Restart]) -> li
     pending = list(restarts)
     ordered = []
     while voter_restarts := [restart for restart in pending if restart.node_id in voter_ids]:
-        chosen = pending[0]
-        if chosen in voter_restarts and _loses_majority(situation, chosen):
-            chosen = _choose_substitute(situation, voter_restarts) or chosen
-        situation = _start(situation, chosen)
-        pending.remove(chosen)
-        ordered.append(chosen)
+        next_restart = pending[0]
+        if next_restart in voter_restarts and _loses_majority(situation, next_restart):
+            next_restart = _choose_substitute(situation, voter_restarts) or next_restart
+        situation = _simulate_start(situation, next_restart)
+        pending.remove(next_restart)
+        ordered.append(next_restart)
     return [*ordered, *pending]
 
 
 def _choose_substitute(situation: Situation, restarts: list[Restart]) -> Restart | None:
-    """The first restart that keeps the majority, and if possible every partition too."""
+    """Return the first restart that keeps the majority, preferring one that also keeps every partition available."""
     substitutes = [restart for restart in restarts if not _loses_majority(situation, restart)]
     return min(substitutes, key=partial(_breaks_invariant, situation), default=None)
 
 
 def _loses_majority(situation: Situation, restart: Restart) -> bool:
-    """A mere doubt does not count: it is no reason to leave an order that protects the partitions."""
+    """Return whether stopping the node certainly loses the majority.
+
+    An unknown voter state does not count, because it does not justify leaving an order that protects the partitions.
+    """
     findings = collect_findings([majority_is_caught_up], situation.focus_on(stopped_id=restart.node_id))
     return any(finding.outage is not None for finding in findings)
 
@@ -94,7 +109,8 @@ def _breaks_invariant(situation: Situation, restart: Restart) -> bool:
     return any(finding.is_violation for finding in findings)
 
 
-def _start(situation: Situation, restart: Restart) -> Situation:
+def _simulate_start(situation: Situation, restart: Restart) -> Situation:
+    """Return the situation after the node has started and, if one of its roles was down, has caught up."""
     started = Situation(transitions.start_node(situation, restart), situation.goal)
     if not situation.members[restart.node_id].has_down_role:
         return started

@@ -1,4 +1,4 @@
-"""Takes steps on the facts instead of the cluster, and checks the invariants during and after each."""
+"""Applies the steps of a plan to the facts instead of the cluster, and checks the invariants at each step."""
 
 from __future__ import annotations
 
@@ -14,75 +14,99 @@ from mockcontroller.upgrade.steps import Restart, Step
 
 
 class Simulation:
-    """``situation`` is the cluster after the steps so far. Each method returns its step with the findings."""
+    """Tracks the state of a cluster through the steps of a plan.
+
+    ``situation`` is the cluster after the steps so far. The methods that take a step return a copy of that step with
+    the findings of the invariants. Their ``outcome`` parameter has the facts after the step.
+    """
 
     def __init__(self, situation: Situation) -> None:
         self.situation = situation
-        self._findings: list[Finding] | None = None
+        self._cached_findings: list[Finding] | None = None
 
     def _advance(self, facts: ClusterFacts) -> None:
         self.situation = Situation(facts, self.situation.goal)
-        self._findings = None
+        self._cached_findings = None
 
     def _check_invariants(self) -> list[Finding]:
-        if self._findings is None:
-            self._findings = collect_findings(INVARIANTS, self.situation)
-        return self._findings
+        if self._cached_findings is None:
+            self._cached_findings = collect_findings(INVARIANTS, self.situation)
+        return self._cached_findings
 
     def take(self, step: Step, outcome: ClusterFacts) -> Step:
         """Take a step that stops no node."""
-        (checked,) = self.take_together([step], outcome)
-        return checked
+        return self.take_together([step], outcome)[0]
 
     def take_together(self, steps: Sequence[Step], outcome: ClusterFacts) -> list[Step]:
-        """Take independent steps of one kind. There may be thousands, so they share one check."""
+        """Take independent steps of one kind, which share one check because there may be thousands of them.
+
+        The steps get the violations that they cause, and every finding about a fact that was not checked.
+        """
         if not steps:
             return []
-        known = set().union(*(finding.scope for finding in self._check_invariants() if finding.is_violation))
+
+        violated_before: set[object] = set()
+        for finding in self._check_invariants():
+            if finding.is_violation:
+                violated_before |= finding.scope
+
         self._advance(outcome)
         findings = []
         for finding in self._check_invariants():
-            is_caused = finding.is_violation and not finding.scope <= known
-            if is_caused or finding.severity is Severity.NOT_CHECKED:
+            is_new_violation = finding.is_violation and not finding.scope <= violated_before
+            if is_new_violation or finding.severity is Severity.NOT_CHECKED:
                 findings.append(finding)
         return [replace(step, findings=tuple(findings)) for step in steps]
 
     def assume(self, outcome: ClusterFacts) -> None:
-        """Go on from a state that follows from the last step."""
+        """Continue from facts that follow from the last step, without checking the invariants."""
         self._advance(outcome)
 
     def restart(self, step: Step) -> Step:
-        """Start the step's nodes that are down, and then restart the others one at a time."""
-        down = [restart for restart in step.restarts if self.situation.members[restart.node_id].is_down]
-        running = [restart for restart in step.restarts if restart not in down]
-        findings: list[Finding] = []
-        down = [self._gate_if_unfenced(restart) for restart in down]
-        for restart in down:
-            findings += self._start(restart)
-        self._advance(transitions.catch_up(self.situation, [restart.node_id for restart in down]))
-        gated = []
-        for restart in running:
-            was_serving = not self.situation.members[restart.node_id].has_down_role
-            while_stopped = collect_findings(STOP_INVARIANTS, self.situation.focus_on(stopped_id=restart.node_id))
-            gated.append(replace(restart, ok_to_stop=self._format_gate(restart.node_id, while_stopped)))
-            findings += [*while_stopped, *self._start(restart)]
-            if not was_serving:
-                self._advance(transitions.catch_up(self.situation, [restart.node_id]))
-        return replace(step, restarts=(*down, *gated), findings=tuple(findings))
+        """Start the step's nodes that are down, and then restart the other nodes one at a time.
 
-    def _gate_if_unfenced(self, restart: Restart) -> Restart:
-        """A broker that seems down but still has its session may be running after all."""
+        In the returned step, each restart of a node that may be running has its ``ok_to_stop`` command.
+        """
+        starts = [restart for restart in step.restarts if self.situation.members[restart.node_id].is_down]
+        restarts = [restart for restart in step.restarts if restart not in starts]
+        findings: list[Finding] = []
+
+        checked_starts = [self._add_stop_check_if_unfenced(start) for start in starts]
+        for start in checked_starts:
+            findings += self._start(start)
+        self._advance(transitions.catch_up(self.situation, [start.node_id for start in starts]))
+
+        checked_restarts = []
+        for restart in restarts:
+            node_id = restart.node_id
+            had_down_role = self.situation.members[node_id].has_down_role
+            stop_findings = collect_findings(STOP_INVARIANTS, self.situation.focus_on(stopped_id=node_id))
+            checked_restarts.append(replace(restart, ok_to_stop=self._format_stop_check(node_id, stop_findings)))
+            findings += stop_findings
+            findings += self._start(restart)
+            if had_down_role:
+                self._advance(transitions.catch_up(self.situation, [node_id]))
+
+        return replace(step, restarts=(*checked_starts, *checked_restarts), findings=tuple(findings))
+
+    def _add_stop_check_if_unfenced(self, restart: Restart) -> Restart:
+        """Add the ``ok_to_stop`` command for a broker that seems to be down but is not fenced.
+
+        Such a broker still has its session, so it may be running after all.
+        """
         broker = self.situation.members[restart.node_id].broker
         if broker is None or broker.fenced:
             return restart
-        return replace(restart, ok_to_stop=self._format_gate(restart.node_id, ()))
+        return replace(restart, ok_to_stop=self._format_stop_check(restart.node_id, findings=()))
 
     def _start(self, restart: Restart) -> list[Finding]:
-        before = self.situation.members[restart.node_id]
+        """Start a node, and return the findings about its start other than warnings."""
+        member_before_start = self.situation.members[restart.node_id]
         self._advance(transitions.start_node(self.situation, restart))
-        findings = collect_findings(START_INVARIANTS, self.situation.focus_on(started=before))
+        findings = collect_findings(START_INVARIANTS, self.situation.focus_on(started=member_before_start))
         return [finding for finding in findings if finding.severity is not Severity.WARNING]
 
-    def _format_gate(self, node_id: int, findings: Sequence[Finding]) -> str:
+    def _format_stop_check(self, node_id: int, findings: Sequence[Finding]) -> str:
+        """Return the ``ok-to-stop`` command, which accepts unavoidable outages only if the findings predict one."""
         has_unavoidable = any(finding.outage is not None and finding.outage.unavoidable for finding in findings)
         return remedies.wait_until_ok_to_stop(node_id, self.situation.connection, accept_unavoidable=has_unavoidable)

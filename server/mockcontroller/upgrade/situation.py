@@ -1,4 +1,4 @@
-"""A cluster's facts together with the operator's goal: the only input of a rule."""
+"""A cluster's facts together with the operator's goal, which are the only input of a rule."""
 
 from __future__ import annotations
 
@@ -17,112 +17,126 @@ from mockcontroller.upgrade.remedies import Connection
 from mockcontroller.upgrade.unknown import Unknown, require
 
 STRIMZI_LISTENER = "CONTROLPLANE-9090"
+"""The name of the listener that Strimzi gives to every controller."""
 
 
 @dataclass(frozen=True)
 class Situation:
-    """The present cluster, or a moment of a plan. Properties raise ``UnknownFactError`` for an unknown fact."""
+    """The cluster and the goal, either at present or at some point in a plan.
+
+    A property or method that needs an unknown fact raises ``UnknownFactError``.
+    """
 
     facts: ClusterFacts
     goal: Goal
     stopped_id: int | None = None
-    """The node that is being stopped. Rules then report only what its absence causes."""
+    """The id of the node that is being stopped. If set, rules report only what the absence of that node causes."""
     started: Member | None = None
-    """The node that has just been started, as it was before. Rules about starting then judge only that node."""
+    """The node that has just been started, as it was before. If set, rules about starting judge only that node."""
 
     def focus_on(self, *, stopped_id: int | None = None, started: Member | None = None) -> Situation:
-        """The same cluster at one node's stop or start. It shares the members, which take long to derive."""
+        """Return the same cluster at the stop or the start of one node."""
         focused = Situation(self.facts, self.goal, stopped_id, started)
+        # The members take long to derive and do not depend on the focus, so fill the cached property with ours.
         vars(focused)["members"] = self.members
         return focused
 
-    # -- facts that a rule cannot do without
-
     @property
     def log(self) -> LogFacts:
+        """The facts about the metadata log."""
         return require("the metadata log", self.facts.log)
 
     @property
     def partitions(self) -> Partitions:
+        """The partitions of all topics."""
         return require("the partitions", self.facts.partitions)
 
     @property
     def is_dynamic(self) -> bool:
+        """Whether the quorum is dynamic (KIP-853)."""
         return require("whether the quorum is dynamic", self.facts.quorum.is_dynamic)
 
     @property
     def voters(self) -> Mapping[int, Voter]:
-        """The voter set as the leader has it."""
-        return {voter.voter_id: voter for voter in require("which controllers are voters", self.facts.quorum.voters)}
+        """The leader's voter set, by voter id."""
+        voters = require("which controllers are voters", self.facts.quorum.voters)
+        return {voter.voter_id: voter for voter in voters}
 
     @property
     def is_copy(self) -> bool:
-        """Whether the facts come from files, which cannot show what runs."""
+        """Whether the facts come from files, which cannot show which nodes are running."""
         has_leader = self.facts.quorum.has_leader
         return isinstance(has_leader, Unknown) and has_leader.inherent
 
     @property
     def levels(self) -> Mapping[str, int]:
+        """The finalized levels of all features except kraft.version."""
         return require("the finalized levels", self.facts.levels)
 
     def get_level(self, feature: str) -> int:
+        """Return the finalized level of a feature, which is 0 if the feature is disabled."""
         if feature == KRAFT_VERSION:
-            return int(self.is_dynamic)
+            return 1 if self.is_dynamic else 0
         return self.levels.get(feature, 0)
 
     @property
     def level(self) -> int:
+        """The finalized metadata.version."""
         return self.get_level(METADATA_VERSION)
 
-    # -- who belongs to the cluster
-
     def list_configured_voters(self, node_id: int) -> frozenset[int]:
-        """The ids in the ``controller.quorum.voters`` that a node runs with.
+        """Return the ids in the ``controller.quorum.voters`` that a node runs with.
 
-        An unknown list is taken for the leader's. The rule ``voter_lists_are_known`` reports that.
+        An unknown list is assumed to equal the leader's list. The rule ``voter_lists_are_known`` reports that.
         """
         quorum = self.facts.quorum
         if node_id in quorum.planned_lists:
             return quorum.planned_lists[node_id]
         if node_id == quorum.leader_id:
-            return self._leader_list
-        listed = self._read_list(node_id)
-        return self._leader_list if listed is None else listed
+            return self._leader_voter_list
+        voter_ids = self._read_running_voter_list(node_id)
+        return self._leader_voter_list if voter_ids is None else voter_ids
 
     @cached_property
-    def _leader_list(self) -> frozenset[int]:
+    def _leader_voter_list(self) -> frozenset[int]:
+        """The ids in the leader's ``controller.quorum.voters``, from the most reliable source that has them."""
         quorum = self.facts.quorum
         if quorum.declared_voter_ids is not None:
             return quorum.declared_voter_ids
-        listed = None if quorum.leader_id is None else self._read_list(quorum.leader_id)
-        if listed is not None:
-            return listed
+        if quorum.leader_id is not None:
+            voter_ids = self._read_running_voter_list(quorum.leader_id)
+            if voter_ids is not None:
+                return voter_ids
         if quorum.is_dynamic is False and not isinstance(quorum.voters, Unknown):
             return frozenset(self.voters)
         return frozenset()
 
-    def _read_list(self, node_id: int) -> frozenset[int] | None:
+    def _read_running_voter_list(self, node_id: int) -> frozenset[int] | None:
+        """Return the ids in a node's voter list according to its static configs, or ``None`` if those lack it."""
         config = self.facts.get_static_config(node_id)
-        listed = read_voter_list(config.current)
-        if isinstance(listed, Unknown):
+        voter_list = read_voter_list(config.current)
+        if isinstance(voter_list, Unknown):
             return None
-        # No node runs in a static quorum without a list, so such a file shows only part of its configs.
-        if not listed and self.facts.quorum.is_dynamic is False:
-            return None
+
         quorum = self.facts.quorum
-        if config.is_from_file and quorum.is_dynamic is False and quorum.has_leader is True:
-            # The file may have dropped voters already that the running node still counts.
-            return frozenset(listed).union(self.voters)
-        return frozenset(listed)
+        is_static = quorum.is_dynamic is False
+        if is_static and not voter_list:
+            # No node runs in a static quorum without a list, so such a file shows only part of the node's configs.
+            return None
+        if is_static and config.is_from_file and quorum.has_leader is True:
+            # The file may already have dropped voters that the running node still counts.
+            return frozenset(voter_list).union(self.voters)
+        return frozenset(voter_list)
 
     @cached_property
     def voter_ids(self) -> frozenset[int]:
-        """The ids that count as voters under some leader. If the voters are unknown, every controller may be one."""
+        """The ids that some possible leader counts as voters, or all controller ids if the voters are unknown."""
         quorum = self.facts.quorum
         if isinstance(quorum.voters, Unknown):
             return frozenset(self.facts.controllers)
         voter_ids = set(self.voters)
         if quorum.is_dynamic is not True:
+            # In a static quorum, each voter counts by its own list.
             for voter_id in self.voters.keys() - self.goal.gone:
                 voter_ids |= self.list_configured_voters(voter_id)
         return frozenset(voter_ids)
@@ -130,26 +144,33 @@ class Situation:
     @cached_property
     def listed_ids(self) -> frozenset[int]:
         """The ids in the ``controller.quorum.voters`` of any voter that may lead."""
-        return frozenset().union(*(self.list_configured_voters(member.node_id) for member in self.voting_members))
+        voter_lists = [self.list_configured_voters(member.node_id) for member in self.voting_members]
+        return frozenset().union(*voter_lists)
 
     def is_gone(self, role: Controller | Broker) -> bool:
-        """A running broker may have the id of a controller that is gone, so each role is judged alone."""
+        """Return whether the role's id was declared gone, and the role is not known to be running.
+
+        Each role is judged separately, because a running broker may have the id of a controller that is gone.
+        """
         return role.node_id in self.goal.gone and role.running is not True
 
     def is_stale(self, controller: Controller) -> bool:
-        """Whether it is neither a voter nor known to be running."""
+        """Return whether the controller is not a voter, is not known to be running, and will not be started."""
         if controller.node_id in self.voter_ids or controller.running is True:
             return False
         return not self._starts_with_its_broker(controller)
 
     def _starts_with_its_broker(self, controller: Controller) -> bool:
-        """Whether it is part of a combined node that is down, rather than a predecessor of the broker with its id."""
+        """Return whether the controller is part of a combined node that is down.
+
+        Otherwise a broker with the same id is a separate process that has taken over the id.
+        """
         broker = self.facts.brokers.get(controller.node_id)
         if broker is None or broker.running is not False or self.is_gone(broker):
             return False
         has_role = has_controller_role(self.facts.get_static_config(controller.node_id).next)
         if isinstance(has_role, Unknown):
-            # A wrong guess only leaves the registration for the next plan.
+            # Guess by the releases. An incorrect guess only leaves the registration for the next plan.
             return find_release(controller.ranges) == find_release(broker.ranges)
         return has_role
 
@@ -163,6 +184,7 @@ class Situation:
             if not self.is_gone(controller) and not self.is_stale(controller)
         }
         brokers = {node_id: broker for node_id, broker in facts.brokers.items() if not self.is_gone(broker)}
+
         members = {}
         for node_id in sorted({*controllers, *brokers}):
             members[node_id] = Member(
@@ -176,60 +198,74 @@ class Situation:
 
     @cached_property
     def voting_members(self) -> tuple[Member, ...]:
+        """The members that are voters."""
         return tuple(member for member in self.members.values() if member.is_voter)
 
     @cached_property
     def broker_members(self) -> tuple[Member, ...]:
+        """The members that have the broker role."""
         return tuple(member for member in self.members.values() if member.broker is not None)
 
     @cached_property
     def broker_releases(self) -> frozenset[str | Unknown]:
-        """Each release once, since rules ask about them for every topic."""
+        """The distinct releases of the brokers, which rules consult for every topic."""
         return frozenset(member.release for member in self.broker_members)
 
     @property
     def is_strimzi(self) -> bool:
-        """Strimzi gives every controller a listener of this name."""
-        controllers = [member.controller for member in self.voting_members if member.controller is not None]
-        names = {endpoint.name for controller in controllers for endpoint in controller.endpoints}
+        """Whether Strimzi manages the cluster, judging by the names of the voters' listeners."""
+        listener_names: set[str] = set()
+        for member in self.voting_members:
+            if member.controller is not None:
+                listener_names.update(endpoint.name for endpoint in member.controller.endpoints)
         if not isinstance(self.facts.quorum.voters, Unknown):
-            names.update(name for voter in self.facts.quorum.voters for name, _, _ in voter.endpoints)
-        return STRIMZI_LISTENER in names
-
-    # -- the way to the target
+            for voter in self.facts.quorum.voters:
+                listener_names.update(name for name, _, _ in voter.endpoints)
+        return STRIMZI_LISTENER in listener_names
 
     def raises(self, feature: str) -> bool:
+        """Return whether the goal has a higher level for this feature than the finalized level."""
         return any(update.feature == feature and update.level > self.get_level(feature) for update in self.goal.updates)
 
     @property
     def is_downgrade(self) -> bool:
-        """With ``--downgrade`` nothing is raised, even once metadata.version has reached the target."""
-        return self.goal.downgrade or (self.goal.level is not None and self.goal.level < self.level)
+        """Whether a downgrade was requested, or the target is below the finalized metadata.version.
+
+        With ``--downgrade`` no level is raised, even once metadata.version has reached the target.
+        """
+        if self.goal.downgrade:
+            return True
+        return self.goal.level is not None and self.goal.level < self.level
 
     def is_outdated(self, member: Member) -> bool:
-        """Whether it must restart before the target can be finalized, or may have to."""
+        """Return whether the node must restart, or may have to, before the target can be finalized."""
         if self.goal.release is None:
             return False
-        # A patched leader takes a listed controller that is marked for unregistered. A restart removes the mark.
-        is_marked = member.controller is not None and member.controller.decommissioned
-        return not member.supports(self.goal.updates) or (is_marked and member.node_id in self.listed_ids)
+        if not member.supports(self.goal.updates):
+            return True
+        # A patched leader treats a listed controller as unregistered while it is marked as decommissioned. A restart
+        # removes that mark.
+        is_decommissioned = member.controller is not None and member.controller.decommissioned
+        return is_decommissioned and member.node_id in self.listed_ids
 
     @cached_property
     def outdated(self) -> tuple[Member, ...]:
+        """The members that must restart, or may have to, before the target can be finalized."""
         return tuple(filter(self.is_outdated, self.members.values()))
 
     def needs_new_binaries(self, member: Member) -> bool:
+        """Return whether the node is outdated, and may run an earlier release than the target."""
         return self.goal.release is not None and self.is_outdated(member) and member.predates(self.goal.release)
 
     def get_next_release(self, member: Member) -> str | Unknown:
-        """The release that a node starts with."""
+        """Return the release that the node starts with. After a simulated start, that is the release that it runs."""
         if self.started is None and self.goal.release is not None and self.needs_new_binaries(member):
             return self.goal.release
         return member.release
 
     @property
     def starting_members(self) -> tuple[Member, ...]:
-        """The nodes whose ability to start is in question."""
+        """The nodes that the rules about starting judge: the node that has just started, or else all members."""
         if self.started is None:
             return tuple(self.members.values())
         return (self.members[self.started.node_id],)
@@ -238,27 +274,31 @@ class Situation:
     def final_release(self) -> str:
         """The oldest release that a voter runs after the rolling restart."""
         releases = map(self.get_next_release, self.voting_members)
-        known = [release for release in releases if isinstance(release, str)]
-        return min(known, key=release_number, default=self.goal.release or RELEASES[-1])
+        known_releases = [release for release in releases if isinstance(release, str)]
+        return min(known_releases, key=release_number, default=self.goal.release or RELEASES[-1])
 
     def crosses(self, release: str) -> bool:
-        """Whether the plan may take a node from before that release to it or beyond, or this start has."""
+        """Return whether the plan may take a node from before this release to this release or a later release.
+
+        After a simulated start, only the node that has just started is considered.
+        """
         if self.started is not None:
-            return self.started.predates(release) and not self.members[self.started.node_id].predates(release)
+            member_after_start = self.members[self.started.node_id]
+            return self.started.predates(release) and not member_after_start.predates(release)
         if self.goal.release is None or not is_since(self.goal.release, release):
             return False
         return any(member.predates(release) for member in self._outdated_by_release.values())
 
     @cached_property
     def _outdated_by_release(self) -> Mapping[str | Unknown, Member]:
-        """One node of each release, since rules ask about them for every topic."""
+        """One outdated node for each release, which keeps `crosses` cheap enough to call for every topic."""
         return {member.release: member for member in self.outdated}
 
     @property
     def connection(self) -> Connection:
-        """How commands reach the cluster."""
+        """The options by which the suggested commands reach the cluster, pinned to the cluster id if it is known."""
         cluster_id = self.facts.cluster_id
         if isinstance(cluster_id, Unknown) or not cluster_id:
             return self.facts.connection
-        # Released scripts pass the commands of explain-upgrade to Kafka's own tools, which reject the option.
+        # Existing scripts pass the commands of explain-upgrade to Kafka's own tools, which reject the pinning option.
         return self.facts.connection.pin(cluster_id, every_command=not self.goal.predicts_kafka)

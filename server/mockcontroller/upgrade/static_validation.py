@@ -19,68 +19,94 @@ _EXCERPT = Unknown("its file is only an excerpt; pass the whole file")
 _UNMEASURED = Unknown(f"Kafka {OLDEST_MEASURED} rejects its value, and earlier releases were not measured")
 
 
+_Setting = tuple[str, str | Unknown | None]
+"""The name of a config and its value, which is ``None`` if the config is not set."""
+
+
 class StaticValidation(NamedTuple):
+    """The result of validating a node's file."""
+
     violations: tuple[Violation, ...]
     unknowns: Mapping[str, Unknown]
-    """By config, why it could not be checked."""
+    """The reason why a config could not be checked, by config name."""
 
 
 def hide_unknowns(properties: Properties) -> dict[str, str | None]:
-    return {name: None if isinstance(value, Unknown) else value for name, value in properties.items()}
+    """Return the properties with each unknown value replaced by ``None``, as `validate_node` expects them."""
+    values = {}
+    for name, value in properties.items():
+        values[name] = None if isinstance(value, Unknown) else value
+    return values
 
 
-def validate_start(properties: Properties, release: str, before: Member) -> StaticValidation:
-    """What keeps the node, as it was ``before``, from starting with these properties and this release."""
-    found = validate_node(hide_unknowns(properties), release, is_complete=is_whole_file(properties))
-    unknowns = {name: value for name, value in properties.items() if isinstance(value, Unknown)}
-    unknowns = {name: unknown for name, unknown in unknowns.items() if name in found.undecided}
-    if before.config.is_from_file and not is_whole_file(properties):
+def validate_start(properties: Properties, release: str, before_start: Member) -> StaticValidation:
+    """Find the configs that keep a node from starting with these properties and this release.
+
+    ``before_start`` is the node as it was before this start.
+    """
+    is_complete = is_whole_file(properties)
+    result = validate_node(hide_unknowns(properties), release, is_complete=is_complete)
+
+    unknowns = {
+        name: value for name, value in properties.items() if isinstance(value, Unknown) and name in result.undecided
+    }
+    if before_start.config.is_from_file and not is_complete:
         unknowns["rules across settings"] = _EXCERPT
     if not is_since(release, OLDEST_MEASURED):
-        unknowns |= dict.fromkeys(_list_doubtful(properties, before), _UNMEASURED)
-    if not found.violations or isinstance(before.release, Unknown):
-        return StaticValidation(found.violations, unknowns)
-    tolerated = _list_tolerated(before, before.release)
-    lasting = _list_rejected(properties, before.release)
+        unknowns |= dict.fromkeys(_list_doubtful_names(properties, before_start), _UNMEASURED)
+
+    previous_release = before_start.release
+    if not result.violations or isinstance(previous_release, Unknown):
+        return StaticValidation(result.violations, unknowns)
+
+    tolerated = _list_tolerated_settings(before_start, previous_release)
+    rejected_by_previous_release = _list_rejected_settings(properties, previous_release)
     violations = []
-    for violation in found.violations:
-        setting = violation.config, properties.get(violation.config)
+    for violation in result.violations:
+        name = violation.config
+        setting = (name, properties.get(name))
         if setting in tolerated:
             continue
-        if setting in lasting and violation.config not in properties:
-            unknowns[violation.config] = Unknown(f"it is not in the file, but {violation.rule}; pass the whole file")
+        if setting in rejected_by_previous_release and name not in properties:
+            # The node could not have started without this config before either, so the file may be incomplete.
+            unknowns[name] = Unknown(f"it is not in the file, but {violation.rule}; pass the whole file")
         else:
             violations.append(violation)
     return StaticValidation(tuple(violations), unknowns)
 
 
-def _list_doubtful(properties: Properties, before: Member) -> list[str]:
-    """The configs that the oldest measured release rejects, unless the node has shown that it runs with them."""
-    doubtful = _list_rejected(properties, OLDEST_MEASURED) - _list_tolerated(before, OLDEST_MEASURED)
-    return sorted(name for name, _ in doubtful)
+def _list_doubtful_names(properties: Properties, member: Member) -> list[str]:
+    """Return the configs that the oldest measured release rejects, unless the node is known to run with them."""
+    rejected = _list_rejected_settings(properties, OLDEST_MEASURED)
+    tolerated = _list_tolerated_settings(member, OLDEST_MEASURED)
+    return sorted(name for name, _ in rejected - tolerated)
 
 
-def _list_tolerated(member: Member, release: str) -> set[tuple[str, object]]:
-    """The settings that a node runs with despite the release's rules, which therefore do not hold for it."""
+def _list_tolerated_settings(member: Member, release: str) -> set[_Setting]:
+    """Return the settings that the node runs with although the release's rules reject them.
+
+    The running node proves that those rules do not apply to it.
+    """
     if member.config.is_from_file:
-        # The file may have been edited since the node started.
+        # The file may have been edited since the node started, so it proves nothing.
         return set()
-    return _list_rejected(member.config.current, release)
+    return _list_rejected_settings(member.config.current, release)
 
 
-def _list_rejected(properties: Properties | Unknown, release: str) -> set[tuple[str, object]]:
-    """Each name with its value. Releases may reject the same setting by different rules."""
+def _list_rejected_settings(properties: Properties | Unknown, release: str) -> set[_Setting]:
+    """Return the settings that the release rejects.
+
+    Settings are returned instead of violations, because two releases may reject the same setting by different rules.
+    """
     if isinstance(properties, Unknown):
         return set()
-    violations = validate_node(hide_unknowns(properties), release, is_complete=is_whole_file(properties)).violations
-    return {(violation.config, properties.get(violation.config)) for violation in violations}
+    result = validate_node(hide_unknowns(properties), release, is_complete=is_whole_file(properties))
+    return {(violation.config, properties.get(violation.config)) for violation in result.violations}
 
 
 def is_whole_file(properties: Properties) -> bool:
-    """An excerpt of a file lacks what every node needs."""
+    """Return whether the properties look like a whole file rather than an excerpt that lacks essential settings."""
+    if PROCESS_ROLES not in properties or OF_CONTROLLERS not in properties:
+        return False
     needs_listeners = has_controller_role(properties) is True
-    return (
-        PROCESS_ROLES in properties
-        and OF_CONTROLLERS in properties
-        and (LISTENERS in properties or not needs_listeners)
-    )
+    return LISTENERS in properties or not needs_listeners

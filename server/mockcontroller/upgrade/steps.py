@@ -15,6 +15,8 @@ from mockcontroller.upgrade.findings import Finding, Outage, Severity, list_topi
 
 
 class Phase(StrEnum):
+    """The part of an upgrade that a step belongs to."""
+
     PREPARE = "prepare"
     RESTART = "restart"
     STALE_NODES = "stale-nodes"
@@ -24,10 +26,11 @@ class Phase(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Restart:
-    """One node's restart. Without ``release`` it keeps its binaries.
+    """The restart of one node.
 
-    ``properties`` are the changes to its server.properties, where ``None`` removes a line. ``drop_voters`` are the ids
-    to remove from its ``controller.quorum.voters``.
+    ``release`` is the release to install, or ``None`` to keep the binaries. ``properties`` are the changes to the
+    node's server.properties, where ``None`` removes a line. ``drop_voters`` are the ids to remove from its
+    ``controller.quorum.voters``.
     """
 
     node_id: int
@@ -37,15 +40,17 @@ class Restart:
     minimum_version: str | None = None
     """The lowest suitable patch release of ``release``."""
     ok_to_stop: str | None = None
-    """The command to run before stopping the node. ``None`` if it is down."""
+    """The command to run before stopping the node, or ``None`` if the node is down."""
     awaits_snapshot: bool = False
-    """Whether the plan goes on only once the node has written a new metadata snapshot."""
+    """Whether the plan continues only once the node has written a new metadata snapshot."""
 
     @property
     def changes_node(self) -> bool:
+        """Whether the restart changes the node's binaries or configs."""
         return bool(self.release or self.properties or self.drop_voters)
 
     def as_json(self) -> dict[str, object]:
+        """Return the restart as a JSON object."""
         return {
             "nodeId": self.node_id,
             "release": self.release,
@@ -58,13 +63,14 @@ class Restart:
 
 
 class VoterRepair(NamedTuple):
-    """Replaces the voter of an old directory by the node that runs with a new one."""
+    """The replacement of a voter's old directory by the new directory that its node runs with."""
 
     node_id: int
     old_directory_id: uuid.UUID
     new_directory_id: uuid.UUID
 
     def as_json(self) -> dict[str, object]:
+        """Return the repair as a JSON object."""
         return {
             "nodeId": self.node_id,
             "oldDirectoryId": uuid_to_text(self.old_directory_id),
@@ -73,60 +79,68 @@ class VoterRepair(NamedTuple):
 
 
 class Reassignment(NamedTuple):
-    """Moves every replica of the ``sources`` to any of the ``targets`` that has none of that partition."""
+    """The move of every replica on the brokers ``sources`` to one of the ``targets`` that lacks that partition."""
 
     sources: tuple[int, ...]
     targets: tuple[int, ...]
     topics: tuple[str, ...]
 
     def as_json(self) -> dict[str, object]:
+        """Return the reassignment as a JSON object."""
         return {"from": list(self.sources), "to": list(self.targets), **list_topics_json(self.topics)}
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """A command, or manual work if ``command`` is empty. ``obstacles`` still block it after the earlier steps.
-
-    ``updates`` are the levels that it finalizes. ``update`` is the first of them, and ``before`` that feature's level
-    until then. ``has_way_back`` is whether the step can be undone.
-    """
+    """One step of a plan: a command to run, or manual work."""
 
     command: str
+    """The command line, which is empty for manual work."""
     about: str
+    """The description for the operator."""
     update: Update | None = None
+    """The first of ``updates``."""
     before: int | None = None
+    """The level that the feature of ``update`` has before this step."""
     obstacles: tuple[Blocker, ...] = ()
+    """The blockers that remain after the earlier steps."""
     has_way_back: bool = True
+    """Whether the step can be undone."""
     phase: Phase = Phase.PREPARE
     updates: tuple[Update, ...] = ()
+    """The feature levels that the step finalizes."""
     restarts: tuple[Restart, ...] = ()
     effects: tuple[str, ...] = ()
+    """One line for each of ``updates``, which says what the update changes."""
     repair: VoterRepair | None = None
     reassignment: Reassignment | None = None
     instructions: tuple[str, ...] = ()
     """Command lines that help with manual work, and that a script should not run unattended."""
     findings: tuple[Finding, ...] = ()
-    """What the invariants report during and after the step."""
+    """The findings of the invariants during and after the step."""
     needs_decision: bool = False
-    """Whether the plan cannot go on until the operator has resolved something."""
+    """Whether the plan cannot continue until the operator has resolved a finding."""
     pause_s: int = 0
-    """How long to wait after it, for something that no request shows."""
+    """The seconds to wait after the step, for a condition that no request can show."""
     dry_run: str | None = None
-    """A command that changes nothing, to repeat until it succeeds before ``command`` is run."""
+    """A command that changes nothing, to be repeated until it succeeds before ``command`` is run."""
 
     @property
     def kind(self) -> str:
+        """The type of the step, as the JSON report names it."""
         if self.command:
             return "command"
         if self.restarts:
             return "restart"
         if self.repair is not None:
             return "repair-voter"
-        return "operator" if self.reassignment is None else "reassign"
+        if self.reassignment is not None:
+            return "reassign"
+        return "operator"
 
     @property
     def is_safe(self) -> bool | None:
-        """Whether the invariants hold, apart from unavoidable outages. ``None`` if some were not checked."""
+        """Whether the invariants hold apart from unavoidable outages, or ``None`` if some were not checked."""
         if self.obstacles or any(finding.is_violation for finding in self.findings):
             return False
         if any(finding.severity is Severity.NOT_CHECKED for finding in self.findings):
@@ -135,23 +149,28 @@ class Step:
 
     @property
     def outages(self) -> list[Outage]:
+        """The outages that the step's findings report."""
         return [finding.outage for finding in self.findings if finding.outage is not None]
 
     def as_json(self) -> dict[str, object]:
-        update = self.update
+        """Return the step as a JSON object."""
+        feature = None if self.update is None else self.update.feature
+        target_level = None if self.update is None else self.update.level
+        repair = None if self.repair is None else self.repair.as_json()
+        reassignment = None if self.reassignment is None else self.reassignment.as_json()
         return {
             "phase": str(self.phase),
             "kind": self.kind,
             "command": self.command or None,
             "dryRun": self.dry_run,
             "about": self.about or None,
-            "feature": None if update is None else update.feature,
+            "feature": feature,
             "from": self.before,
-            "to": None if update is None else update.level,
-            "updates": [{"feature": each.feature, "level": each.level} for each in self.updates],
+            "to": target_level,
+            "updates": [{"feature": update.feature, "level": update.level} for update in self.updates],
             "restarts": [restart.as_json() for restart in self.restarts],
-            "repair": None if self.repair is None else self.repair.as_json(),
-            "reassignment": None if self.reassignment is None else self.reassignment.as_json(),
+            "repair": repair,
+            "reassignment": reassignment,
             "instructions": list(self.instructions),
             "pauseSeconds": self.pause_s,
             "done": not self.obstacles and not self.needs_decision,

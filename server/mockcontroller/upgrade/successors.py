@@ -1,4 +1,4 @@
-"""Decides whether the value of a removed config can move to the configs that replace it."""
+"""Decides whether the value of a removed config can move to its successors, the configs that replace it."""
 
 from __future__ import annotations
 
@@ -19,41 +19,57 @@ _LAST_WITH_BOTH = "3.9"
 
 
 def is_valid_for_successors(owner: Resource, value: str, removal: Removal) -> bool:
-    """Only numbers move. The successors of other configs hold a secret or have another syntax."""
-    configs = definitions("topic" if owner.type == ConfigResourceType.TOPIC else "broker", removal.release)
-    is_rejected = any(configs.violations(successor, value, None) for successor in removal.successors)
-    return whole_number(value, 64) is not None and not is_rejected
+    """Return whether the value is a number that every successor accepts.
+
+    Only numbers are moved, because the successors of the other removed configs hold a secret or have another syntax.
+    """
+    config_type = "topic" if owner.type == ConfigResourceType.TOPIC else "broker"
+    config_definitions = definitions(config_type, removal.release)
+    is_rejected = any(
+        config_definitions.violations(successor, value, metadata_version=None) for successor in removal.successors
+    )
+    return whole_number(value, bits=64) is not None and not is_rejected
 
 
 def may_shadow_topics(configs: DynamicConfigs, brokers: Collection[Member], name: str, removal: Removal) -> bool:
-    """Whether a broker's config may take precedence over this removed topic config.
+    """Return whether a broker's config may take precedence over this removed topic config.
 
-    Kafka 3.6 to 3.9 prefer a successor even if it is only inherited. A broker passes its own removed config on to
-    topics as the successors.
+    Kafka 3.6 to 3.9 prefer a successor even if the topic only inherits it. A broker passes its own value of the removed
+    config on to topics as the value of the successors.
     """
     if not removal.successors:
         return False
-    owners = [ALL_BROKERS, *(Resource(ConfigResourceType.BROKER, str(broker.node_id)) for broker in brokers)]
-    levels = [configs.get(owner, {}) for owner in owners]
-    synonyms = [broker_synonym(each, release=_LAST_WITH_BOTH) for each in (name, *removal.successors)]
-    return _may_set_any(levels, brokers, list(filter(None, synonyms)))
+
+    dynamic_configs = [configs.get(ALL_BROKERS, {})]
+    for broker in brokers:
+        owner = Resource(ConfigResourceType.BROKER, str(broker.node_id))
+        dynamic_configs.append(configs.get(owner, {}))
+
+    topic_config_names = (name, *removal.successors)
+    synonyms = [broker_synonym(topic_config, release=_LAST_WITH_BOTH) for topic_config in topic_config_names]
+    broker_config_names = [synonym for synonym in synonyms if synonym]
+    return _may_set_any(broker_config_names, dynamic_configs=dynamic_configs, brokers=brokers)
 
 
 def may_shadow_broker(configs: DynamicConfigs, brokers: Collection[Member], owner: Resource, removal: Removal) -> bool:
-    """Whether a successor that the owner inherits may take precedence over its removed dynamic config."""
+    """Return whether a successor that the owner inherits may take precedence over its removed dynamic config."""
     if owner == ALL_BROKERS:
-        return _may_set_any([], brokers, removal.successors)
-    own = [broker for broker in brokers if str(broker.node_id) == owner.name]
-    return _may_set_any([configs.get(ALL_BROKERS, {})], own, removal.successors)
+        return _may_set_any(removal.successors, dynamic_configs=[], brokers=brokers)
+    cluster_wide_configs = configs.get(ALL_BROKERS, {})
+    owning_brokers = [broker for broker in brokers if str(broker.node_id) == owner.name]
+    return _may_set_any(removal.successors, dynamic_configs=[cluster_wide_configs], brokers=owning_brokers)
 
 
-def _may_set_any(dynamic_levels: Iterable[Properties], brokers: Iterable[Member], names: Collection[str]) -> bool:
-    """Whether one of the names may be among these dynamic configs, or the brokers' static ones."""
-    levels = list(dynamic_levels)
+def _may_set_any(names: Collection[str], *, dynamic_configs: Iterable[Properties], brokers: Iterable[Member]) -> bool:
+    """Return whether any of the names may be set in these dynamic configs, or in the brokers' static configs."""
+    if not names:
+        return False
+
+    all_configs = list(dynamic_configs)
     for broker in brokers:
-        static = broker.config.current
-        if isinstance(static, Unknown) or (broker.config.is_from_file and not is_whole_file(static)):
-            # The part that was not read may set it.
-            return bool(names)
-        levels.append(static)
-    return any(name in level for name in names for level in levels)
+        static_configs = broker.config.current
+        if isinstance(static_configs, Unknown) or (broker.config.is_from_file and not is_whole_file(static_configs)):
+            # The part that was not read may set any name.
+            return True
+        all_configs.append(static_configs)
+    return any(not configs.keys().isdisjoint(names) for configs in all_configs)

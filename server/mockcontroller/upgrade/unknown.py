@@ -1,4 +1,4 @@
-"""The value of a fact that could not be read."""
+"""The placeholder for a fact that could not be read, and helpers for code that needs such a fact."""
 
 from __future__ import annotations
 
@@ -11,17 +11,19 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Unknown:
-    """A fact that is not known. ``reason`` says why, and how to supply it, as a clause without a full stop.
+    """A fact that is not known.
 
-    It is ``inherent`` if the source can never show the fact. That is an assumption unless a hazard depends on it. Any
-    other unknown should have been readable, and makes a report incomplete.
+    ``reason`` says why the fact is unknown and how to supply it, as a clause without a full stop.
+
+    ``inherent`` is true if the source can never show the fact. A report then lists the fact as an assumption, unless a
+    hazard depends on it. Any other unknown fact should have been readable, and makes the report incomplete.
     """
 
     reason: str
     inherent: bool = False
 
     def __bool__(self) -> NoReturn:
-        # Otherwise `if running` or `value or ""` would silently choose a side.
+        # Otherwise `if running` or `value or ""` would silently treat an unknown fact as true.
         raise TypeError(f"an unknown fact is neither true nor false: {self.reason}")
 
 
@@ -35,18 +37,23 @@ class UnknownFactError(Exception):
 
 
 def require(subject: str, fact: T | Unknown) -> T:
-    """Return the fact, or raise ``UnknownFactError``. The rule that asked is then not checked."""
+    """Return the fact, or raise ``UnknownFactError`` if it is unknown. ``subject`` names the fact in a report."""
     if isinstance(fact, Unknown):
         raise UnknownFactError(subject, fact)
     return fact
 
 
-def collect_until_unknown(produce: Callable[[], Iterable[T]], conclude: Callable[[UnknownFactError], T]) -> list[T]:
-    """The items that are produced. If an unknown fact ends that, the earlier ones stand, and ``conclude`` adds one."""
+def collect_until_unknown(
+    produce_items: Callable[[], Iterable[T]], convert_error: Callable[[UnknownFactError], T]
+) -> list[T]:
+    """Collect the produced items into a list.
+
+    If the producer raises ``UnknownFactError``, the earlier items are kept, and the converted error is the last item.
+    """
     items = []
     try:
-        for item in produce():
+        for item in produce_items():
             items.append(item)  # noqa: PERF402, since list() would lose the earlier items
     except UnknownFactError as error:
-        items.append(conclude(error))
+        items.append(convert_error(error))
     return items

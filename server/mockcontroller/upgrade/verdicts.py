@@ -1,4 +1,4 @@
-"""What the target's own binaries have said about the inputs of the nodes."""
+"""The results of validating the nodes' inputs with the target release's own binaries."""
 
 from __future__ import annotations
 
@@ -9,18 +9,26 @@ from mockcontroller.upgrade.unknown import Unknown
 
 
 class Objection(NamedTuple):
-    """``subject`` is a config's name, a record's position, or ``None`` for the input as a whole."""
+    """An input that the binaries rejected or could not validate."""
 
     subject: str | None
+    """The name of a config, the position of a record, or ``None`` for the input as a whole."""
     reason: str | Unknown
-    """Kafka's own words, or why it could not judge."""
+    """Kafka's error message, or the reason why Kafka could not validate the input."""
     topics: tuple[str, ...] = ()
+    """The affected topics, if the input is a topic config."""
 
 
 class BinaryVerdicts(NamedTuple):
-    """An input that is unknown was not validated, and has no objection."""
+    """All objections of the binaries of one release.
+
+    An input that is unknown was not validated, and so has no objection.
+    """
 
     release: str
     nodes: Mapping[int, tuple[Objection, ...]]
+    """The objections to each node's static configs, by node id."""
     topics: tuple[Objection, ...]
+    """The objections to topic configs."""
     log: tuple[Objection, ...]
+    """The objections to the metadata log."""

@@ -1,4 +1,4 @@
-"""Phrases that findings and steps share."""
+"""Helpers that format the phrases that findings and steps share."""
 
 from __future__ import annotations
 
@@ -8,25 +8,32 @@ from kafkaproto.protocol.releases import METADATA_VERSION, format_level
 
 
 def format_names(noun: str, names: Iterable[object], limit: int = 20) -> str:
-    """Such as ``broker 1`` or ``brokers 1, 2``. Names beyond the limit are only counted."""
-    texts = list(dict.fromkeys(map(str, names)))
-    listed = ", ".join(texts[:limit])
-    if len(texts) > limit:
-        listed += f" and {len(texts) - limit} more"
-    return f"{pluralize(noun, len(texts))} {listed}"
+    """Format a noun followed by distinct names, as in ``broker 1`` or ``brokers 1, 2``.
+
+    Names beyond the first ``limit`` are only counted.
+    """
+    distinct_names = list(dict.fromkeys(map(str, names)))
+    name_list = ", ".join(distinct_names[:limit])
+    if len(distinct_names) > limit:
+        name_list += f" and {len(distinct_names) - limit} more"
+    return f"{pluralize(noun, len(distinct_names))} {name_list}"
 
 
 def pluralize(noun: str, number: int) -> str:
+    """Return the noun with a plural ``s``, unless the number is 1."""
     return noun if number == 1 else f"{noun}s"
 
 
 def format_count(number: int, noun: str) -> str:
+    """Format a number followed by its noun, as in ``2 warnings``."""
     return f"{number} {pluralize(noun, number)}"
 
 
 def format_metadata_version(level: int) -> str:
+    """Format a level of metadata.version for a report."""
     return format_level(METADATA_VERSION, level)
 
 
 def capitalize(text: str) -> str:
+    """Make the first character uppercase. Unlike `str.capitalize`, this leaves the other characters unchanged."""
     return text[:1].upper() + text[1:]

@@ -1,4 +1,4 @@
-"""`Upgrade`, the released form of a situation, and its conversion to facts and a goal."""
+"""The `Upgrade` class of earlier kafkaproto releases, and its conversion to and from a `Situation`."""
 
 from __future__ import annotations
 
@@ -13,14 +13,15 @@ from kafkaproto.protocol.releases import (
     is_since,
     known_metadata_versions,
 )
-from mockcontroller.decisions.features.validation import LACKS_IT, FeatureContext, Update, range_map
+from mockcontroller.decisions.features.validation import FeatureContext, Update, range_map
 from mockcontroller.decisions.release_changes import KRAFT_VERSION_UPGRADE
 from mockcontroller.metadata.image import Image
 from mockcontroller.upgrade.blockers import Role, UpgradeContext
-from mockcontroller.upgrade.facts import ClusterFacts, Controller, Gap, StaticConfig
+from mockcontroller.upgrade.facts import ClusterFacts, Controller, Gap, Ranges, StaticConfig
 from mockcontroller.upgrade.finalization import build_contexts
 from mockcontroller.upgrade.goal import Goal
 from mockcontroller.upgrade.image_facts import build_controller, build_facts
+from mockcontroller.upgrade.members import supports
 from mockcontroller.upgrade.situation import Situation
 from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.wording import capitalize, format_names
@@ -28,13 +29,17 @@ from mockcontroller.upgrade.wording import capitalize, format_names
 __all__ = ["Member", "Properties", "Upgrade", "format_names"]
 
 Properties = Mapping[str, str | None]
+"""The static configs of a node. An unknown value is ``None``."""
 
 _NO_VALUE = Unknown("no value was given", inherent=True)
 
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A broker or a controller. A combined node is two members. ``None`` means unknown."""
+    """A broker or a controller. A combined node is two members.
+
+    ``ranges`` and ``running`` are ``None`` if they are unknown.
+    """
 
     node_id: int
     role: Role
@@ -44,10 +49,12 @@ class Member:
 
     @property
     def is_broker(self) -> bool:
+        """Whether it is a broker, fenced or not."""
         return self.role in (Role.BROKER, Role.FENCED_BROKER)
 
     @property
     def is_voter(self) -> bool:
+        """Whether it is a voter, running or not."""
         return self.role in (Role.VOTER, Role.GONE_VOTER)
 
     @property
@@ -57,20 +64,24 @@ class Member:
 
     @property
     def release(self) -> str | None:
+        """The release that its ranges indicate, or ``None`` if they indicate none."""
         return infer_release(self.ranges or {})
 
     def predates(self, release: str) -> bool:
-        """Whether it may be running an earlier release."""
+        """Return whether the member may be running an earlier release than this."""
         return self.ranges is None or not is_since(self.release or release, release)
 
     def supports(self, updates: Iterable[Update]) -> bool:
-        limits = (((self.ranges or {}).get(update.feature, LACKS_IT), update.level) for update in updates)
-        return all(level <= highest for (_, highest), level in limits)
+        """Return whether no update exceeds the highest level that the member is known to support."""
+        return all(supports(self.ranges or {}, update) for update in updates)
 
 
 @dataclass(frozen=True)
 class Upgrade:
-    """A cluster, and the ``updates`` to finalize. ``version`` is the ``--release-version`` that stands for them."""
+    """A cluster together with the ``updates`` to finalize.
+
+    ``version`` is the ``--release-version`` that selects those updates, if there is one.
+    """
 
     features: FeatureContext
     context: UpgradeContext
@@ -86,27 +97,31 @@ class Upgrade:
     assumptions: tuple[str, ...] = ()
     unchecked: tuple[str, ...] = ()
     cluster_id: str | None = None
-    """``None`` if it could not be learned or verified."""
+    """The cluster id, or ``None`` if it could not be read or verified."""
     fetch_ages_ms: Mapping[int, int | None] = field(default_factory=dict)
     """The time since each silent node's last fetch, as far as the leader knows."""
 
     facts: ClusterFacts | None = field(default=None, repr=False, compare=False)
-    """The result of an inspection, which has learned more than the other fields can hold."""
+    """The result of an inspection, which has more detail than the other fields. If set, the planner uses it instead."""
 
     @classmethod
     def of(cls, situation: Situation, image: Image) -> Upgrade:
-        """The released form of an inspected cluster."""
-        facts, goal = situation.facts, situation.goal
+        """Convert the situation of an inspected cluster. The image is not modified."""
+        facts = situation.facts
+        goal = situation.goal
         features, context = build_contexts(situation, facts.quorum.leader_id)
+        if all(isinstance(controller.running, Unknown) for controller in facts.controllers.values()):
+            context = replace(context, is_connected=None)
+
         image = image.clone()
         image.features = features.image.features
         image.features.has_legacy_record = situation.log.has_legacy_level
-        if all(isinstance(controller.running, Unknown) for controller in facts.controllers.values()):
-            context = replace(context, is_connected=None)
+
         properties = {}
         for node_id, config in facts.static_configs.items():
             if not isinstance(config.next, Unknown):
                 properties[node_id] = {name: _hide_unknown(value) for name, value in config.next.items()}
+
         return cls(
             features=replace(features, image=image),
             context=context,
@@ -124,6 +139,7 @@ class Upgrade:
 
     @cached_property
     def situation(self) -> Situation:
+        """The same upgrade as an input for the planner's stages."""
         goal = Goal(
             release_version=self.version,
             explicit_updates=self.updates,
@@ -134,58 +150,76 @@ class Upgrade:
         return Situation(self.facts or self._convert_to_facts(), goal)
 
     def _convert_to_facts(self) -> ClusterFacts:
+        """Build the facts from the other fields, for an upgrade that was not created by an inspection."""
         features = self.features
         image = self.image.clone()
+        # The records of an open metadata transaction have not taken effect.
         image.abort_transaction()
         leader_id = self.leader_id
         if leader_id is None and features.node_id >= 0:
             leader_id = features.node_id
         facts = build_facts(image, self.context.voters, leader_id)
+
         static_voters = frozenset(features.static_voters)
         node_ids = {*facts.controllers, *facts.brokers}
-        lists = {node_id: self.listed_voters.get(node_id, static_voters) for node_id in node_ids}
-        configs = {}
-        for node_id, values in self.properties.items():
-            properties = {name: _NO_VALUE if value is None else value for name, value in values.items()}
-            configs[node_id] = StaticConfig(properties, properties)
+        voter_lists = {node_id: self.listed_voters.get(node_id, static_voters) for node_id in node_ids}
+        cluster_id = facts.cluster_id if self.cluster_id is None else self.cluster_id
         facts = replace(
             facts,
-            cluster_id=facts.cluster_id if self.cluster_id is None else self.cluster_id,
-            quorum=replace(facts.quorum, declared_voter_ids=static_voters, planned_lists=lists),
-            static_configs=configs,
+            cluster_id=cluster_id,
+            quorum=replace(facts.quorum, declared_voter_ids=static_voters, planned_lists=voter_lists),
+            static_configs={node_id: _convert_to_static_config(values) for node_id, values in self.properties.items()},
             gaps=tuple(map(_convert_to_gap, self.unchecked)),
             assumptions=self.assumptions,
             connection=self.context.connection,
         )
-        controller_ids = static_voters.union(facts.controllers, *lists.values())
-        controllers = (facts.controllers.get(node_id) or build_controller(node_id) for node_id in controller_ids)
-        return facts.with_controllers(*map(self._observe, controllers))
 
-    def _observe(self, controller: Controller) -> Controller:
-        features, node_id = self.features, controller.node_id
-        advertised = {features.node_id: features.facts.feature_ranges(), **features.advertised}
-        running = node_id == features.node_id or self.context.is_running(node_id)
+        controllers = []
+        for node_id in static_voters.union(facts.controllers, *voter_lists.values()):
+            controller = facts.controllers.get(node_id) or build_controller(node_id)
+            controllers.append(self._add_runtime_state(controller))
+        return facts.with_controllers(*controllers)
+
+    def _add_runtime_state(self, controller: Controller) -> Controller:
+        """Complete the facts about a controller with the state that the image does not show."""
+        node_id = controller.node_id
+        running = self._is_running(node_id)
         if running is not None:
             controller = replace(controller, running=running, caught_up=running)
         return replace(
             controller,
-            ranges=advertised.get(node_id, controller.ranges),
-            patched=features.patched,
-            has_reported=node_id not in features.silent_voters,
+            ranges=self._collect_advertised_ranges().get(node_id, controller.ranges),
+            patched=self.features.patched,
+            has_reported=node_id not in self.features.silent_voters,
             last_fetch_age_ms=self.fetch_ages_ms.get(node_id),
         )
 
+    def _is_running(self, controller_id: int) -> bool | None:
+        """Return whether a controller is running, or ``None`` if that is unknown. The local node always runs."""
+        return controller_id == self.features.node_id or self.context.is_running(controller_id)
+
+    def _collect_advertised_ranges(self) -> dict[int, Ranges]:
+        """Return the ranges that the local node and other controllers report for their binaries, by node id."""
+        features = self.features
+        return {features.node_id: features.facts.feature_ranges(), **features.advertised}
+
     @property
     def image(self) -> Image:
+        """The cluster's metadata image."""
         return self.features.image
 
     @property
     def level(self) -> int:
+        """The finalized metadata.version."""
         return self.features.level(METADATA_VERSION)
 
     @property
     def target_level(self) -> int:
-        return next((update.level for update in self.updates if update.feature == METADATA_VERSION), self.level)
+        """The metadata.version among the updates, or else the finalized metadata.version."""
+        for update in self.updates:
+            if update.feature == METADATA_VERSION:
+                return update.level
+        return self.level
 
     @cached_property
     def target_release(self) -> str:
@@ -194,14 +228,17 @@ class Upgrade:
         return self.features.facts.release if version is None else version.release
 
     def raises(self, feature: str) -> bool:
+        """Return whether the updates raise the level of this feature."""
         return any(update.feature == feature and update.level > self.features.level(feature) for update in self.updates)
 
     def is_gone(self, member: Member) -> bool:
+        """Return whether the member was declared gone, and is not known to be running."""
         return member.node_id in self.gone and not member.running
 
     @cached_property
     def members(self) -> tuple[Member, ...]:
-        return (*self._controllers(), *self._brokers())
+        """All controllers, followed by all brokers."""
+        return (*self._iter_controllers(), *self._iter_brokers())
 
     @cached_property
     def remaining(self) -> tuple[Member, ...]:
@@ -224,34 +261,48 @@ class Upgrade:
         return self.raises(KRAFT_VERSION) and is_since(self.final_release, KRAFT_VERSION_UPGRADE)
 
     def crosses(self, release: str) -> bool:
-        """Whether the upgrade may take a node from before that release to it or beyond."""
+        """Return whether the upgrade may take a node from before this release to this release or a later release."""
         return self.situation.crosses(release)
 
     @cached_property
     def has_fenced_broker(self) -> bool:
+        """Whether any remaining broker is fenced."""
         return any(member.role is Role.FENCED_BROKER for member in self.remaining)
 
-    def _controllers(self) -> Iterator[Member]:
-        features, context, registrations = self.features, self.context, self.image.registrations
-        advertised = {features.node_id: features.facts.feature_ranges(), **features.advertised}
-        for node_id in sorted({*registrations, *context.voters, *features.static_voters}):
+    def _iter_controllers(self) -> Iterator[Member]:
+        registrations = self.image.registrations
+        advertised_ranges = self._collect_advertised_ranges()
+        for node_id in sorted({*registrations, *self.context.voters, *self.features.static_voters}):
             registration = registrations.get(node_id)
-            registered = None if registration is None else range_map(registration.features)
-            running = node_id == features.node_id or context.is_running(node_id)
-            role = Role.VOTER if node_id == features.node_id else context.role_of(node_id)
-            marked = registration is not None and registration.decommissioned
-            yield Member(node_id, role, advertised.get(node_id, registered), running, marked)
+            registered_ranges = None if registration is None else range_map(registration.features)
+            running = self._is_running(node_id)
+            role = Role.VOTER if node_id == self.features.node_id else self.context.role_of(node_id)
+            yield Member(
+                node_id=node_id,
+                role=role,
+                ranges=advertised_ranges.get(node_id, registered_ranges),
+                running=running,
+                decommissioned=registration is not None and registration.decommissioned,
+            )
 
-    def _brokers(self) -> Iterator[Member]:
+    def _iter_brokers(self) -> Iterator[Member]:
         for node_id, broker in self.image.brokers.items():
             role = Role.FENCED_BROKER if broker.fenced else Role.BROKER
-            yield Member(node_id, role, range_map(broker.features), not broker.fenced)
+            yield Member(node_id, role, ranges=range_map(broker.features), running=not broker.fenced)
 
 
 def _hide_unknown(value: str | Unknown) -> str | None:
     return None if isinstance(value, Unknown) else value
 
 
+def _convert_to_static_config(values: Properties) -> StaticConfig:
+    properties: dict[str, str | Unknown] = {}
+    for name, value in values.items():
+        properties[name] = _NO_VALUE if value is None else value
+    return StaticConfig(current=properties, next=properties)
+
+
 def _convert_to_gap(sentence: str) -> Gap:
+    """Parse an entry of ``Upgrade.unchecked``, which has the form ``Subject: reason.``"""
     subject, _, reason = sentence.removesuffix(".").partition(": ")
     return Gap(subject, Unknown(reason or "unknown"))

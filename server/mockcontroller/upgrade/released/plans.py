@@ -1,6 +1,6 @@
-"""The released classes and functions of ``upgrade.plan`` and ``upgrade.restarts``.
+"""The classes and functions that earlier kafkaproto releases had in ``upgrade.plan`` and ``upgrade.restarts``.
 
-Their ``hazards`` arguments are ignored, since the plan stage finds the hazards itself.
+Their ``hazards`` parameters remain for compatibility. They are ignored, since the plan stage finds the hazards itself.
 """
 
 from __future__ import annotations
@@ -36,9 +36,10 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True)
 class UpgradePlan:
-    """The commands of an upgrade, as they would go without any manual step. ``whole`` has today's blockers.
+    """The commands of an upgrade, each judged as if no manual step were taken.
 
-    From the step ``loses_metadata`` on, metadata.version cannot be downgraded to its ``present`` level.
+    ``whole`` reports the present blockers, and ``present`` is the present metadata.version. ``loses_metadata`` is the
+    first step after which metadata.version cannot be downgraded to that level, if there is such a step.
     """
 
     whole: Report
@@ -48,66 +49,99 @@ class UpgradePlan:
 
     @classmethod
     def of(cls, upgrade: Upgrade, whole: Report, hazards: Sequence[Hazard]) -> UpgradePlan:
+        """Plan the commands of the upgrade. ``whole`` is the report of its present blockers."""
         steps = tuple(Planner(upgrade, hazards, manual=False).steps())
-        return cls(whole, steps, upgrade.level, find_loss_of_metadata(steps))
+        return cls(whole=whole, steps=steps, present=upgrade.level, loses_metadata=find_loss_of_metadata(steps))
 
     @property
     def blocked(self) -> bool:
+        """Whether the upgrade is blocked before any step is taken."""
         return self.whole.blocked
 
     def lines(self) -> Iterator[str]:
+        """Yield the blockers and the steps as lines of text."""
         yield from self.whole.lines()
         yield from render_text([format_steps(self.steps)])
 
     def markdown(self) -> Iterator[str]:
+        """Yield the blockers and the steps as lines of Markdown."""
         yield from self.whole.markdown()
         yield from render_markdown([format_steps(self.steps)])
 
     def as_json(self) -> dict[str, Any]:
+        """Return the blockers and the steps as one JSON object."""
         return {**self.whole.as_json(), **describe_commands(self.steps, self.loses_metadata)}
 
 
 def plan_upgrade(situation: FeatureContext, updates: Sequence[Update], around: UpgradeContext) -> UpgradePlan:
-    """Plan the commands that lead to these updates. The image is not modified."""
-    upgrade = Upgrade(situation, around, tuple(updates))
-    return UpgradePlan.of(upgrade, find_blockers(situation, updates, around), ())
+    """Plan the commands that lead to these updates. The image is not modified.
+
+    ``situation`` and ``around`` describe the cluster, as they do for `find_blockers`.
+    """
+    upgrade = Upgrade(features=situation, context=around, updates=tuple(updates))
+    report = find_blockers(situation, updates, around)
+    return UpgradePlan.of(upgrade, report, hazards=())
 
 
 class Planner:
-    """Makes one plan. Unless ``manual`` is set, it has only commands and assumes that no node restarts."""
+    """Plans the steps of one upgrade.
+
+    If ``manual`` is false, the plan has only commands, and assumes that no node restarts.
+    """
 
     def __init__(self, upgrade: Upgrade, hazards: Sequence[Hazard], *, manual: bool = True) -> None:
         self._situation = upgrade.situation
         self._manual = manual
 
     def steps(self) -> Iterator[Step]:
-        present = check_present(self._situation).findings
-        return iter(plan_steps(self._situation, present, commands_only=not self._manual))
+        """Return the steps in order."""
+        present_findings = check_present(self._situation).findings
+        steps = plan_steps(self._situation, present_findings, commands_only=not self._manual)
+        return iter(steps)
 
 
 def plan_migration(upgrade: Upgrade) -> Step:
-    """Finalize the ZooKeeper migration. The step has no restarts if it is too early for that."""
+    """Plan the step that finalizes the ZooKeeper migration.
+
+    If the migration cannot be finalized yet, the step describes the remaining work and has no restarts.
+    """
     situation = upgrade.situation
-    unfinished = restart_steps.plan_unfinished_migration(situation)
-    return unfinished or Simulation(situation).restart(restart_steps.plan_migration_restarts(situation))
+    remaining_work = restart_steps.plan_unfinished_migration(situation)
+    if remaining_work is not None:
+        return remaining_work
+    step = restart_steps.plan_migration_restarts(situation)
+    return Simulation(situation).restart(step)
 
 
 def plan_snapshots(upgrade: Upgrade) -> Step:
-    """Make each node write a snapshot, so that it never replays the old metadata.version again."""
-    return Simulation(upgrade.situation).restart(restart_steps.plan_snapshot_restarts(upgrade.situation))
+    """Plan the step that makes each node write a snapshot, so that it never replays the old metadata.version again."""
+    step = restart_steps.plan_snapshot_restarts(upgrade.situation)
+    return Simulation(upgrade.situation).restart(step)
 
 
 def plan_rolling_restart(upgrade: Upgrade, hazards: Sequence[Hazard]) -> Step | None:
-    """Restart each node at most once, with all the changes that it needs."""
+    """Plan the step that restarts each node at most once, with all the changes that the node needs.
+
+    Returns ``None`` if no node needs a restart.
+    """
     situation = upgrade.situation
-    edits = restart_steps.list_snapshot_settings(situation) if needs_floor(situation) else {}
+    edits: restart_steps.Edits = {}
+    if needs_floor(situation):
+        edits = restart_steps.list_snapshot_settings(situation)
+
     step = restart_steps.plan_rolling_restart(situation, edits)
-    # The earlier steps of a plan are not taken here, so the invariants would fail without reason.
-    return None if step is None else replace(Simulation(situation).restart(step), findings=())
+    if step is None:
+        return None
+    simulated_step = Simulation(situation).restart(step)
+    # The earlier steps of a plan are not taken here, so the findings would be false alarms.
+    return replace(simulated_step, findings=())
 
 
 def plan_second_restart(upgrade: Upgrade, first: Step) -> Step | None:
-    """Restart the brokers again that ``first`` starts while an old controller may still be active."""
+    """Plan a second restart of the brokers that the step ``first`` starts while an old controller may be active.
+
+    Returns ``None`` if there are no such brokers.
+    """
     simulation = Simulation(upgrade.situation)
     simulation.restart(first)
     step = restart_steps.plan_second_restart(simulation.situation)

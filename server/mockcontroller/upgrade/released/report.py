@@ -1,4 +1,4 @@
-"""The released class of ``upgrade.report``."""
+"""The class that earlier kafkaproto releases had in ``upgrade.report``."""
 
 from __future__ import annotations
 
@@ -16,35 +16,46 @@ from mockcontroller.upgrade.released.prediction import list_overridable_obstacle
 
 
 class UpgradeReport:
-    """``blocked`` means that Kafka would reject the upgrade now, or that a node would not survive it."""
+    """The blockers and warnings of an upgrade and, if ``plan`` is true, its steps.
+
+    ``blocked`` is true if Kafka would reject the upgrade now, or if a node would not survive it. ``steps`` is ``None``
+    without ``plan``.
+    """
 
     def __init__(self, upgrade: Upgrade, *, plan: bool) -> None:
         assessment = assess(upgrade.situation)
-        self._assessment = assessment if plan else replace(assessment, steps=None)
+        if not plan:
+            assessment = replace(assessment, steps=None)
+        self._assessment = assessment
+
         obstacles = list_obstacles(assessment, validate_target(upgrade.situation))
         self.blocked = bool(assessment.blockers)
         self.obstacles = tuple(obstacle for obstacle in obstacles if isinstance(obstacle, Blocker))
         self.warnings = [rendering.describe_finding(finding) for finding in assessment.warnings]
         self.unchecked = rendering.list_not_checked(assessment)
-        self.steps = list(assessment.steps or ()) if plan else None
+        self.steps = None if assessment.steps is None else list(assessment.steps)
 
     @property
     def verdict(self) -> str:
+        """The first line of the report."""
         return rendering.describe_verdict(self._assessment)
 
     def sections(self) -> list[Section]:
-        """Everything after the verdict and the cluster id."""
+        """Return the sections that follow the verdict and the cluster id."""
         return rendering.build_sections(self._assessment)
 
     def lines(self) -> Iterator[str]:
+        """Return the report as lines of text."""
         return rendering.iter_text_lines(self._assessment)
 
     def markdown(self) -> Iterator[str]:
+        """Return the report as lines of Markdown."""
         return rendering.iter_markdown_lines(self._assessment)
 
     def as_json(self) -> dict[str, Any]:
+        """Return the report as the JSON object of ``explain-upgrade``."""
         return render_prediction_json(self._assessment)
 
     def format_obstacles(self) -> list[Mapping[str, Any]]:
-        """The ``obstacles`` of `as_json`, without planning its steps."""
+        """Return only the ``obstacles`` of `as_json`, without planning any steps."""
         return list_overridable_obstacles(self._assessment.situation)

@@ -1,4 +1,7 @@
-"""The released functions of ``upgrade.hazards`` and ``upgrade.min_isr``, which take an `Upgrade`."""
+"""The functions that earlier kafkaproto releases had in ``upgrade.hazards`` and ``upgrade.min_isr``.
+
+Each function takes an `Upgrade`, and passes its situation to the planner's rules.
+"""
 
 from __future__ import annotations
 
@@ -13,25 +16,26 @@ __all__ = ["Hazard", "MinIsr", "check_min_isr", "find_hazards", "find_notices", 
 
 
 def needs_floor(upgrade: Upgrade) -> bool:
-    """Whether a node of the target release would replay a metadata.version that it does not support."""
+    """Return whether a node of the target release would replay a metadata.version that it does not support."""
     return startup.needs_floor(upgrade.situation)
 
 
 def needs_migration(upgrade: Upgrade) -> bool:
-    """Whether a ZooKeeper migration is unfinished, and a voter may still be able to finalize it."""
+    """Return whether a ZooKeeper migration is unfinished, and a voter may still be able to finalize it."""
     return startup.needs_migration(upgrade.situation)
 
 
 def find_hazards(upgrade: Upgrade) -> list[Hazard]:
-    """Check the dynamic configs, and the static configs that are known."""
+    """Return the hazards among all dynamic and static configs that are known."""
     return find_all_hazards(upgrade.situation)
 
 
 def find_notices(upgrade: Upgrade) -> Iterator[str]:
-    """The changes on the way that cannot be checked from outside a node."""
-    return (finding.text for finding in configs.release_notes_are_heeded.apply(upgrade.situation).findings)
+    """Return the notices about changes in the crossed releases that cannot be checked from outside a node."""
+    result = configs.release_notes_are_heeded.apply(upgrade.situation)
+    return (finding.text for finding in result.findings)
 
 
 def check_min_isr(upgrade: Upgrade) -> MinIsr:
-    """Compare the min.insync.replicas that each broker applies now with the one that it would apply afterwards."""
+    """Compare each broker's min.insync.replicas before and after the upgrade."""
     return compare_min_isr(upgrade.situation)

@@ -1,4 +1,7 @@
-"""The rule that reports what the target's own binaries reject."""
+"""The rule that reports what the target release's own binaries reject.
+
+The docstring of a rule is output: reports quote it as the reason for the rule.
+"""
 
 from __future__ import annotations
 
@@ -23,9 +26,11 @@ _CUT_SHORT = Unknown("Kafka stops at what it rejects; check again once that is c
 @rule(source="The classes of --kafka-home")
 def binaries_accept_their_inputs(situation: Situation) -> Iterator[Finding]:
     """The binaries to install also know the rules that this planner lacks, such as those of a vendor or a patch."""
-    release, verdicts = situation.goal.release, situation.facts.verdicts
+    release = situation.goal.release
     if release is None or situation.goal.predicts_kafka:
         return
+
+    verdicts = situation.facts.verdicts
     subject = f"what the binaries of Kafka {release} reject"
     if verdicts is None:
         yield report_unknown(subject, _NOT_ASKED, hazard_depends=False)
@@ -39,59 +44,80 @@ def binaries_accept_their_inputs(situation: Situation) -> Iterator[Finding]:
 
 
 def _report_node(situation: Situation, verdicts: BinaryVerdicts, member: Member) -> Iterator[Finding]:
+    """Yield the findings for the objections to a node's static configs."""
     if isinstance(member.config.next, Unknown):
         yield report_unknown(STATIC_CONFIGS, member.config.next, member.node_id)
+
     for objection in verdicts.nodes.get(member.node_id, ()):
         if isinstance(objection.reason, Unknown):
             subject = STATIC_CONFIGS if objection.subject is None else f"the {objection.subject}"
             yield report_unknown(subject, objection.reason, member.node_id)
             continue
-        corrected = _list_corrected(find_static_hazards(situation, member))
-        is_planned = bool(corrected) if objection.subject is None else objection.subject in corrected
-        what = f"the {objection.subject or 'configs'} of node {member.node_id}"
-        for finding in _report(situation, [member], what, objection, None if is_planned else CORRECT_FILE):
+
+        corrected_names = _list_corrected_names(find_static_hazards(situation, member))
+        if objection.subject is None:
+            # The objection names no config, so any correction may resolve it.
+            is_corrected_by_plan = bool(corrected_names)
+        else:
+            is_corrected_by_plan = objection.subject in corrected_names
+
+        subject = f"the {objection.subject or 'configs'} of node {member.node_id}"
+        advice = None if is_corrected_by_plan else CORRECT_FILE
+        for finding in _report_objection(situation, objection, subject, readers=[member], advice=advice):
             yield replace(finding, node_ids=(member.node_id,))
 
 
 def _report_topics(situation: Situation, verdicts: BinaryVerdicts) -> Iterator[Finding]:
+    """Yield the findings for the objections to topic configs."""
     if isinstance(situation.facts.dynamic_configs, Unknown):
         yield report_unknown("the dynamic configs", situation.facts.dynamic_configs)
         return
-    corrected = {
+
+    corrected_configs = {
         (hazard.finding.resource.name, hazard.finding.violation.config)
         for hazard in find_topic_hazards(situation)
         if hazard.fix
     }
+    # A broker may later join a cluster that has no brokers yet.
+    readers = situation.broker_members or situation.members.values()
     for objection in verdicts.topics:
-        is_planned = all((topic, objection.subject) in corrected for topic in objection.topics)
-        what = f"the {objection.subject or 'configs'} of {format_names('topic', objection.topics)}"
-        advice = None if is_planned else CORRECT_TOPIC
-        # A broker may join a cluster that has none yet.
-        yield from _report(situation, situation.broker_members or situation.members.values(), what, objection, advice)
+        is_corrected_by_plan = all((topic, objection.subject) in corrected_configs for topic in objection.topics)
+        subject = f"the {objection.subject or 'configs'} of {format_names('topic', objection.topics)}"
+        advice = None if is_corrected_by_plan else CORRECT_TOPIC
+        yield from _report_objection(situation, objection, subject, readers=readers, advice=advice)
 
 
 def _report_log(situation: Situation, verdicts: BinaryVerdicts) -> Iterator[Finding]:
+    """Yield the findings for the objections to the metadata log."""
     if isinstance(situation.facts.log, Unknown):
         yield report_unknown("the metadata log", situation.facts.log)
+
     for objection in verdicts.log:
-        what = "the metadata log" if objection.subject is None else f"the record at {objection.subject}"
+        subject = "the metadata log" if objection.subject is None else f"the record at {objection.subject}"
+        # If the log has a legacy level, the plan replaces the present records by a snapshot.
         advice = None if needs_floor(situation) else Advice.of("install these binaries on no node")
-        yield from _report(situation, situation.members.values(), what, objection, advice)
+        yield from _report_objection(situation, objection, subject, readers=situation.members.values(), advice=advice)
 
 
-def _list_corrected(hazards: Iterable[Hazard]) -> set[str]:
+def _list_corrected_names(hazards: Iterable[Hazard]) -> set[str]:
+    """Return the names of the configs that would stop a node, and that the plan corrects."""
     return {hazard.finding.violation.config for hazard in hazards if hazard.fatal and hazard.fix}
 
 
-def _report(
-    situation: Situation, readers: Iterable[Member], what: str, objection: Objection, advice: Advice | None
+def _report_objection(
+    situation: Situation, objection: Objection, subject: str, *, readers: Iterable[Member], advice: Advice | None
 ) -> Iterator[Finding]:
-    """``readers`` are the nodes that read this input. Without ``advice``, a step of the plan corrects it."""
+    """Yield the findings for one objection.
+
+    ``subject`` describes the rejected input, and ``readers`` are the nodes that read it. ``advice`` is ``None`` if a
+    step of the plan corrects the input.
+    """
     if isinstance(objection.reason, Unknown):
-        yield report_unknown(what, objection.reason)
+        yield report_unknown(subject, objection.reason)
         return
+
     release = situation.goal.release
-    text = f"Kafka {release} rejects {what}: {objection.reason.rstrip('.')}."
+    text = f"Kafka {release} rejects {subject}: {objection.reason.rstrip('.')}."
     if not any(situation.get_next_release(member) == release for member in readers):
         # These nodes keep later binaries, as in a downgrade.
         yield Finding(Severity.WARNING, text)

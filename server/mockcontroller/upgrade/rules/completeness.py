@@ -1,4 +1,7 @@
-"""The rule that makes a report incomplete, whichever other rules happen to look at an unknown fact."""
+"""Rules that make a report incomplete if a fact is unknown, whether or not another rule needs that fact.
+
+The docstring of a rule is output: reports quote it as the reason for the rule.
+"""
 
 from __future__ import annotations
 
@@ -26,12 +29,13 @@ def facts_were_readable(situation: Situation) -> Iterator[Finding]:
     """A fact that the source should have shown may hide any hazard."""
     for gap in situation.facts.gaps:
         yield report_unknown(gap.subject, gap.unknown, hazard_depends=False)
-    for subject, fact, node_ids in _list_facts(situation):
+    for subject, fact, node_ids in _iter_facts(situation):
         if isinstance(fact, Unknown) and not fact.inherent:
             yield report_unknown(subject, fact, *node_ids)
 
 
-def _list_facts(situation: Situation) -> Iterator[tuple[str, object, tuple[int, ...]]]:
+def _iter_facts(situation: Situation) -> Iterator[tuple[str, object, tuple[int, ...]]]:
+    """Yield each fact that may be unknown, as its subject in a report, its value, and the ids of its nodes."""
     facts = situation.facts
     yield "the cluster id", facts.cluster_id, ()
     yield "the finalized levels", facts.levels, ()
@@ -41,6 +45,7 @@ def _list_facts(situation: Situation) -> Iterator[tuple[str, object, tuple[int, 
     yield "which controllers are voters", facts.quorum.voters, ()
     yield "whether the quorum is dynamic", facts.quorum.is_dynamic, ()
     yield "whether the quorum has a leader", facts.quorum.has_leader, ()
+
     for node_id, controller in facts.controllers.items():
         yield "the registration", controller.registered, (node_id,)
         yield "the state", controller.running, (node_id,)
@@ -48,14 +53,16 @@ def _list_facts(situation: Situation) -> Iterator[tuple[str, object, tuple[int, 
         yield "the release", broker.ranges, (node_id,)
         yield "the state", broker.running, (node_id,)
     for member in situation.members.values():
-        for subject, fact in _list_member_facts(member):
+        for subject, fact in _iter_member_facts(member):
             yield subject, fact, (member.node_id,)
 
 
-def _list_member_facts(member: Member) -> Iterator[tuple[str, object]]:
+def _iter_member_facts(member: Member) -> Iterator[tuple[str, object]]:
+    """Yield the subject and the value of each fact that matters only for a node that stays in the cluster."""
     if member.controller is not None:
         yield "the release", member.controller.ranges
         yield "the state", member.controller.caught_up
+
     for properties in (member.config.current, member.config.next):
         if isinstance(properties, Unknown):
             yield STATIC_CONFIGS, properties
@@ -71,23 +78,28 @@ def cluster_was_observed(situation: Situation) -> Iterator[Finding]:
     has_leader = situation.facts.quorum.has_leader
     if isinstance(has_leader, Unknown):
         yield report_unknown("whether the quorum has a leader", has_leader)
+
     for gap in situation.facts.gaps:
         severity = Severity.NOT_CHECKED if gap.concerns_stops else Severity.ASSUMPTION
         yield Finding(severity, gap.subject, unknown=gap.unknown)
+
     if not situation.is_dynamic:
         # Only the controllers show whether they count the majority by different lists.
         for member in situation.voting_members:
-            listed = read_voter_list(member.config.current)
-            if isinstance(listed, Unknown) and not member.is_down:
-                yield report_unknown_setting(STATIC_VOTERS, listed, member)
+            voter_list = read_voter_list(member.config.current)
+            if isinstance(voter_list, Unknown) and not member.is_down:
+                yield report_unknown_setting(STATIC_VOTERS, voter_list, member)
 
 
 @rule(source="The releases in schemas/releases")
 def releases_are_known(situation: Situation) -> Iterator[Finding]:
     """A later release may reject or require what no rule here knows."""
-    newest = max(known_metadata_versions())
+    newest_known_level = max(known_metadata_versions())
     unknown = Unknown("it is newer than every release that this planner knows")
     for member in situation.members.values():
         for role in member.roles:
-            if not isinstance(role.ranges, Unknown) and role.ranges.get(METADATA_VERSION, LACKS_IT)[1] > newest:
+            if isinstance(role.ranges, Unknown):
+                continue
+            _, highest_level = role.ranges.get(METADATA_VERSION, LACKS_IT)
+            if highest_level > newest_known_level:
                 yield report_unknown("the release", unknown, member.node_id)

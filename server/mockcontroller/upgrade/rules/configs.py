@@ -1,4 +1,7 @@
-"""Rules about configs that a release rejects, ignores or reads differently."""
+"""Rules about configs that a release rejects, ignores or reads differently.
+
+The docstring of a rule is output: reports quote it as the reason for the rule.
+"""
 
 from __future__ import annotations
 
@@ -34,53 +37,73 @@ CORRECT_TOPIC = Advice.of("correct it with kafka-configs")
 @rule(source=_SOURCE)
 def static_configs_are_accepted(situation: Situation) -> Iterator[Finding]:
     """A node validates its server.properties when it starts, by the rules of the release that it starts with."""
-    upgraded: list[Hazard] = []
-    unchanged: list[Hazard] = []
+    hazards_of_upgraded_nodes: list[Hazard] = []
+    hazards_of_unchanged_nodes: list[Hazard] = []
     for member in situation.starting_members:
-        properties = member.config.next
-        release = situation.get_next_release(member)
-        before = situation.started
-        is_upgraded = situation.is_outdated(member) if before is None else before.release != member.release
-        if isinstance(properties, Unknown):
-            yield report_unknown(STATIC_CONFIGS, properties, member.node_id, hazard_depends=is_upgraded)
-        elif isinstance(release, Unknown):
-            yield report_unknown("the release", release, member.node_id, hazard_depends=is_upgraded)
+        is_upgraded = _is_upgraded(situation, member)
+        yield from _report_unchecked_configs(situation, member, is_upgraded=is_upgraded)
+
+        hazards = find_static_hazards(situation, member)
+        if is_upgraded:
+            hazards_of_upgraded_nodes += hazards
         else:
-            for name, unknown in list_relevant_unknowns(properties, release, before or member):
-                yield report_unknown(f"the {name}", unknown, member.node_id)
-        hazards = upgraded if is_upgraded else unchanged
-        hazards += find_static_hazards(situation, member)
-    yield from _report_hazards(situation, upgraded, Severity.BLOCKER)
-    yield from _report_hazards(situation, unchanged, Severity.HAZARD)
+            hazards_of_unchanged_nodes += hazards
+
+    yield from _report_hazards(situation, hazards_of_upgraded_nodes, fatal_severity=Severity.BLOCKER)
+    # A node that needs no upgrade fails only at its next start, so Kafka may still accept the target.
+    yield from _report_hazards(situation, hazards_of_unchanged_nodes, fatal_severity=Severity.HAZARD)
+
+
+def _is_upgraded(situation: Situation, member: Member) -> bool:
+    """Return whether the node is outdated or, at a simulated start, has just changed its release."""
+    if situation.started is None:
+        return situation.is_outdated(member)
+    return situation.started.release != member.release
+
+
+def _report_unchecked_configs(situation: Situation, member: Member, *, is_upgraded: bool) -> Iterator[Finding]:
+    """Yield a finding for each unknown fact that keeps the node's static configs from being validated."""
+    properties = member.config.next
+    release = situation.get_next_release(member)
+    if isinstance(properties, Unknown):
+        yield report_unknown(STATIC_CONFIGS, properties, member.node_id, hazard_depends=is_upgraded)
+    elif isinstance(release, Unknown):
+        yield report_unknown("the release", release, member.node_id, hazard_depends=is_upgraded)
+    else:
+        for name, unknown in list_relevant_unknowns(properties, release, before_start=situation.started or member):
+            yield report_unknown(f"the {name}", unknown, member.node_id)
 
 
 @rule(source="Measured on 3.7.2")
 def voter_list_may_change(situation: Situation) -> Iterator[Finding]:
     """Before 3.8, a node does not start if controller.quorum.voters differs from its quorum-state file."""
-    changed = []
+    first_release = changes.STATIC_VOTER_EDITS
+    affected_ids = []
     for member in situation.starting_members:
         release = situation.get_next_release(member)
-        if isinstance(release, Unknown) or is_since(release, changes.STATIC_VOTER_EDITS):
+        if isinstance(release, Unknown) or is_since(release, first_release):
             continue
-        if _changes_voter_list(situation, member):
-            changed.append(member.node_id)
-    if changed:
-        text = f"Kafka before {changes.STATIC_VOTER_EDITS} does not start after {STATIC_VOTERS} has changed."
-        advice = Advice.of(
-            f"change it together with the binaries, for a target of {changes.STATIC_VOTER_EDITS} or later"
-        )
-        yield Finding(Severity.HAZARD, text, advice, node_ids=tuple(changed))
+        if _has_changed_voter_list(situation, member):
+            affected_ids.append(member.node_id)
+
+    if affected_ids:
+        text = f"Kafka before {first_release} does not start after {STATIC_VOTERS} has changed."
+        advice = Advice.of(f"change it together with the binaries, for a target of {first_release} or later")
+        yield Finding(Severity.HAZARD, text, advice, node_ids=tuple(affected_ids))
 
 
-def _changes_voter_list(situation: Situation, member: Member) -> bool:
+def _has_changed_voter_list(situation: Situation, member: Member) -> bool:
+    """Return whether the node starts with other ids in its voter list than it last ran with."""
     if situation.started is not None and not isinstance(situation.facts.quorum.voters, Unknown):
         # A gone voter stays in the voter set until the last node has dropped it.
-        gone_voters = situation.voters.keys() & situation.goal.gone
-        return not gone_voters <= situation.list_configured_voters(member.node_id)
-    before, after = map(read_voter_list, (member.config.current, member.config.next))
-    if isinstance(before, Unknown) or isinstance(after, Unknown) or not after:
+        gone_voter_ids = situation.voters.keys() & situation.goal.gone
+        return not gone_voter_ids <= situation.list_configured_voters(member.node_id)
+
+    current_list = read_voter_list(member.config.current)
+    next_list = read_voter_list(member.config.next)
+    if isinstance(current_list, Unknown) or isinstance(next_list, Unknown) or not next_list:
         return False
-    return before.keys() != after.keys()
+    return current_list.keys() != next_list.keys()
 
 
 @rule(source=_SOURCE)
@@ -89,58 +112,73 @@ def topic_configs_are_accepted(situation: Situation) -> Iterator[Finding]:
     hazards = find_topic_hazards(situation)
     if not hazards:
         return
+
     has_down_broker = any(member.has_down_role for member in situation.broker_members)
-    is_crossed = any(situation.crosses(since) for since in {hazard.since for hazard in hazards} if since)
-    # Otherwise the brokers run that release already, and only fail at their next start.
-    severity = Severity.BLOCKER if has_down_broker or is_crossed else Severity.HAZARD
-    yield from _report_hazards(situation, hazards, severity)
+    rejecting_releases = {hazard.since for hazard in hazards if hazard.since}
+    reaches_rejecting_release = any(situation.crosses(release) for release in rejecting_releases)
+    if has_down_broker or reaches_rejecting_release:
+        severity = Severity.BLOCKER
+    else:
+        # The brokers already run a release that rejects the value, and fail only at their next start.
+        severity = Severity.HAZARD
+    yield from _report_hazards(situation, hazards, fatal_severity=severity)
 
 
 @rule(source=_SOURCE)
 def dynamic_configs_keep_their_effect(situation: Situation) -> Iterator[Finding]:
     """The target release ignores or rejects some dynamic configs that earlier releases applied."""
-    yield from _report_hazards(situation, find_dynamic_hazards(situation), Severity.BLOCKER)
+    yield from _report_hazards(situation, find_dynamic_hazards(situation), fatal_severity=Severity.BLOCKER)
 
 
-def _report_hazards(situation: Situation, hazards: Iterable[Hazard], if_fatal: Severity) -> Iterator[Finding]:
-    """One finding for all topics or nodes that have the same value."""
+def _report_hazards(situation: Situation, hazards: Iterable[Hazard], *, fatal_severity: Severity) -> Iterator[Finding]:
+    """Yield one finding for each group of topics or nodes that have the same violation.
+
+    A fatal hazard has the severity ``fatal_severity``, and any other hazard is a warning.
+    """
     groups: dict[tuple[str, str], list[Hazard]] = {}
     for hazard in hazards:
-        groups.setdefault((_name_owner(hazard), str(hazard.finding.violation)), []).append(hazard)
-    for (noun, violation), group in groups.items():
-        owners = format_names(noun, (hazard.finding.resource.name or "<default>" for hazard in group))
-        text = f"{owners}: {violation}."
+        key = (_describe_owner_type(hazard), str(hazard.finding.violation))
+        groups.setdefault(key, []).append(hazard)
+
+    for (owner_type, violation), group in groups.items():
+        owner_names = [hazard.finding.resource.name or "<default>" for hazard in group]
+        text = f"{format_names(owner_type, owner_names)}: {violation}."
         node_ids = tuple(hazard.finding.broker_id for hazard in group if hazard.finding.broker_id is not None)
-        if group[0].fatal:
-            # The other rules would judge the steps by a value that the operator has yet to choose.
-            needs_choice = group[0].since is not None and not all(hazard.fix for hazard in group)
-            obstacles = _build_blockers(situation, group)
-            advice = _advise_on_choice(group[0]) if needs_choice else None
-            yield Finding(if_fatal, text, advice, node_ids, obstacles=obstacles, needs_operator=needs_choice)
-        else:
+        first_hazard = group[0]
+        if not first_hazard.fatal:
             yield Finding(Severity.WARNING, text, node_ids=node_ids)
+            continue
+
+        # Without a fix the plan has to stop, or the other rules would judge its steps by a value not yet chosen.
+        needs_choice = first_hazard.since is not None and not all(hazard.fix for hazard in group)
+        obstacles = _build_blockers(situation, group)
+        advice = _advise_on_choice(first_hazard) if needs_choice else None
+        yield Finding(fatal_severity, text, advice, node_ids=node_ids, obstacles=obstacles, needs_operator=needs_choice)
 
 
 def _advise_on_choice(hazard: Hazard) -> Advice:
     return CORRECT_FILE if hazard.finding.static else CORRECT_TOPIC
 
 
-def _name_owner(hazard: Hazard) -> str:
+def _describe_owner_type(hazard: Hazard) -> str:
+    """Return the noun that precedes the names of the topics or nodes in a finding."""
     if hazard.finding.resource.type == ConfigResourceType.TOPIC:
         return "Topic"
     return "server.properties of node" if hazard.finding.static else "Dynamic config of broker"
 
 
 def _build_blockers(situation: Situation, hazards: Sequence[Hazard]) -> tuple[Blocker, ...]:
+    """Convert fatal hazards to blockers of the metadata.version update, each with its own remedy."""
     update = Update(METADATA_VERSION, situation.goal.level or situation.level)
-    at = situation.connection
+    connection = situation.connection
     blockers = []
     for hazard in hazards:
-        advice = Advice.of("change server.properties")
-        if not hazard.finding.static:
+        if hazard.finding.static:
+            advice = Advice.of("change server.properties")
+        else:
             fix = hazard.fix or {hazard.finding.violation.config: "VALUE"}
-            advice = Advice.of("", remedies.alter_configs(hazard.finding.resource, fix, at))
-        blockers.append(Blocker.of(update, hazard.finding, None, advice))
+            advice = Advice.of("", remedies.alter_configs(hazard.finding.resource, fix, connection))
+        blockers.append(Blocker.of(update, hazard.finding, role=None, advice=advice))
     return tuple(blockers)
 
 
@@ -153,13 +191,19 @@ def release_notes_are_heeded(situation: Situation) -> Iterator[Finding]:
         if not notice.config:
             yield Finding(Severity.WARNING, f"From Kafka {notice.release} on, {notice.text}.")
             continue
-        node_ids = []
-        for member in situation.members.values():
-            properties = member.config.next
-            if not isinstance(properties, Unknown) and list_prefixes(properties, notice.config):
-                node_ids.append(member.node_id)
+
+        node_ids = _find_nodes_with_setting(situation, notice.config)
         if node_ids:
             nodes = format_names("node", node_ids)
-            yield Finding(
-                Severity.WARNING, f"{notice.config} is set on {nodes}. From {notice.release} on, {notice.text}."
-            )
+            text = f"{notice.config} is set on {nodes}. From {notice.release} on, {notice.text}."
+            yield Finding(Severity.WARNING, text)
+
+
+def _find_nodes_with_setting(situation: Situation, name: str) -> list[int]:
+    """Return the ids of the nodes whose file is known to set the config, for any listener."""
+    node_ids = []
+    for member in situation.members.values():
+        properties = member.config.next
+        if not isinstance(properties, Unknown) and list_prefixes(properties, name):
+            node_ids.append(member.node_id)
+    return node_ids

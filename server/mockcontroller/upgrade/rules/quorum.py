@@ -1,9 +1,13 @@
-"""Rules about the voters: whether a leader exists, and whether a majority is there to elect the next one."""
+"""Rules about the voters: whether a leader exists, and whether a majority is available to elect the next leader.
+
+The docstring of a rule is output: reports quote it as the reason for the rule.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from dataclasses import replace
+from typing import NamedTuple
 
 from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
@@ -27,28 +31,39 @@ from mockcontroller.upgrade.unknown import Unknown
 from mockcontroller.upgrade.wording import capitalize, format_names
 
 
+class _Election(NamedTuple):
+    """A possible leader, and the voter set by which that leader counts its majority."""
+
+    candidate_id: int | None
+    """The id of the candidate, or ``None`` if the election is not about a particular candidate."""
+    voter_ids: frozenset[int]
+
+
 def count_majority(voter_ids: Collection[int]) -> int:
-    """Voters that are down or gone count towards the majority until they are removed."""
+    """Return the number of votes that a leader needs. Voters that are down or gone count until they are removed."""
     return len(voter_ids) // 2 + 1
 
 
 def are_indispensable(situation: Situation, node_ids: Collection[int]) -> bool:
-    """Whether ``--gone`` is rejected for these nodes of a copy, because the other voters could not elect a leader."""
+    """Return whether ``--gone`` is rejected for these nodes, because the other voters could not elect a leader.
+
+    This applies only to a copy of a metadata directory, which cannot show whether the quorum has a leader.
+    """
     if not situation.is_copy or situation.voter_ids.isdisjoint(node_ids):
         return False
-    gone = frozenset((*situation.goal.gone, *node_ids))
+    gone_ids = frozenset((*situation.goal.gone, *node_ids))
     # The ids that only a gone voter's controller.quorum.voters lists no longer count.
-    voter_ids = Situation(situation.facts, replace(situation.goal, gone=gone)).voter_ids
-    return len(voter_ids - gone) < count_majority(voter_ids)
+    voter_ids = Situation(situation.facts, replace(situation.goal, gone=gone_ids)).voter_ids
+    return len(voter_ids - gone_ids) < count_majority(voter_ids)
 
 
 def may_be_declared_gone(situation: Situation, member: Member) -> bool:
-    """Whether ``--gone`` would be accepted for a node that shows no sign of life."""
+    """Return whether ``--gone`` would be accepted for a node that shows no sign of life."""
     return not member.runs_as_controller and not are_indispensable(situation, [member.node_id])
 
 
 def is_voting(controller: Controller | None) -> bool | Unknown:
-    """Whether a voter's process runs with that voter's directory, and has caught up."""
+    """Return whether a voter's process is running with that voter's directory, and has caught up."""
     if controller is None or controller.new_directory_id is not None:
         return False
     if controller.running is False or controller.caught_up is False:
@@ -59,9 +74,12 @@ def is_voting(controller: Controller | None) -> bool | Unknown:
 
 
 def list_displaced_voters(situation: Situation) -> list[Voter]:
-    """The voters whose id runs with another directory."""
-    controllers = [member.controller for member in situation.voting_members if member.controller is not None]
-    return [situation.voters[each.node_id] for each in controllers if each.new_directory_id is not None]
+    """Return the voters whose node is running with another directory than the voter set has."""
+    voters = []
+    for member in situation.voting_members:
+        if member.controller is not None and member.controller.new_directory_id is not None:
+            voters.append(situation.voters[member.node_id])
+    return voters
 
 
 @rule(source="KIP-595")
@@ -70,51 +88,55 @@ def quorum_has_leader(situation: Situation) -> Iterator[Finding]:
     has_leader = situation.facts.quorum.has_leader
     if isinstance(has_leader, Unknown):
         yield report_unknown("whether the quorum has a leader", has_leader, hazard_depends=False)
-        if not has_leader.inherent and _list_responding(situation):
+        if not has_leader.inherent and _list_responding_voters(situation):
             yield Finding(Severity.WARNING, f"No leader was reached. {_describe_responses(situation)}")
     elif not has_leader:
         yield Finding(
             Severity.BLOCKER,
             f"The quorum has no leader. {_describe_responses(situation)}",
             _advise_without_leader(situation),
-            outage=Outage(None, OutageKind.QUORUM, unavoidable=False),
+            outage=Outage(node_id=None, kind=OutageKind.QUORUM, unavoidable=False),
             needs_operator=True,
         )
 
 
-def _list_responding(situation: Situation) -> list[int]:
+def _list_responding_voters(situation: Situation) -> list[int]:
     controllers = situation.facts.controllers
-    return [
-        node_id for node_id in sorted(situation.voter_ids & controllers.keys()) if controllers[node_id].running is True
-    ]
+    known_voter_ids = sorted(situation.voter_ids & controllers.keys())
+    return [node_id for node_id in known_voter_ids if controllers[node_id].running is True]
 
 
 def _describe_responses(situation: Situation) -> str:
-    responding = _list_responding(situation)
-    silent = sorted(situation.voter_ids.difference(responding))
+    """Describe which voters responded, and what that means for the majority."""
+    if not situation.voter_ids:
+        return "The voters are unknown, so a majority may be lost."
+
+    responding_ids = _list_responding_voters(situation)
+    silent_ids = sorted(situation.voter_ids.difference(responding_ids))
     knows_voters = not isinstance(situation.facts.quorum.voters, Unknown)
     noun = "voter" if knows_voters else "controller"
     sentences = []
-    if responding:
-        sentences.append(f"Responding: {format_names(noun, responding)}.")
-    if silent:
-        sentences.append(f"Not responding: {format_names(noun, silent)}.")
-    if not situation.voter_ids:
-        return "The voters are unknown, so a majority may be lost."
-    majority = f"{count_majority(situation.voter_ids)} of {len(situation.voter_ids)}"
-    if len(responding) >= count_majority(situation.voter_ids):
-        conclusion = f"a majority ({majority}) responds"
+    if responding_ids:
+        sentences.append(f"Responding: {format_names(noun, responding_ids)}.")
+    if silent_ids:
+        sentences.append(f"Not responding: {format_names(noun, silent_ids)}.")
+
+    majority = count_majority(situation.voter_ids)
+    ratio = f"{majority} of {len(situation.voter_ids)}"
+    if len(responding_ids) >= majority:
+        conclusion = f"a majority ({ratio}) responds"
     elif situation.facts.quorum.has_leader is False:
-        conclusion = f"the majority ({majority}) is lost"
+        conclusion = f"the majority ({ratio}) is lost"
     else:
-        conclusion = f"the majority ({majority}) is lost, unless they are only unreachable from here"
+        conclusion = f"the majority ({ratio}) is lost, unless they are only unreachable from here"
     if not knows_voters:
         conclusion = f"if these are the voters, {conclusion}"
-    return " ".join([*sentences, f"{capitalize(conclusion)}."])
+    sentences.append(f"{capitalize(conclusion)}.")
+    return " ".join(sentences)
 
 
 def _advise_without_leader(situation: Situation) -> Advice:
-    if len(_list_responding(situation)) < count_majority(situation.voter_ids):
+    if len(_list_responding_voters(situation)) < count_majority(situation.voter_ids):
         return Advice.of("start the voters that are down, with their data; do not format them")
     return Advice.of("compare their addresses and ids: check again with --from DIR --server-properties FILE...")
 
@@ -123,84 +145,109 @@ def _advise_without_leader(situation: Situation) -> Advice:
 def majority_is_caught_up(situation: Situation) -> Iterator[Finding]:
     """A leader is elected, and commits, only with a majority of the voters. One that lags cannot help soon."""
     if situation.facts.quorum.has_leader is False:
+        # quorum_has_leader reports this case.
         return
+
     shortfalls = []
-    doubts = []
-    # One voter that can win an election by its own count is enough.
+    doubts_per_election = []
     for candidate_id, voter_ids in _list_elections(situation):
         staying_ids = sorted(voter_ids - {situation.stopped_id})
-        states = {node_id: _will_vote(situation, node_id, candidate_id) for node_id in staying_ids}
-        missing = [node_id for node_id, state in states.items() if state is False]
-        doubtful = {node_id: state for node_id, state in states.items() if isinstance(state, Unknown)}
-        possible = len(states) - len(missing)
-        # Voters reject a candidate whose log is behind their own, however few of them it needs.
-        may_win = candidate_id not in missing and possible >= count_majority(voter_ids)
-        if may_win and candidate_id not in doubtful and possible - len(doubtful) >= count_majority(voter_ids):
-            return
-        if may_win:
-            doubts.append(doubtful)
+        votes = {node_id: _will_vote(situation, node_id, candidate_id) for node_id in staying_ids}
+        missing_ids = [node_id for node_id, vote in votes.items() if vote is False]
+        unknown_votes = {node_id: vote for node_id, vote in votes.items() if isinstance(vote, Unknown)}
+
+        majority = count_majority(voter_ids)
+        possible_count = len(votes) - len(missing_ids)
+        certain_count = possible_count - len(unknown_votes)
+        # Voters reject a candidate whose log is behind their own, however few votes that candidate needs.
+        if candidate_id in missing_ids or possible_count < majority:
+            shortfalls.append(_report_shortfall(situation, voter_ids, missing_ids))
+        elif candidate_id in unknown_votes or certain_count < majority:
+            doubts_per_election.append(unknown_votes)
         else:
-            shortfalls.append(_report_shortfall(situation, voter_ids, missing))
-    if doubts:
-        for node_id, unknown in doubts[0].items():
+            # One voter that can win an election by its own count is enough.
+            return
+
+    if doubts_per_election:
+        for node_id, unknown in doubts_per_election[0].items():
             yield report_unknown("the state", unknown, node_id, hazard_depends=False)
     else:
+        # No candidate can win. Report the first avoidable shortfall or, if there is none, the first unavoidable one.
         yield max(shortfalls, key=lambda finding: finding.is_violation)
 
 
 def _will_vote(situation: Situation, node_id: int, candidate_id: int | None) -> bool | Unknown:
+    """Return whether the node's vote would count for the candidate."""
     controller = situation.facts.controllers.get(node_id)
-    # The operator's word settles a state that the facts leave open.
+    # A node that the operator has declared gone does not vote, even if its state is unknown.
     if controller is not None and situation.is_gone(controller):
         return False
+
     state = is_voting(controller)
     if state is not True or candidate_id is None or node_id in situation.voters:
         return state
-    if _runs_with_voter(situation, candidate_id, node_id) and _runs_with_voter(situation, node_id, node_id):
+
+    # The present leader does not count this node as a voter, so both the candidate and the node itself must do so.
+    is_listed_by_candidate = _runs_with_voter(situation, owner_id=candidate_id, voter_id=node_id)
+    if is_listed_by_candidate and _runs_with_voter(situation, owner_id=node_id, voter_id=node_id):
         return True
     return Unknown(f"it is in a {STATIC_VOTERS}, but the leader does not count it as a voter")
 
 
-def _runs_with_voter(situation: Situation, owner_id: int, voter_id: int) -> bool:
-    """Only the node's own description shows that. Its file may list voters that it does not run with yet."""
+def _runs_with_voter(situation: Situation, *, owner_id: int, voter_id: int) -> bool:
+    """Return whether the node ``owner_id`` is known to run with this voter in its list.
+
+    Only the node's own description shows that. Its file may list voters that it does not run with yet.
+    """
     config = situation.facts.get_static_config(owner_id)
-    listed = read_voter_list(config.current)
-    return not config.is_from_file and not isinstance(listed, Unknown) and voter_id in listed
+    voter_list = read_voter_list(config.current)
+    return not config.is_from_file and not isinstance(voter_list, Unknown) and voter_id in voter_list
 
 
-def _list_elections(situation: Situation) -> list[tuple[int | None, frozenset[int]]]:
-    """Each possible leader with the voter set that it counts by. ``None`` stands for any, if they share the set."""
-    leaders_set = frozenset(situation.voters)
+def _list_elections(situation: Situation) -> list[_Election]:
+    """Return the elections that could produce the next leader. There is always at least one."""
+    leader_voter_ids = frozenset(situation.voters)
+    shared_election = _Election(candidate_id=None, voter_ids=leader_voter_ids)
     if situation.is_dynamic:
-        return [(None, leaders_set)]
-    others = [member for member in situation.voting_members if member.node_id != situation.stopped_id]
-    candidates = [member for member in others if not member.is_down]
-    # Candidates that lag come last, so that a report explains the count of one that could win.
+        # All voters of a dynamic quorum count by the same voter set.
+        return [shared_election]
+
+    staying_members = [member for member in situation.voting_members if member.node_id != situation.stopped_id]
+    candidates = [member for member in staying_members if not member.is_down]
+    # Candidates that lag come last, so that a report explains the count of a candidate that could win.
     candidates.sort(key=lambda member: is_voting(member.controller) is False)
-    elections: list[tuple[int | None, frozenset[int]]] = [
-        (member.node_id, situation.list_configured_voters(member.node_id) or leaders_set) for member in candidates
-    ]
-    return elections or [(None, leaders_set)]
+
+    elections = []
+    for member in candidates:
+        voter_ids = situation.list_configured_voters(member.node_id) or leader_voter_ids
+        elections.append(_Election(member.node_id, voter_ids))
+    return elections or [shared_election]
 
 
-def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing: list[int]) -> Finding:
+def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing_ids: list[int]) -> Finding:
+    """Report an election that cannot be won. ``missing_ids`` are the voters that would not vote."""
     stopped_id = situation.stopped_id
     majority = count_majority(voter_ids)
-    unavoidable = len(voter_ids - {stopped_id}) < majority
-    outage = Outage(stopped_id, OutageKind.QUORUM, unavoidable)
-    if unavoidable:
+    is_unavoidable = len(voter_ids - {stopped_id}) < majority
+    outage = Outage(stopped_id, OutageKind.QUORUM, is_unavoidable)
+    if is_unavoidable:
         text = f"The quorum has no leader while a voter is stopped: the majority is {majority} of {len(voter_ids)}."
         return Finding(Severity.WARNING, text, outage=outage)
-    consequence = "The quorum lacks a caught-up majority"
-    if stopped_id is not None:
+
+    if stopped_id is None:
+        consequence = "The quorum lacks a caught-up majority"
+    else:
         consequence = f"The quorum loses its majority, and so its leader, while node {stopped_id} is stopped"
-    text = f"{consequence}: it needs {majority} of {len(voter_ids)}, and lacks {format_names('voter', missing)}."
-    advice = Advice.of("start those voters, and wait until they have caught up")
-    if not situation.goal.gone.isdisjoint(missing) and not situation.is_dynamic:
+    text = f"{consequence}: it needs {majority} of {len(voter_ids)}, and lacks {format_names('voter', missing_ids)}."
+
+    lacks_gone_voter = not situation.goal.gone.isdisjoint(missing_ids)
+    if lacks_gone_voter and not situation.is_dynamic:
         advice = Advice.of(
             "a gone voter of a static quorum counts until the others have restarted without it. To avoid the outage, "
             "start a newly formatted controller with its id and address, and plan again without --gone"
         )
+    else:
+        advice = Advice.of("start those voters, and wait until they have caught up")
     return Finding(Severity.HAZARD, text, advice, outage=outage)
 
 
@@ -208,13 +255,12 @@ def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing: 
 def voters_have_their_directories(situation: Situation) -> Iterator[Finding]:
     """A voter is an id with a directory id. After a disk is replaced, the node runs but only observes."""
     for voter in list_displaced_voters(situation):
-        at = situation.connection
+        text = f"Controller {voter.voter_id} runs with another directory than its voter has, so it does not vote."
         advice = Advice.of(
             "remove the old directory from the voters, then add the node again from its own machine",
-            remedies.remove_controller(voter, at),
-            remedies.add_controller(at),
+            remedies.remove_controller(voter, situation.connection),
+            remedies.add_controller(situation.connection),
         )
-        text = f"Controller {voter.voter_id} runs with another directory than its voter has, so it does not vote."
         yield Finding(Severity.WARNING, text, advice, node_ids=(voter.voter_id,))
 
 
@@ -223,41 +269,46 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
     """Each node that is down or lags leaves less room for a restart or a failure."""
     if situation.facts.quorum.has_leader is False:
         return
-    impaired = [member for member in situation.members.values() if member.has_down_role]
-    down = tuple(member.node_id for member in impaired if not member.runs_as_controller)
-    if down:
-        advice = Advice.of("start each")
-        if any(may_be_declared_gone(situation, member) for member in impaired):
+
+    impaired_members = [member for member in situation.members.values() if member.has_down_role]
+    down_ids = tuple(member.node_id for member in impaired_members if not member.runs_as_controller)
+    if down_ids:
+        if any(may_be_declared_gone(situation, member) for member in impaired_members):
             advice = Advice.of("start each, or pass --gone ID if it is permanently gone")
-        yield Finding(Severity.WARNING, f"Down: {format_names('node', down)}.", advice, node_ids=down)
-    without_broker = tuple(member.node_id for member in impaired if member.runs_as_controller)
-    if without_broker:
-        text = f"Running as a controller, but not as a broker: {format_names('node', without_broker)}."
-        yield Finding(Severity.WARNING, text, node_ids=without_broker)
-    lagging = []
-    for member in situation.voting_members:
-        controller = member.controller
-        if controller is not None and controller.running is True and controller.caught_up is False:
-            lagging.append(member.node_id)
-    if lagging:
-        text = f"Running, but not caught up with the leader: {format_names('voter', lagging)}."
-        yield Finding(Severity.WARNING, text, node_ids=tuple(lagging))
+        else:
+            advice = Advice.of("start each")
+        yield Finding(Severity.WARNING, f"Down: {format_names('node', down_ids)}.", advice, node_ids=down_ids)
+
+    controller_only_ids = tuple(member.node_id for member in impaired_members if member.runs_as_controller)
+    if controller_only_ids:
+        text = f"Running as a controller, but not as a broker: {format_names('node', controller_only_ids)}."
+        yield Finding(Severity.WARNING, text, node_ids=controller_only_ids)
+
+    lagging_ids = tuple(member.node_id for member in situation.voting_members if _is_lagging(member.controller))
+    if lagging_ids:
+        text = f"Running, but not caught up with the leader: {format_names('voter', lagging_ids)}."
+        yield Finding(Severity.WARNING, text, node_ids=lagging_ids)
+
+
+def _is_lagging(controller: Controller | None) -> bool:
+    return controller is not None and controller.running is True and controller.caught_up is False
 
 
 @rule(source="KIP-919")
 def voter_lists_are_known(situation: Situation) -> Iterator[Finding]:
     """A leader rejects feature updates while an id in its own controller.quorum.voters has no registration."""
+    # A copy never has the lists, so they are assumed. In a running cluster, an unread list may be the one that differs.
+    is_live_update = not situation.is_copy and bool(situation.goal.updates)
+    hazard_depends = is_live_update and situation.level >= CONTROLLER_REGISTRATION_LEVEL
+
     quorum = situation.facts.quorum
-    # A copy never has the lists. In a running cluster, the one list that was not read may be the one that differs.
-    is_decisive = (
-        not situation.is_copy and bool(situation.goal.updates) and situation.level >= CONTROLLER_REGISTRATION_LEVEL
-    )
     for member in situation.voting_members:
         if member.node_id == quorum.leader_id and quorum.declared_voter_ids is not None:
             continue
-        for listed in map(read_voter_list, (member.config.current, member.config.next)):
-            if isinstance(listed, Unknown):
-                yield report_unknown_setting(STATIC_VOTERS, listed, member, hazard_depends=is_decisive)
+        for properties in (member.config.current, member.config.next):
+            voter_list = read_voter_list(properties)
+            if isinstance(voter_list, Unknown):
+                yield report_unknown_setting(STATIC_VOTERS, voter_list, member, hazard_depends=hazard_depends)
 
 
 @rule(source="KIP-595")
@@ -265,13 +316,16 @@ def static_voter_lists_agree(situation: Situation) -> Iterator[Finding]:
     """In a static quorum, each node counts the majority by its own list."""
     if situation.is_dynamic:
         return
+
     nodes_by_list: dict[frozenset[int], list[int]] = {}
     for member in situation.voting_members:
         if isinstance(read_voter_list(member.config.current), Unknown):
             continue
-        nodes_by_list.setdefault(situation.list_configured_voters(member.node_id), []).append(member.node_id)
-    if len(nodes_by_list) < 2:
+        voter_ids = situation.list_configured_voters(member.node_id)
+        nodes_by_list.setdefault(voter_ids, []).append(member.node_id)
+    if len(nodes_by_list) <= 1:
         return
+
     descriptions = []
     for voter_ids, node_ids in nodes_by_list.items():
         descriptions.append(f"{format_names('id', sorted(voter_ids))} on {format_names('node', node_ids)}")
