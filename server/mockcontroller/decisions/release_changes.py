@@ -38,6 +38,8 @@ GROUP_CONFIG_SYNONYMS = "4.3"
 REGISTERED_CONTROLLER_CONFIGS = "4.3"
 """Earlier releases alter a controller's configs only if it is in controller.quorum.voters."""
 UNREGISTERS_CONTROLLERS = "4.4"
+REJECTS_NON_FINITE_QUOTAS = "4.4"
+"""Earlier releases accept NaN for any client quota, and infinity for a fractional one."""
 TIMESTAMP_BOUNDS = "3.6"
 """Introduced the configs that replace message.timestamp.difference.max.ms."""
 

@@ -4,7 +4,7 @@ Errors of one entity are all INVALID_REQUEST (42):
 
 * The entity is empty, has an empty name or an unknown type, or combines an IP address with another type.
 * An operation is duplicated, or names a quota that the entity type lacks.
-* A value is not positive, or for an integer quota is fractional or too large.
+* A value is not positive, or for an integer quota is fractional or too large. From 4.4 on it must also be finite.
 * The entity is duplicated. As in Kafka, the first change is still applied, but only the error is reported.
 
 An operation that changes nothing writes no record.
@@ -12,6 +12,7 @@ An operation that changes nothing writes no record.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Hashable, Iterator, Mapping
 
 from kafkaproto.messages import (
@@ -25,8 +26,10 @@ from kafkaproto.messages.alter_client_quotas_request import EntryData, OpData
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
+from mockcontroller.decisions.release_changes import REJECTS_NON_FINITE_QUOTAS
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.errors import error_response
@@ -59,7 +62,7 @@ QUOTAS: Mapping[frozenset[str], Mapping[str, int | None]] = {
 Each key maps to its maximum if it is an integer quota, and to ``None`` if it may be fractional.
 """
 NEARLY = 1e-6
-"""How far a value may be from a whole number and still count as an integer. Values are sent as doubles."""
+"""How far a value may be above a whole number and still count as an integer. As in Kafka, none below it does."""
 
 
 @writes(ApiKey.ALTER_CLIENT_QUOTAS, left_out="enforcement: no client is throttled; host names are not resolved")
@@ -74,7 +77,7 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerR
         entity_key = frozenset((component.entity_type, component.entity_name) for component in entry.entity)
         result = _build_result(entry)
         try:
-            _validate_entry(entry, is_duplicate=entity_key in results)
+            _validate_entry(entry, node.config.release, is_duplicate=entity_key in results)
             records += _build_records(node, entry)
         except ApiError as error:
             result.error_code = int(error.code)
@@ -98,7 +101,7 @@ def _build_result(entry: EntryData) -> alter_client_quotas_response.EntryData:
     return alter_client_quotas_response.EntryData(error_message=None, entity=entity)
 
 
-def _validate_entry(entry: EntryData, *, is_duplicate: bool) -> None:
+def _validate_entry(entry: EntryData, release: str, *, is_duplicate: bool) -> None:
     """Raise ``ApiError`` if the entity or one of its operations is invalid."""
     if is_duplicate:
         raise ApiError(ErrorCode.INVALID_REQUEST, "duplicate entity in the request")
@@ -115,22 +118,24 @@ def _validate_entry(entry: EntryData, *, is_duplicate: bool) -> None:
         raise ApiError(ErrorCode.INVALID_REQUEST, "duplicate quota key")
     for op in entry.ops:
         if not op.remove:
-            _validate_value(op, quotas)
+            _validate_value(op, quotas, release)
 
 
-def _validate_value(op: OpData, quotas: Mapping[str, int | None]) -> None:
+def _validate_value(op: OpData, quotas: Mapping[str, int | None], release: str) -> None:
     """Raise ``ApiError`` unless the operation sets one of ``quotas`` to a valid value."""
     if op.key not in quotas:
         raise ApiError(ErrorCode.INVALID_REQUEST, f"invalid quota key {op.key} for this entity type")
     if op.value <= 0:
         raise ApiError(ErrorCode.INVALID_REQUEST, f"{op.key} must be positive")
+    if not math.isfinite(op.value) and is_since(release, REJECTS_NON_FINITE_QUOTAS):
+        raise ApiError(ErrorCode.INVALID_REQUEST, f"{op.key} must be finite")
 
     integer_maximum = quotas[op.key]
     if integer_maximum is None:
         return
     if op.value > integer_maximum:
         raise ApiError(ErrorCode.INVALID_REQUEST, f"{op.key} must be at most {integer_maximum}")
-    if abs(round(op.value) - op.value) > NEARLY:
+    if op.value % 1 > NEARLY:
         raise ApiError(ErrorCode.INVALID_REQUEST, f"{op.key} must be an integer")
 
 

@@ -78,6 +78,27 @@ async def test_quotas_that_cannot_be(entity: list[tuple[str, str | None]], quota
         assert len(peer.records) == before
 
 
+@pytest.mark.parametrize(
+    ("release", "key", "value", "expected_error"),
+    [
+        ("4.4", "producer_byte_rate", "nan", INVALID),
+        ("4.4", "request_percentage", "nan", INVALID),
+        ("4.4", "request_percentage", "inf", INVALID),
+        ("4.3", "producer_byte_rate", "nan", 0),
+        ("4.3", "producer_byte_rate", "inf", INVALID),
+        ("4.3", "request_percentage", "nan", 0),
+        ("4.3", "request_percentage", "inf", 0),
+        ("4.4", "producer_byte_rate", "1.0000005", 0),
+        ("4.4", "producer_byte_rate", "1.9999995", INVALID),
+    ],
+)
+async def test_borderline_quota_gets_the_error_of_the_real_release(release, key, value, expected_error):
+    async with running(release=release) as peer:
+        error = await limit(peer, ALICE, **{key: float(value)})
+
+    assert error == expected_error
+
+
 def credential(name: str = "alice", mechanism: int = 1, iterations: int = 4096) -> ScramCredentialUpsertion:
     return ScramCredentialUpsertion(
         name=name, mechanism=mechanism, iterations=iterations, salt=b"salt", salted_password=b"p"
