@@ -21,7 +21,7 @@ from kafkaproto.protocol.error_fields import errors_of
 from tests.bench import programs
 from tests.bench.rows import Row
 from tests.large_cluster import build_registration, write_cluster
-from tests.unit.handlers.acl_requests import FOR_ALL
+from tests.unit.handlers.acl_requests import ANY_CODES
 from tests.unit.storage.client import Client
 
 MOCK = [sys.executable, "-m", "mockcontroller"]
@@ -133,7 +133,7 @@ def compare_with_kfake(kfake):
 
 def compare_sizes(small, large):
     all_acls = messages.DescribeAclsRequest(
-        **FOR_ALL, resource_name_filter=None, principal_filter=None, host_filter=None
+        **ANY_CODES, resource_name_filter=None, principal_filter=None, host_filter=None
     )
     command = [
         *LISTENING,

@@ -71,7 +71,7 @@ SESSION_MS = 2000
 BROKERS = (1, 2, 3, 4)
 BEAT_S = SESSION_MS / 1000 / 5
 WEIGHTS = {
-    "create": 5, "configure": 3, "extend": 2, "tell_isr": 10, "move": 6, "give_up": 2, "elect": 4, "assign": 3,
+    "create": 5, "configure": 3, "extend": 2, "alter_isr": 10, "move": 6, "give_up": 2, "elect": 4, "assign": 3,
     "stop": 3, "kill": 3, "start": 9, "fence": 1, "unregister": 1, "delete": 1, "lose_directory": 1, "limit": 3,
     "credential": 3,
 }  # fmt: skip

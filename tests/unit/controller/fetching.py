@@ -1,4 +1,4 @@
-"""Fetches of the metadata log, as brokers and controllers send them."""
+"""Fetches the metadata log as brokers and controllers do."""
 
 from __future__ import annotations
 
@@ -9,14 +9,16 @@ from kafkaproto.constants import METADATA_TOPIC_ID
 from kafkaproto.messages import FetchRequest, FetchResponse
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic, ReplicaState
 from kafkaproto.messages.fetch_response import PartitionData
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.batch import RecordBatch, iter_batches
+from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.harness import Peer
 
 FOLLOWER = 9991
 FOLLOWER_DIRECTORY = uuid.UUID(int=0x1234)
 
 
-def fetch_request(
+def build_fetch_request(
     epoch: int,
     offset: int = 0,
     last_epoch: int = 0,
@@ -26,7 +28,10 @@ def fetch_request(
     high_watermark: int = -1,
     **fields: Any,
 ) -> FetchRequest:
-    """``epoch`` is the leader's as the node knows it. It doesn't wait unless ``max_wait_ms`` is among the fields."""
+    """Build a Fetch from ``offset``, by a node that knows the leader's ``epoch`` and has records up to ``last_epoch``.
+
+    ``fields`` override those of the request. It does not wait for records unless they include ``max_wait_ms``.
+    """
     partition = FetchPartition(
         current_leader_epoch=epoch,
         fetch_offset=offset,
@@ -34,37 +39,42 @@ def fetch_request(
         replica_directory_id=directory_id,
         high_watermark=high_watermark,
     )
-    return FetchRequest(
-        **{
-            "max_bytes": 1_048_576,
-            "replica_state": ReplicaState(replica_id=replica_id),
-            "topics": [FetchTopic(topic_id=METADATA_TOPIC_ID, partitions=[partition])],
-            **fields,
-        }
-    )
+    default_fields = {
+        "max_bytes": 1_048_576,
+        "replica_state": ReplicaState(replica_id=replica_id),
+        "topics": [FetchTopic(topic_id=METADATA_TOPIC_ID, partitions=[partition])],
+    }
+    return FetchRequest(**(default_fields | fields))
 
 
 async def fetch(peer: Peer, *args: Any, **fields: Any) -> PartitionData:
-    """What the answer says of the one partition. A right answer names the leader, whatever else it says."""
-    answer = await peer.ask(FetchResponse, fetch_request(*args, **fields), 18)
-    assert answer.error_code == 0
-    (topic,) = answer.responses
-    (found,) = topic.partitions
-    leader = found.current_leader
-    assert leader.leader_id == -1 or [one.node_id for one in answer.node_endpoints] == [leader.leader_id]
-    return found
+    """Send a Fetch from `build_fetch_request`, and return the result for the metadata partition.
+
+    Checks that the response has the leader's endpoint whenever it names a leader.
+    """
+    response = await peer.ask(FetchResponse, build_fetch_request(*args, **fields), version=18)
+    assert response.error_code == ErrorCode.NONE
+    (topic,) = response.responses
+    (partition,) = topic.partitions
+    leader_id = partition.current_leader.leader_id
+    if leader_id != NO_LEADER:
+        assert [endpoint.node_id for endpoint in response.node_endpoints] == [leader_id]
+    return partition
 
 
-def batches_of(found: PartitionData) -> list[RecordBatch]:
-    return list(iter_batches(found.records or b""))
+def decode_batches(partition: PartitionData) -> list[RecordBatch]:
+    """Decode the record batches of a fetch result."""
+    return list(iter_batches(partition.records or b""))
 
 
 async def catch_up(peer: Peer, **fields: Any) -> int:
-    """Fetch like a new node until nothing is left. Returns the offset then."""
+    """Fetch the whole log as a new node does, and return the offset after it."""
     state = peer.controller.state
-    offset = last_epoch = 0
-    while batches := batches_of(await fetch(peer, state.epoch, offset, last_epoch, **fields)):
-        offset, last_epoch = batches[-1].last_offset + 1, batches[-1].leader_epoch
-    # With this it says that it has them.
+    offset = 0
+    last_epoch = 0
+    while batches := decode_batches(await fetch(peer, state.epoch, offset, last_epoch, **fields)):
+        offset = batches[-1].last_offset + 1
+        last_epoch = batches[-1].leader_epoch
+    # The offset of a fetch acknowledges the records before it.
     await fetch(peer, state.epoch, offset, last_epoch, **fields)
     return offset

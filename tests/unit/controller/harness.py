@@ -1,4 +1,4 @@
-"""A controller for one test, and requests to it as frames, so that what is compared has been on the wire."""
+"""Runs a controller without sockets for one test. Requests and responses still pass through their wire format."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.controller_registration_request import Feature, Listener
+from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.controller.controller import Controller
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
 from mockcontroller.metadata.registrations import Endpoint
@@ -29,84 +30,103 @@ from mockcontroller.state.node import ApiVersionsProbe, RequestSender
 from mockcontroller.state.raft import Raft
 
 NOW_S = 1_800_000_000.0
-HOST, PORT = "mock.example", 9093
+"""The time of the controller's clock, which stands still."""
+HOST = "mock.example"
+PORT = 9093
 STALE = 9990
+"""The id of a controller that has left the cluster."""
 STALE_4_0 = f"{STALE}=4.0"
+"""The value of the option ``register`` for that controller, with the feature ranges of Kafka 4.0."""
+
+# Levels of metadata.version.
 MV_3_7 = 15
 MV_4_4 = 33
+
+_CONTROLLER_ENDPOINTS = 2
+"""The endpoint type of DescribeCluster that lists controllers."""
 
 M = TypeVar("M", bound=Message)
 
 
-async def answered(controller: Controller, context: RequestContext) -> Reply:
-    """The answer to one request, once it may leave."""
+async def dispatch_request(controller: Controller, context: RequestContext) -> Reply:
+    """Pass a request to the controller, and return its reply once that may be sent."""
     await trio.lowlevel.checkpoint()
-    answer = controller.answer(context)
-    return await answer if isinstance(answer, Awaitable) else answer
+    reply = controller.answer(context)
+    if isinstance(reply, Awaitable):
+        return await reply
+    return reply
 
 
 class Peer:
-    """A client of the controller, without a connection between."""
+    """A client that calls the controller directly, and can inspect its state."""
 
     def __init__(self, controller: Controller) -> None:
         self.controller = controller
 
     def context(
-        self, body: Message, version: int, *, unsupported_version: bool = False, **client: Any
+        self, body: Message, version: int, *, unsupported_version: bool = False, **client_fields: Any
     ) -> RequestContext:
-        """The request as the server would have it after a frame came in. ``client`` has fields of `Client`."""
-        sent = self.controller.schema_set.encode_request(body, version, correlation_id=7, client_id="test")
-        request = self.controller.schema_set.decode_request(sent)
-        return RequestContext(request, Client("peer:1", **client), unsupported_version)
+        """Build the context that the server builds for a received frame. ``client_fields`` are passed to `Client`."""
+        frame = self.controller.schema_set.encode_request(body, version, correlation_id=7, client_id="test")
+        request = self.controller.schema_set.decode_request(frame)
+        return RequestContext(request, Client("peer:1", **client_fields), unsupported_version)
 
-    async def reply(self, body: Message, version: int = 0, **more: Any) -> Reply:
-        """The controller's reply, as it is handed to the server."""
-        return await answered(self.controller, self.context(body, version, **more))
+    async def reply(self, body: Message, version: int = 0, **context_options: Any) -> Reply:
+        """Send a request, and return the controller's reply as the server receives it."""
+        return await dispatch_request(self.controller, self.context(body, version, **context_options))
 
-    async def ask(self, expected: type[M], body: Message, version: int = 0, **more: Any) -> M:
-        """The response that the client reads."""
-        reply = await self.reply(body, version, **more)
+    async def ask(self, response_class: type[M], body: Message, version: int = 0, **context_options: Any) -> M:
+        """Send a request, and return the response as a client decodes it."""
+        reply = await self.reply(body, version, **context_options)
         frame = self.controller.schema_set.encode_response(reply.body, reply.version, correlation_id=7)
-        key = body.schema().api_key
-        assert key is not None
-        found = self.controller.schema_set.decode_response(frame, key, reply.version).body
-        assert isinstance(found, expected)
-        return found
+        api_key = body.schema().api_key
+        assert api_key is not None
+        response = self.controller.schema_set.decode_response(frame, api_key, reply.version).body
+        assert isinstance(response, response_class)
+        return response
 
-    async def retire(self, controller_id: int, **more: Any) -> tuple[int, str | None]:
-        """Send key 94 in the set's own class; error code and message."""
-        request = self.controller.schema_set.request(94)(controller_id=controller_id)  # type: ignore[call-arg]
-        response = await self.ask(Message, request, 0, **more)
+    async def retire(self, controller_id: int, **context_options: Any) -> tuple[int, str | None]:
+        """Unregister or decommission a controller, whichever API key 94 is here. Return the error code and message."""
+        request_class = self.controller.schema_set.request(ApiKey.UNREGISTER_CONTROLLER)
+        response = await self.ask(Message, request_class(controller_id=controller_id), **context_options)
         return response.error_code, response.error_message  # type: ignore[attr-defined]
 
-    async def retire_code(self, controller_id: int, **more: Any) -> int:
-        return (await self.retire(controller_id, **more))[0]
+    async def retire_code(self, controller_id: int, **context_options: Any) -> int:
+        """Send API key 94 as `retire` does, and return only the error code."""
+        error_code, _ = await self.retire(controller_id, **context_options)
+        return error_code
 
-    async def listed(self) -> list[int]:
-        """The controllers that DescribeCluster lists."""
-        response = await self.ask(DescribeClusterResponse, DescribeClusterRequest(endpoint_type=2), 2)
-        return [one.broker_id for one in response.brokers]
+    async def list_controller_ids(self) -> list[int]:
+        """Return the ids of the controllers that DescribeCluster lists."""
+        request = DescribeClusterRequest(endpoint_type=_CONTROLLER_ENDPOINTS)
+        response = await self.ask(DescribeClusterResponse, request, version=2)
+        return [node.broker_id for node in response.brokers]
 
     async def api_versions(self, version: int = 4) -> ApiVersionsResponse:
+        """Send ApiVersions, and return the response."""
         request = ApiVersionsRequest(client_software_name="test", client_software_version="1.0")
         return await self.ask(ApiVersionsResponse, request, version)
 
     @property
     def records(self) -> list[Message]:
         """Every record of the log, committed or not."""
-        return [record.message for batch in self.controller.log for record in batch.records]
+        messages = []
+        for batch in self.controller.log:
+            messages += [record.message for record in batch.records]
+        return messages
 
     def registration(self, controller_id: int) -> RegisterControllerRecord:
-        """What the committed image says of that id."""
+        """Return a controller's committed registration."""
         return self.controller.state.committed.registrations[controller_id].record()
 
     def feature_names(self, controller_id: int) -> list[str]:
-        return [one.name for one in self.registration(controller_id).features]
+        """Return the names of the features in a controller's committed registration."""
+        return [feature.name for feature in self.registration(controller_id).features]
 
 
 @asynccontextmanager
 async def running(
-    given: Mapping[str, object] | None = None,
+    base_options: Mapping[str, object] | None = None,
     /,
     *,
     committer: Committer | None = None,
@@ -119,13 +139,18 @@ async def running(
     seed: int = 1,
     **options: object,
 ) -> AsyncIterator[Peer]:
-    """A node with the options ``given`` and the further ones, leading and registered unless ``registered`` is false."""
+    """Run a leading controller, and yield its peer.
+
+    ``options`` are node options, which override ``base_options``. ``authorizer`` decides by principal and operation.
+    The controller registers itself unless ``registered`` is false. The other arguments are those of `Controller`.
+    """
+    node_options = dict(base_options or {}) | options
     controller = Controller(
-        NodeConfig.of(**{**(given or {}), **options}),  # type: ignore[arg-type]
+        NodeConfig.of(**node_options),
         clock=lambda: NOW_S,
         random=random.Random(seed),
         committer=committer,
-        authorizer=None if authorizer is None else _by_principal(authorizer),
+        authorizer=None if authorizer is None else _build_authorizer(authorizer),
         is_connected=is_connected,
         dial=dial,
         ask=ask,
@@ -139,17 +164,17 @@ async def running(
         nursery.cancel_scope.cancel()
 
 
-def _by_principal(rule: Callable[[str, Any], bool]) -> Authorizer:
-    """An authorizer that knows no ACLs: ``rule`` is asked for principal and operation."""
+def _build_authorizer(rule: Callable[[str, Any], bool]) -> Authorizer:
+    """Return an authorizer that ignores ACLs, and calls ``rule`` with the principal and the operation."""
     return lambda _acls, requester, operation, _resource: Decision(rule(requester.principal, operation), "the test")
 
 
-def registration(
+def build_controller_registration(
     controller_id: int, *features: tuple[str, int, int], listener: str | None = "CONTROLLER", security_protocol: int = 0
 ) -> ControllerRegistrationRequest:
-    """A ControllerRegistration with these feature ranges and at most one listener."""
-    listeners = [Listener(name=listener or "", host="there.example", port=9095, security_protocol=security_protocol)]
+    """Build a ControllerRegistration with at most one listener, and features as ``(name, minimum, maximum)``."""
+    listeners = []
+    if listener is not None:
+        listeners.append(Listener(name=listener, host="there.example", port=9095, security_protocol=security_protocol))
     ranges = [Feature(name=name, min_supported_version=low, max_supported_version=high) for name, low, high in features]
-    return ControllerRegistrationRequest(
-        controller_id=controller_id, listeners=listeners if listener is not None else [], features=ranges
-    )
+    return ControllerRegistrationRequest(controller_id=controller_id, listeners=listeners, features=ranges)

@@ -23,9 +23,9 @@ from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import Raft
 from tests.unit.controller.harness import Peer, running
 from tests.unit.controller.quorums import running_quorum
-from tests.unit.handlers.broker_requests import CLUSTER_ID, HERE
+from tests.unit.handlers.broker_requests import CLUSTER_ID, CLUSTER_OPTIONS
 from tests.unit.handlers.partitions import Cluster
-from tests.unit.handlers.topic_requests import topic
+from tests.unit.handlers.topic_requests import build_topic
 
 NODE, REAL = 3000, 1
 CLIENT: Mapping[str, Any] = {"kind": "broker", "listener": "PLAINTEXT"}
@@ -37,7 +37,7 @@ async def running_broker(hang_up: Callable[[], None] = lambda: None, **options: 
     """A node that is controller and broker."""
     raft = Raft()
     raft.broker_state.endpoints[NODE] = (Endpoint("PLAINTEXT", "mock.example", 9092),)
-    async with running(HERE, raft=raft, **options) as peer:
+    async with running(CLUSTER_OPTIONS, raft=raft, **options) as peer:
         await peer.controller.register_brokers(hang_up)
         yield peer
 
@@ -52,7 +52,7 @@ async def addresses(peer: Peer) -> dict[int, tuple[str, int]]:
 
 
 async def create(peer: Peer, name: str, partitions: int = 1) -> int:
-    request = CreateTopicsRequest(topics=[topic(name, partitions)], timeout_ms=1000)
+    request = CreateTopicsRequest(topics=[build_topic(name, partitions)], timeout_ms=1000)
     (created,) = (await peer.ask(CreateTopicsResponse, request, 7, **CLIENT)).topics
     return created.error_code
 
@@ -95,7 +95,7 @@ async def test_without_real_brokers_it_is_one_again(autojump_clock: trio.testing
         assert await leaders(peer, "t") == [-1]
         assert await create(peer, "u") == 0
         assert await leaders(peer, "u") == [NODE]
-        await cluster.beat(REAL)
+        await cluster.send_heartbeat(REAL)
         await trio.testing.wait_all_tasks_blocked()
         assert list(await addresses(peer)) == [REAL]
         assert await leaders(peer, "t") == await leaders(peer, "u") == [REAL]
@@ -140,5 +140,7 @@ async def test_what_a_killed_mock_left_behind_is_taken_away() -> None:
         raft = peer.controller.state.raft
         image = peer.controller.state.committed
         log = raft.log.fork(image.end_offset)
-    async with running(HERE, raft=Raft(log, epoch=1, image=image.clone(), high_watermark=image.end_offset)) as again:
+    async with running(
+        CLUSTER_OPTIONS, raft=Raft(log, epoch=1, image=image.clone(), high_watermark=image.end_offset)
+    ) as again:
         assert dict(again.controller.state.committed.brokers) == {}

@@ -33,7 +33,16 @@ from mockcontroller.metadata.registrations import Endpoint
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError
-from tests.unit.controller.harness import HOST, PORT, STALE, STALE_4_0, Peer, answered, registration, running
+from tests.unit.controller.harness import (
+    HOST,
+    PORT,
+    STALE,
+    STALE_4_0,
+    Peer,
+    build_controller_registration,
+    dispatch_request,
+    running,
+)
 
 SELF = 3000
 
@@ -85,7 +94,7 @@ async def test_reads_see_what_is_committed_and_refusals_do_not_wait() -> None:
         committer.hold()
         await waiting.send(STALE)
         assert await committer.held() == high_watermark + 1
-        assert await peer.listed() == [SELF, STALE]
+        assert await peer.list_controller_ids() == [SELF, STALE]
         assert await peer.retire_code(STALE) == 136
         assert await peer.retire_code(SELF) == 42
         assert (await peer.api_versions()).finalized_features_epoch == 11
@@ -97,7 +106,7 @@ async def test_reads_see_what_is_committed_and_refusals_do_not_wait() -> None:
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
         assert waiting.codes == [(STALE, 0)]
-        assert await peer.listed() == [SELF]
+        assert await peer.list_controller_ids() == [SELF]
 
 
 async def test_a_failed_commit_leaves_no_trace() -> None:
@@ -176,7 +185,7 @@ async def test_a_leader_that_never_commits_does_not_spin(autojump_clock: trio.te
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
         assert peer.controller.state.epoch == 21
-        assert await peer.listed() == [SELF]
+        assert await peer.list_controller_ids() == [SELF]
 
 
 async def test_a_boot_whose_commit_fails_begins_anew() -> None:
@@ -194,7 +203,7 @@ async def test_a_boot_whose_commit_fails_begins_anew() -> None:
         assert names.count("LeaderChangeMessage") == 2
         assert names.count("EndTransactionRecord") == 1
         assert names.count("RegisterControllerRecord") == 2
-        assert await peer.listed() == [SELF, STALE]
+        assert await peer.list_controller_ids() == [SELF, STALE]
 
 
 async def test_commits_are_asked_for_once_each() -> None:
@@ -229,7 +238,7 @@ async def test_many_requests_at_once() -> None:
         before, codes = len(peer.records), []
 
         async def one(controller_id: int) -> None:
-            await peer.reply(registration(controller_id, ("metadata.version", 7, 33)))
+            await peer.reply(build_controller_registration(controller_id, ("metadata.version", 7, 33)))
             codes.append(await peer.retire_code(controller_id))
             codes.append(await peer.retire_code(controller_id))
 
@@ -258,7 +267,7 @@ async def test_a_handler_that_fails_answers_minus_1(
         assert peer.controller.state.pending == before
         with pytest.raises(UnknownRecordError, match="EndTxnMarker"):
             await peer.controller.append(PendingBatch.data(EndTxnMarker()))
-        assert await peer.listed() == [SELF]
+        assert await peer.list_controller_ids() == [SELF]
     assert "API key 63" in caplog.text
     caplog.clear()
 
@@ -296,7 +305,7 @@ async def test_after_the_end_nobody_waits() -> None:
         await committer.held()
     assert len(errors) == 1
     with pytest.raises(trio.ClosedResourceError):
-        await answered(controller, context)
+        await dispatch_request(controller, context)
 
 
 async def test_a_commit_from_an_old_term_is_not_acknowledged():

@@ -6,13 +6,13 @@ import trio
 from kafkaproto.messages import NoOpRecord
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.raft import NO_LEADER
-from tests.unit.controller.quorums import add, described, directory_of, remove, running_quorum
+from tests.unit.controller.quorums import add_voter, describe_quorum, get_directory_id, remove_voter, running_quorum
 
 THREE = "1=4.4,2=4.4,3=4.4"
 
 
 async def describe_voters(quorum):
-    partition, _ = await described(quorum.active)
+    partition, _ = await describe_quorum(quorum.active)
     return {voter.replica_id: voter for voter in partition.current_voters}
 
 
@@ -80,9 +80,9 @@ async def test_a_lagging_voter_is_not_elected():
 
 async def test_a_reformatted_voter_is_a_dead_voter_and_a_live_observer():
     async with running_quorum(THREE) as quorum:
-        old_directory = directory_of(quorum.active, 3)
+        old_directory = get_directory_id(quorum.active, 3)
         await reformat(quorum, 3)
-        partition, _ = await described(quorum.active)
+        partition, _ = await describe_quorum(quorum.active)
         (observer,) = partition.observers
         voter = partition.current_voters[2]
         assert (voter.replica_id, voter.replica_directory_id, voter.last_fetch_timestamp) == (3, old_directory, -1)
@@ -95,10 +95,10 @@ async def test_a_reformatted_voter_is_a_dead_voter_and_a_live_observer():
 async def test_a_reformatted_voter_counts_after_it_is_removed_and_added():
     async with running_quorum(THREE) as quorum:
         await reformat(quorum, 3)
-        partition, _ = await described(quorum.active)
+        partition, _ = await describe_quorum(quorum.active)
         new_directory = partition.observers[0].replica_directory_id
-        assert await remove(quorum.active, 3) == 0
-        assert await add(quorum.active, voter_id=3, voter_directory_id=new_directory) == 0
+        assert await remove_voter(quorum.active, 3) == 0
+        assert await add_voter(quorum.active, voter_id=3, voter_directory_id=new_directory) == 0
         await quorum.kill(2)
         assert quorum.raft.leader_id == 1
 

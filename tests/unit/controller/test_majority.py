@@ -8,7 +8,7 @@ import trio.testing
 
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import STALE, STALE_4_0
-from tests.unit.controller.quorums import Quorum, add, remove, running_quorum, voter_ids
+from tests.unit.controller.quorums import Quorum, add_voter, list_voter_ids, remove_voter, running_quorum
 
 THREE = "3000=4.4,3001=4.4,3002=4.4"
 ABSENT = 3009
@@ -138,14 +138,14 @@ async def test_voters_that_could_never_commit_were_agreed_on() -> None:
     """7, where a majority of those that there would be is dead; a dead one may go."""
     async with running_quorum(THREE) as quorum:
         await quorum.kill(3002)
-        assert await remove(quorum.active, 3001) == 7
-        assert await remove(quorum.active, 3002) == 0
+        assert await remove_voter(quorum.active, 3001) == 7
+        assert await remove_voter(quorum.active, 3002) == 0
         await quorum.start(3002)
-        assert await remove(quorum.active, 3001) == 0
+        assert await remove_voter(quorum.active, 3001) == 0
         await quorum.kill(3002)
-        assert voter_ids(quorum.active) == [3000]
-        assert await add(quorum.active, voter_id=3002) == 7
-        assert await add(quorum.active, voter_id=3001) == 0
+        assert list_voter_ids(quorum.active) == [3000]
+        assert await add_voter(quorum.active, voter_id=3002) == 7
+        assert await add_voter(quorum.active, voter_id=3001) == 0
 
 
 async def test_a_removed_leader_whose_commit_failed_led_on(autojump_clock: trio.testing.MockClock) -> None:
@@ -156,7 +156,7 @@ async def test_a_removed_leader_whose_commit_failed_led_on(autojump_clock: trio.
         trio.open_nursery() as nursery,
     ):
         leader = quorum.active
-        assert await remove(leader, 3000) == 0
+        assert await remove_voter(leader, 3000) == 0
         committers[3000].hold()
         nursery.start_soon(leader.retire_code, STALE)
         await committers[3000].held()

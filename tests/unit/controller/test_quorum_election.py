@@ -24,8 +24,16 @@ from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, TopicS
 from kafkaproto.messages.vote_response import PartitionData as VotePartition
 from kafkaproto.messages.vote_response import TopicData as VoteTopic
 from tests.unit.controller.fetching import catch_up, fetch
-from tests.unit.controller.harness import Peer, registration, running
-from tests.unit.controller.quorums import ADDRESS, DIRECTORY, NEW, add, remove, there, voter_ids
+from tests.unit.controller.harness import Peer, build_controller_registration, running
+from tests.unit.controller.quorums import (
+    NEW_VOTER,
+    NEW_VOTER_ADDRESS,
+    NEW_VOTER_DIRECTORY,
+    add_voter,
+    build_probe,
+    list_voter_ids,
+    remove_voter,
+)
 
 
 class Elsewhere:
@@ -38,7 +46,7 @@ class Elsewhere:
         self.asked: list[str] = []
 
     async def ask(self, host: str, port: int, seconds: float, request: Message, answer: type[Any], /) -> Any:
-        assert (host, port) == ADDRESS
+        assert (host, port) == NEW_VOTER_ADDRESS
         await trio.lowlevel.checkpoint()
         self.asked.append(type(request).__name__)
         if not self.up:
@@ -59,13 +67,13 @@ class Elsewhere:
 async def with_real_voter() -> AsyncIterator[tuple[Peer, Elsewhere]]:
     """A mock and a real voter that has everything."""
     elsewhere = Elsewhere()
-    async with running(dial=there(), ask=elsewhere.ask) as peer:
+    async with running(dial=build_probe(), ask=elsewhere.ask) as peer:
         await catch_up(peer)
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(add, peer)
+            nursery.start_soon(add_voter, peer)
             await trio.testing.wait_all_tasks_blocked()
             await catch_up(peer)
-        assert voter_ids(peer) == [3000, NEW]
+        assert list_voter_ids(peer) == [3000, NEW_VOTER]
         yield peer, elsewhere
 
 
@@ -108,7 +116,7 @@ async def test_a_leader_without_a_majority_resigns(autojump_clock: trio.testing.
         codes: list[str] = []
 
         async def write() -> None:
-            codes.append((await peer.reply(registration(1))).outcome)
+            codes.append((await peer.reply(build_controller_registration(1))).outcome)
 
         nursery.start_soon(write)
         await trio.sleep(2.9)
@@ -128,12 +136,12 @@ async def test_a_leader_without_a_majority_resigns(autojump_clock: trio.testing.
 
 async def test_a_voter_that_reads_a_snapshot_keeps_the_leader_in_office(mock_clock: trio.testing.MockClock) -> None:
     """A large one takes longer than the leader waits for a fetch."""
-    partition = PartitionSnapshot(current_leader_epoch=1, replica_directory_id=DIRECTORY)
+    partition = PartitionSnapshot(current_leader_epoch=1, replica_directory_id=NEW_VOTER_DIRECTORY)
     topic = TopicSnapshot(name="__cluster_metadata", partitions=[partition])
     async with with_real_voter() as (peer, _):
         for _ in range(5):
             mock_clock.jump(1)
-            await peer.ask(FetchSnapshotResponse, FetchSnapshotRequest(replica_id=NEW, topics=[topic]), 1)
+            await peer.ask(FetchSnapshotResponse, FetchSnapshotRequest(replica_id=NEW_VOTER, topics=[topic]), 1)
         assert (peer.controller.state.is_active, peer.controller.state.epoch) == (True, 1)
 
 
@@ -149,14 +157,14 @@ async def test_a_voter_that_lost_its_directory_is_gone(autojump_clock: trio.test
 
 async def test_a_voter_that_never_fetched_as_one_is_real_too(autojump_clock: trio.testing.MockClock) -> None:
     """It fetched as an observer, and ended as soon as it was to be a voter. So it never becomes one."""
-    async with running(dial=there(), ask=Elsewhere().ask) as peer, trio.open_nursery() as nursery:
+    async with running(dial=build_probe(), ask=Elsewhere().ask) as peer, trio.open_nursery() as nursery:
         await catch_up(peer)
-        nursery.start_soon(add, peer)
+        nursery.start_soon(add_voter, peer)
         await trio.sleep(2.9)
-        assert (voter_ids(peer), peer.controller.state.epoch) == ([3000, NEW], 1)
+        assert (list_voter_ids(peer), peer.controller.state.epoch) == ([3000, NEW_VOTER], 1)
         assert peer.controller.state.committed.end_offset < peer.controller.log.end_offset
         await trio.sleep(0.2)
-        assert (voter_ids(peer), peer.controller.state.epoch) == ([3000], 2)
+        assert (list_voter_ids(peer), peer.controller.state.epoch) == ([3000], 2)
         assert peer.controller.state.is_active
 
 
@@ -164,18 +172,22 @@ async def test_a_leader_elsewhere_is_named(autojump_clock: trio.testing.MockCloc
     """Also one that nobody told this node of: after its own removal it asks."""
     async with with_real_voter() as (peer, elsewhere):
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(remove, peer, 3000)
+            nursery.start_soon(remove_voter, peer, 3000)
             await trio.testing.wait_all_tasks_blocked()
             await catch_up(peer)
         await trio.sleep(1)
         # Nobody has been elected yet, so it goes on naming itself.
         found = await fetch(peer, 1, 1, 1)
         assert (found.error_code, found.current_leader.leader_id, found.current_leader.leader_epoch) == (6, 3000, 1)
-        elsewhere.leader_id, elsewhere.epoch = NEW, 2
+        elsewhere.leader_id, elsewhere.epoch = NEW_VOTER, 2
         await trio.sleep(3)
         found = await fetch(peer, 1, 1, 1)
-        assert (found.error_code, found.current_leader.leader_id, found.current_leader.leader_epoch) == (74, NEW, 2)
-        assert peer.controller.state.leader_address == ADDRESS
+        assert (found.error_code, found.current_leader.leader_id, found.current_leader.leader_epoch) == (
+            74,
+            NEW_VOTER,
+            2,
+        )
+        assert peer.controller.state.leader_address == NEW_VOTER_ADDRESS
         assert "VoteRequest" not in elsewhere.asked
         # It goes on asking, since leaders change.
         elsewhere.epoch = 4

@@ -24,15 +24,15 @@ from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.table import OptionError
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NotLeaderError
-from tests.unit.controller.harness import STALE, STALE_4_0, Peer, registration
+from tests.unit.controller.harness import STALE, STALE_4_0, Peer, build_controller_registration
 from tests.unit.controller.quorums import (
-    add,
-    described,
-    directory_of,
-    remove,
+    add_voter,
+    describe_quorum,
+    get_directory_id,
+    list_voter_ids,
+    remove_voter,
     running_quorum,
-    update,
-    voter_ids,
+    update_voter,
 )
 
 MIXED = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4/patched"
@@ -60,9 +60,9 @@ async def test_the_first_boot_of_three() -> None:
         assert names[:3] == ["LeaderChangeMessage", "KRaftVersionRecord", "VotersRecord"]
         assert names[-4:] == ["RegisterControllerRecord"] * 4
         for peer in quorum.peers.values():
-            assert await peer.listed() == [3000, 3001, 3002, STALE]
+            assert await peer.list_controller_ids() == [3000, 3001, 3002, STALE]
             assert await _named_leader(peer) == 3000
-            assert voter_ids(peer) == [3000, 3001, 3002]
+            assert list_voter_ids(peer) == [3000, 3001, 3002]
             assert ("streams.version" in peer.feature_names(3000)) is True
         ranges = {one.name: one.max_supported_version for one in quorum[3000].registration(3002).features}
         assert ranges["metadata.version"] == 33
@@ -76,11 +76,11 @@ async def test_followers_answer_as_real_ones() -> None:
         code, text = await follower.retire(STALE)
         assert (code, "3000" in (text or "")) == (41, True)
         assert await _code(follower, UnregisterBrokerRequest(broker_id=7)) == 41
-        assert await _code(follower, registration(5)) == 41
-        assert await add(follower) == 6
-        assert await remove(follower, 3001) == 6
-        assert (await update(follower, 3001)).error_code == 6
-        assert (await described(follower))[0].error_code == 6
+        assert await _code(follower, build_controller_registration(5)) == 41
+        assert await add_voter(follower) == 6
+        assert await remove_voter(follower, 3001) == 6
+        assert (await update_voter(follower, 3001)).error_code == 6
+        assert (await describe_quorum(follower))[0].error_code == 6
         assert (await follower.api_versions()).finalized_features_epoch == 11
         with pytest.raises(NotLeaderError):
             await follower.controller.append(PendingBatch.data(RegisterControllerRecord(controller_id=1)))
@@ -121,7 +121,7 @@ async def test_describe_quorum_shows_who_runs() -> None:
         committers[3000].hold()
         nursery.start_soon(quorum[3000].retire_code, 3003)
         await _settle()
-        partition, answer = await described(quorum[3000])
+        partition, answer = await describe_quorum(quorum[3000])
         high = partition.high_watermark
         assert [(one.replica_id, one.log_end_offset) for one in partition.current_voters] == [
             (3000, high + 1), (3001, high), (3003, -1),
@@ -157,7 +157,7 @@ async def test_an_election_on_demand() -> None:
         assert [one.controller.state.is_active for one in quorum.peers.values()] == [False, True, False]
         assert await quorum[3000].retire_code(STALE) == 41
         assert await quorum[3001].retire_code(STALE) == 0
-        assert await quorum[3002].listed() == [3000, 3001, 3002]
+        assert await quorum[3002].list_controller_ids() == [3000, 3001, 3002]
 
 
 async def test_resigning_goes_round(autojump_clock: trio.testing.MockClock) -> None:
@@ -202,11 +202,11 @@ async def test_a_node_that_runs_registers_again(autojump_clock: trio.testing.Moc
         incarnation = quorum[3000].registration(3001).incarnation_id
         start = trio.current_time()
         assert await quorum[3000].retire_code(3001) == 0
-        assert await quorum[3002].listed() == [3000, 3002]
+        assert await quorum[3002].list_controller_ids() == [3000, 3002]
         await trio.sleep(0.03)
-        assert await quorum[3002].listed() == [3000, 3002]
+        assert await quorum[3002].list_controller_ids() == [3000, 3002]
         await trio.sleep(0.01)
-        assert await quorum[3002].listed() == [3000, 3001, 3002]
+        assert await quorum[3002].list_controller_ids() == [3000, 3001, 3002]
         assert trio.current_time() - start < 0.05
         assert quorum[3000].registration(3001).incarnation_id == incarnation
 
@@ -217,7 +217,7 @@ async def test_a_node_that_is_marked_stays_marked(autojump_clock: trio.testing.M
         assert await quorum[3000].retire_code(3001) == 0
         await trio.sleep(10)
         assert not quorum[3001].controller.state.committed.registrations.counts_for_upgrades(3001)
-        assert await _code(quorum[3000], registration(3001)) == 0
+        assert await _code(quorum[3000], build_controller_registration(3001)) == 0
         await trio.sleep(1)
         assert quorum[3000].registration(3001).incarnation_id == quorum[3001].controller.state.incarnation_id
 
@@ -227,14 +227,14 @@ async def test_the_active_controller_removes_itself_and_another_leads(
 ) -> None:
     """§ 6: 42 for 94, then the next voter leads; the former leader goes on as an observer, still registered."""
     async with running_quorum(VANILLA) as quorum:
-        assert await remove(quorum[3000], 3000) == 0
+        assert await remove_voter(quorum[3000], 3000) == 0
         assert await quorum[3000].retire_code(3000) == 42
         await trio.sleep(1)
         assert [await _named_leader(one) for one in quorum.peers.values()] == [3001] * 3
-        partition, _ = await described(quorum[3001])
+        partition, _ = await describe_quorum(quorum[3001])
         assert [one.replica_id for one in partition.current_voters] == [3001, 3002]
         assert [one.replica_id for one in partition.observers] == [3000]
-        assert await quorum[3001].listed() == [3000, 3001, 3002]
+        assert await quorum[3001].list_controller_ids() == [3000, 3001, 3002]
         quorum.active.controller.hand_over()
         quorum.active.controller.hand_over()
         assert quorum.raft.leader_id == 3001, "an observer is never elected"
@@ -243,15 +243,15 @@ async def test_the_active_controller_removes_itself_and_another_leads(
 async def test_an_observer_becomes_a_voter_and_leads() -> None:
     """80 for a node of the same mock; the directory is the one that DescribeQuorum told."""
     async with running_quorum(VANILLA, voters="3000") as quorum:
-        partition, _ = await described(quorum[3000])
+        partition, _ = await describe_quorum(quorum[3000])
         observer = partition.observers[0]
         assert observer.replica_id == 3001
-        assert await add(quorum[3000], voter_id=3001, voter_directory_id=observer.replica_directory_id) == 0
-        assert voter_ids(quorum[3002]) == [3000, 3001]
+        assert await add_voter(quorum[3000], voter_id=3001, voter_directory_id=observer.replica_directory_id) == 0
+        assert list_voter_ids(quorum[3002]) == [3000, 3001]
         quorum.active.controller.hand_over()
         await _settle()
         assert quorum.raft.leader_id == 3001
-        assert directory_of(quorum[3002], 3001) == observer.replica_directory_id
+        assert get_directory_id(quorum[3002], 3001) == observer.replica_directory_id
 
 
 async def test_static_quorum_of_three() -> None:
@@ -260,10 +260,10 @@ async def test_static_quorum_of_three() -> None:
         assert [one.NAME for one in quorum[3000].records][:2] == ["LeaderChangeMessage", "BeginTransactionRecord"]
         quorum.active.controller.hand_over()
         await _settle()
-        partition, _ = await described(quorum[3001])
+        partition, _ = await describe_quorum(quorum[3001])
         assert [one.replica_id for one in partition.current_voters] == [3000, 3001, 3002]
-        assert await remove(quorum[3001], 3002, partition.current_voters[2].replica_directory_id) == 42
-        assert await add(quorum[3001]) == 35
+        assert await remove_voter(quorum[3001], 3002, partition.current_voters[2].replica_directory_id) == 42
+        assert await add_voter(quorum[3001]) == 35
 
 
 async def test_below_metadata_version_15_nodes_wait_for_registrations() -> None:

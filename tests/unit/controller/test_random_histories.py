@@ -22,8 +22,8 @@ from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NO_LEADER
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
-from tests.unit.controller.harness import Peer, registration
-from tests.unit.controller.quorums import Quorum, add, remove, running_quorum, voter_ids
+from tests.unit.controller.harness import Peer, build_controller_registration
+from tests.unit.controller.quorums import Quorum, add_voter, list_voter_ids, remove_voter, running_quorum
 
 HISTORIES, STEPS = 3, 150
 """For each shape, in a short run."""
@@ -139,7 +139,7 @@ class History:
             assert {await self._write(one) for one in peers.values()} <= {NOT_CONTROLLER}
         else:
             assert await self._write(self._quorum.active) == 0
-            assert set(voter_ids(self._quorum.active)) == self._voters
+            assert set(list_voter_ids(self._quorum.active)) == self._voters
             assert {(one.leader_id, one.epoch) for one in states} == {(raft.leader_id, raft.epoch)}
             for one in states:
                 assert one.committed.registrations[one.node_id].incarnation_id == one.incarnation_id, "U3"
@@ -173,12 +173,12 @@ class History:
             case "kill":
                 await self._quorum.kill(node_id)
                 self._killed.add(node_id)
-            case "remove" if node_id in voter_ids(leader):
-                if await remove(leader, node_id) == 0:
+            case "remove" if node_id in list_voter_ids(leader):
+                if await remove_voter(leader, node_id) == 0:
                     self._voters.remove(node_id)
             case "add":
                 directory_id = self._quorum.raft.directory_id(node_id, self._random)
-                if await add(leader, voter_id=node_id, voter_directory_id=directory_id) == 0:
+                if await add_voter(leader, voter_id=node_id, voter_directory_id=directory_id) == 0:
                     self._voters.add(node_id)
             case "hold":
                 self._committers[node_id].hold()
@@ -190,7 +190,7 @@ class History:
     async def _write(self, peer: Peer) -> int:
         self._last_write += 1
         number = self._last_write
-        answer = await peer.ask(ControllerRegistrationResponse, registration(number))
+        answer = await peer.ask(ControllerRegistrationResponse, build_controller_registration(number))
         if answer.error_code == 0:
             self._acknowledged.add(number)
         return answer.error_code

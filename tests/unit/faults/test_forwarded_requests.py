@@ -9,7 +9,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import with_length
 from mockcontroller import arunning_cluster
 from tests.unit.faults.sample_requests import client_of
-from tests.unit.handlers.envelopes import wrapped
+from tests.unit.handlers.envelopes import build_envelope
 
 CODEC = SchemaSet.bundled()
 VERSION = 7
@@ -26,14 +26,14 @@ def build_creation(*names):
     return messages.CreateTopicsRequest(topics=topics, timeout_ms=1000)
 
 
-def build_envelope(*names, **fields):
-    return CODEC.encode_request(wrapped(build_creation(*names), VERSION, **fields), 0, client_id="broker")
+def encode_envelope(*names, **fields):
+    return CODEC.encode_request(build_envelope(build_creation(*names), VERSION, **fields), 0, client_id="broker")
 
 
 async def send_envelope(cluster, *names, **fields):
     """The Envelope's response, or ``None`` if the connection was closed."""
     async with client_of(cluster, "controller") as client:
-        await client.send(build_envelope(*names, **fields))
+        await client.send(encode_envelope(*names, **fields))
         frame = await client.answer()
     return CODEC.decode_response(frame, ApiKey.ENVELOPE, 0).body if frame else None
 
@@ -98,7 +98,7 @@ async def test_throttling_one_client_does_not_mute_the_broker(cluster):
     frames = []
     async with client_of(cluster, "controller") as client:
         for name in "ab":
-            await client.send(build_envelope(name))
+            await client.send(encode_envelope(name))
             frames.append(await client.answer())
     envelopes = [CODEC.decode_response(frame, ApiKey.ENVELOPE, 0).body for frame in frames]
     assert [read_inner(envelope).throttle_time_ms for envelope in envelopes] == [3_600_000, 0]

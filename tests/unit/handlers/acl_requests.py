@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     CreateAclsRequest,
     CreateAclsResponse,
@@ -12,32 +13,48 @@ from kafkaproto.messages.create_acls_request import AclCreation
 from kafkaproto.messages.delete_acls_request import DeleteAclsFilter
 from tests.unit.controller.harness import Peer
 
-STANDARD = {"authorizer": "standard", "super_users": "User:ANONYMOUS"}
-FOR_ALL = {"resource_type_filter": 1, "pattern_type_filter": 1, "operation": 1, "permission_type": 1}
+STANDARD_AUTHORIZER = {"authorizer": "standard", "super_users": "User:ANONYMOUS"}
+"""The options for Kafka's standard authorizer, with the test's own principal as a super user."""
+
+ANY_CODES = {
+    "resource_type_filter": AclResourceType.ANY,
+    "pattern_type_filter": PatternType.ANY,
+    "operation": AclOperation.ANY,
+    "permission_type": AclPermission.ANY,
+}
+"""The fields of an ACL filter that match every code."""
 
 
-def creation(**more: object) -> AclCreation:
-    """READ on the topic ``t`` for ``User:a``, unless said otherwise."""
-    fields: dict[str, object] = {
-        "resource_type": 2, "resource_name": "t", "principal": "User:a", "host": "*", "operation": 3,
-        "permission_type": 3,
-    }  # fmt: skip
-    return AclCreation(**(fields | more))  # type: ignore[arg-type]
+def build_acl(**fields: object) -> AclCreation:
+    """Build an ACL that allows ``User:a`` to read the topic ``t``. ``fields`` override that."""
+    default_fields = {
+        "resource_type": AclResourceType.TOPIC,
+        "resource_name": "t",
+        "principal": "User:a",
+        "host": "*",
+        "operation": AclOperation.READ,
+        "permission_type": AclPermission.ALLOW,
+    }
+    return AclCreation(**(default_fields | fields))
 
 
-def wanted(**more: object) -> DeleteAclsFilter:
-    """Everything, unless said otherwise."""
-    fields: dict[str, object] = {"resource_name_filter": None, "principal_filter": None, "host_filter": None}
-    return DeleteAclsFilter(**(fields | FOR_ALL | more))  # type: ignore[arg-type]
+def build_delete_filter(**fields: object) -> DeleteAclsFilter:
+    """Build a DeleteAcls filter that matches every ACL. ``fields`` narrow it."""
+    any_name = {"resource_name_filter": None, "principal_filter": None, "host_filter": None}
+    return DeleteAclsFilter(**(any_name | ANY_CODES | fields))
 
 
-async def create(peer: Peer, *creations: AclCreation, version: int = 3) -> list[tuple[int, bool]]:
-    """Codes, and whether there is a text."""
+async def create_acls(peer: Peer, *creations: AclCreation, version: int = 3) -> list[tuple[int, bool]]:
+    """Send CreateAcls. Return each ACL's error code, and whether it has an error message."""
     response = await peer.ask(CreateAclsResponse, CreateAclsRequest(creations=list(creations)), version)
-    return [(one.error_code, bool(one.error_message)) for one in response.results]
+    return [(result.error_code, bool(result.error_message)) for result in response.results]
 
 
-async def delete(peer: Peer, *filters: DeleteAclsFilter, version: int = 3) -> list[tuple[int, list[str]]]:
-    """Code, and the names of the resources of what was deleted, by filter."""
+async def delete_acls(peer: Peer, *filters: DeleteAclsFilter, version: int = 3) -> list[tuple[int, list[str]]]:
+    """Send DeleteAcls. Return each filter's error code, and the sorted resource names of the ACLs that it deleted."""
     response = await peer.ask(DeleteAclsResponse, DeleteAclsRequest(filters=list(filters)), version)
-    return [(one.error_code, sorted(acl.resource_name for acl in one.matching_acls)) for one in response.filter_results]
+    results = []
+    for result in response.filter_results:
+        resource_names = sorted(acl.resource_name for acl in result.matching_acls)
+        results.append((result.error_code, resource_names))
+    return results

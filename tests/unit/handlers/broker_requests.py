@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 import uuid
+from typing import NamedTuple
 
 from kafkaproto.messages import (
     BrokerHeartbeatRequest,
@@ -12,60 +13,70 @@ from kafkaproto.messages import (
     BrokerRegistrationResponse,
 )
 from kafkaproto.messages.broker_registration_request import Feature, Listener
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_facts
 from tests.unit.controller.harness import Peer
 
 Ranges = dict[str, tuple[int, int]]
-OF_4_4: Ranges = release_facts("4.4").feature_ranges()
+"""The minimum and maximum level of each feature."""
+
+RANGES_4_4: Ranges = release_facts("4.4").feature_ranges()
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
-FAR = 2**40
-HERE = {"cluster_id": CLUSTER_ID}
+CLUSTER_OPTIONS = {"cluster_id": CLUSTER_ID}
+"""The options of a controller that accepts these brokers."""
+HUGE_OFFSET = 2**40
+"""An offset beyond the end of every test's log."""
 
-_source = random.Random(62)
-
-
-def some_id() -> uuid.UUID:
-    return uuid.UUID(int=_source.getrandbits(128))
+_random = random.Random(62)
 
 
-def request(broker_id: int = 1, ranges: Ranges = OF_4_4, **more: object) -> BrokerRegistrationRequest:
-    fields: dict[str, object] = {
+class HeartbeatResult(NamedTuple):
+    """The fields of a BrokerHeartbeat response."""
+
+    error_code: int
+    is_caught_up: bool
+    is_fenced: bool
+    should_shut_down: bool
+
+
+CATCHING_UP = HeartbeatResult(ErrorCode.NONE, is_caught_up=False, is_fenced=True, should_shut_down=False)
+FENCED = HeartbeatResult(ErrorCode.NONE, is_caught_up=True, is_fenced=True, should_shut_down=False)
+UNFENCED = HeartbeatResult(ErrorCode.NONE, is_caught_up=True, is_fenced=False, should_shut_down=False)
+SHUT_DOWN = HeartbeatResult(ErrorCode.NONE, is_caught_up=True, is_fenced=True, should_shut_down=True)
+
+
+def draw_uuid() -> uuid.UUID:
+    """Return a new UUID from a seeded sequence."""
+    return uuid.UUID(int=_random.getrandbits(128))
+
+
+def build_broker_registration(
+    broker_id: int = 1, ranges: Ranges = RANGES_4_4, **fields: object
+) -> BrokerRegistrationRequest:
+    """Build the registration of a new broker incarnation. ``fields`` override those of the request."""
+    default_fields = {
         "cluster_id": CLUSTER_ID,
-        "incarnation_id": some_id(),
-        "log_dirs": [some_id()],
+        "incarnation_id": draw_uuid(),
+        "log_dirs": [draw_uuid()],
         "listeners": [Listener(name="PLAINTEXT", host="b.example", port=9092)],
-        **more,
     }
     features = [
         Feature(name=name, min_supported_version=low, max_supported_version=high)
         for name, (low, high) in ranges.items()
     ]
-    return BrokerRegistrationRequest(broker_id=broker_id, features=features, **fields)  # type: ignore[arg-type]
+    return BrokerRegistrationRequest(broker_id=broker_id, features=features, **(default_fields | fields))
 
 
-async def register(peer: Peer, body: BrokerRegistrationRequest, version: int = 4) -> tuple[int, int]:
-    """Error code and broker epoch."""
+async def register_broker(peer: Peer, body: BrokerRegistrationRequest, version: int = 4) -> tuple[int, int]:
+    """Send a registration, and return the error code and the broker epoch."""
     response = await peer.ask(BrokerRegistrationResponse, body, version)
     return response.error_code, response.broker_epoch
 
 
-async def beat(
-    peer: Peer, broker_id: int, epoch: int, offset: int = FAR, **more: object
-) -> tuple[int, bool, bool, bool]:
-    """Error code, caught up, fenced, shall shut down."""
-    body = BrokerHeartbeatRequest(
-        broker_id=broker_id,
-        broker_epoch=epoch,
-        current_metadata_offset=offset,
-        **more,  # type: ignore[arg-type]
-    )
-    answer = await peer.ask(BrokerHeartbeatResponse, body, 2)
-    return answer.error_code, answer.is_caught_up, answer.is_fenced, answer.should_shut_down
-
-
-WAITS, READS, SERVES, GOES = (
-    (0, False, True, False),
-    (0, True, True, False),
-    (0, True, False, False),
-    (0, True, True, True),
-)
+async def send_heartbeat(
+    peer: Peer, broker_id: int, epoch: int, offset: int = HUGE_OFFSET, **fields: object
+) -> HeartbeatResult:
+    """Send a heartbeat of a broker that has read the log up to ``offset``. ``fields`` are those of the request."""
+    body = BrokerHeartbeatRequest(broker_id=broker_id, broker_epoch=epoch, current_metadata_offset=offset, **fields)
+    response = await peer.ask(BrokerHeartbeatResponse, body, version=2)
+    return HeartbeatResult(response.error_code, response.is_caught_up, response.is_fenced, response.should_shut_down)

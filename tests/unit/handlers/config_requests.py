@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from kafkaproto.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.messages import (
     AlterConfigsRequest,
     AlterConfigsResponse,
@@ -19,51 +20,70 @@ from kafkaproto.messages.incremental_alter_configs_request import AlterableConfi
 from mockcontroller.metadata.configs import Resource
 from tests.unit.controller.harness import Peer
 
-TOPIC, BROKER, LOGGER, METRICS = 2, 4, 8, 16
-SET, DELETE, APPEND, SUBTRACT = 0, 1, 2, 3
-NONE, FAILED, UNKNOWN_TOPIC, INVALID_TOPIC, DENIED_TOPIC, DENIED, UNSUPPORTED = 0, -1, 3, 17, 29, 31, 35
-INVALID_CONFIG, NOT_CONTROLLER, INVALID_REQUEST, NO_BROKER = 40, 41, 42, 102
-DEFAULT = Resource(BROKER, "")
+TOPIC = ConfigResourceType.TOPIC
+BROKER = ConfigResourceType.BROKER
+LOGGER = ConfigResourceType.BROKER_LOGGER
+METRICS = ConfigResourceType.CLIENT_METRICS
+
+SET = ConfigOperation.SET
+DELETE = ConfigOperation.DELETE
+APPEND = ConfigOperation.APPEND
+SUBTRACT = ConfigOperation.SUBTRACT
+
+
+BROKER_DEFAULTS = Resource(BROKER, "")
+"""The resource that holds the default configs of all brokers."""
 CANARY = "canary-7f31"
+"""A secret value, which no output may contain."""
 
 Change = tuple[str, str | None, int]
+"""A config's name, its value, and the operation."""
 
 
-def resource(kind: int, name: str, *changes: Change) -> AlterConfigsResource:
+def build_resource(resource_type: int, name: str, *changes: Change) -> AlterConfigsResource:
+    """Build one resource of an IncrementalAlterConfigs request."""
     configs = [AlterableConfig(name=key, value=value, config_operation=operation) for key, value, operation in changes]
-    return AlterConfigsResource(resource_type=kind, resource_name=name, configs=configs)
+    return AlterConfigsResource(resource_type=resource_type, resource_name=name, configs=configs)
 
 
-async def altered(
-    peer: Peer, *resources: AlterConfigsResource, validate_only: bool = False, **more: object
+async def alter_resources(
+    peer: Peer, *resources: AlterConfigsResource, validate_only: bool = False, **context_options: object
 ) -> list[tuple[int, str | None]]:
+    """Send IncrementalAlterConfigs, and return each resource's error code and message."""
     request = IncrementalAlterConfigsRequest(resources=list(resources), validate_only=validate_only)
-    answer = await peer.ask(IncrementalAlterConfigsResponse, request, 1, **more)
-    return [(one.error_code, one.error_message) for one in answer.responses]
+    response = await peer.ask(IncrementalAlterConfigsResponse, request, version=1, **context_options)
+    return [(result.error_code, result.error_message) for result in response.responses]
 
 
-async def alter(peer: Peer, kind: int, name: str, *changes: Change, **more: object) -> int:
-    (found,) = await altered(peer, resource(kind, name, *changes), **more)  # type: ignore[arg-type]
-    return found[0]
+async def alter_configs(peer: Peer, resource_type: int, name: str, *changes: Change, **options: object) -> int:
+    """Send IncrementalAlterConfigs for one resource, and return its error code."""
+    (result,) = await alter_resources(peer, build_resource(resource_type, name, *changes), **options)
+    error_code, _ = result
+    return error_code
 
 
-async def replace_all(peer: Peer, kind: int, name: str, configs: Iterable[tuple[str, str | None]]) -> int:
-    made = [legacy.AlterableConfig(name=key, value=value) for key, value in configs]
+async def replace_configs(peer: Peer, resource_type: int, name: str, configs: Iterable[tuple[str, str | None]]) -> int:
+    """Send the legacy AlterConfigs, which replaces all configs of a resource, and return the error code."""
+    entries = [legacy.AlterableConfig(name=key, value=value) for key, value in configs]
     request = AlterConfigsRequest(
-        resources=[legacy.AlterConfigsResource(resource_type=kind, resource_name=name, configs=made)]
+        resources=[legacy.AlterConfigsResource(resource_type=resource_type, resource_name=name, configs=entries)]
     )
-    (found,) = (await peer.ask(AlterConfigsResponse, request, 2)).responses
-    return found.error_code
+    response = await peer.ask(AlterConfigsResponse, request, version=2)
+    (result,) = response.responses
+    return result.error_code
 
 
-async def described(
-    peer: Peer, kind: int, name: str, keys: list[str] | None = None, **more: object
+async def describe_configs(
+    peer: Peer, resource_type: int, name: str, keys: list[str] | None = None, **context_options: object
 ) -> DescribeConfigsResult:
-    asked = DescribeConfigsResource(resource_type=kind, resource_name=name, configuration_keys=keys)
-    request = DescribeConfigsRequest(resources=[asked], include_synonyms=True)
-    (found,) = (await peer.ask(DescribeConfigsResponse, request, 4, **more)).results
-    return found
+    """Send DescribeConfigs for one resource, with synonyms, and return its result."""
+    requested = DescribeConfigsResource(resource_type=resource_type, resource_name=name, configuration_keys=keys)
+    request = DescribeConfigsRequest(resources=[requested], include_synonyms=True)
+    response = await peer.ask(DescribeConfigsResponse, request, version=4, **context_options)
+    (result,) = response.results
+    return result
 
 
-def values(peer: Peer, owner: Resource = DEFAULT) -> dict[str, str]:
+def get_configs(peer: Peer, owner: Resource = BROKER_DEFAULTS) -> dict[str, str]:
+    """Return the committed dynamic configs of a resource."""
     return dict(peer.controller.state.committed.configs.get(owner, {}))

@@ -14,26 +14,30 @@ from kafkaproto.messages import (
     vote_request,
 )
 
-SELF, OTHER, THIRD = 3000, 3001, 3002
+SELF = 3000
+"""The controller under test. The other two voters run elsewhere."""
+OTHER = 3001
+THIRD = 3002
 LOG_END = 1_000_000
+"""A candidate's log end offset, which is ahead of every test's log."""
 TOPIC = "__cluster_metadata"
 
 
-def vote_of(candidate_id: int, epoch: int, **fields: Any) -> VoteRequest:
-    candidate = vote_request.PartitionData(
-        **{
-            "replica_epoch": epoch,
-            "replica_id": candidate_id,
-            "replica_directory_id": uuid.UUID(int=candidate_id),
-            "last_offset_epoch": 1,
-            "last_offset": LOG_END,
-            **fields,
-        }
-    )
+def build_vote(candidate_id: int, epoch: int, **fields: Any) -> VoteRequest:
+    """Build the Vote request of a candidate. ``fields`` override those of its partition."""
+    default_fields = {
+        "replica_epoch": epoch,
+        "replica_id": candidate_id,
+        "replica_directory_id": uuid.UUID(int=candidate_id),
+        "last_offset_epoch": 1,
+        "last_offset": LOG_END,
+    }
+    candidate = vote_request.PartitionData(**(default_fields | fields))
     return VoteRequest(voter_id=SELF, topics=[vote_request.TopicData(topic_name=TOPIC, partitions=[candidate])])
 
 
-def begin_of(leader_id: int, epoch: int) -> BeginQuorumEpochRequest:
+def build_begin_epoch(leader_id: int, epoch: int) -> BeginQuorumEpochRequest:
+    """Build the request by which a new leader announces its epoch."""
     partition = begin_quorum_epoch_request.PartitionData(leader_id=leader_id, leader_epoch=epoch)
     return BeginQuorumEpochRequest(
         voter_id=SELF,
@@ -42,8 +46,7 @@ def begin_of(leader_id: int, epoch: int) -> BeginQuorumEpochRequest:
     )
 
 
-def end_of(leader_id: int, epoch: int) -> EndQuorumEpochRequest:
+def build_end_epoch(leader_id: int, epoch: int) -> EndQuorumEpochRequest:
+    """Build the request by which a leader resigns."""
     partition = end_quorum_epoch_request.PartitionData(leader_id=leader_id, leader_epoch=epoch)
-    return EndQuorumEpochRequest(
-        topics=[end_quorum_epoch_request.TopicData(topic_name=TOPIC, partitions=[partition])]
-    )  # fmt: skip
+    return EndQuorumEpochRequest(topics=[end_quorum_epoch_request.TopicData(topic_name=TOPIC, partitions=[partition])])

@@ -2,28 +2,28 @@
 
 from __future__ import annotations
 
-from kafkaproto.messages import (
-    UpdateFeaturesRequest,
-    UpdateFeaturesResponse,
-)
+from kafkaproto.constants import UpgradeType
+from kafkaproto.messages import UpdateFeaturesRequest, UpdateFeaturesResponse
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from tests.unit.controller.harness import Peer
 
-INVALID_UPDATE_VERSION = 95
+
+def build_feature_update(
+    *levels: tuple[str, int], upgrade_type: int = UpgradeType.UPGRADE, dry_run: bool = False
+) -> UpdateFeaturesRequest:
+    """Build an UpdateFeatures request that sets each named feature to its level."""
+    updates = [
+        FeatureUpdateKey(feature=name, max_version_level=level, upgrade_type=upgrade_type) for name, level in levels
+    ]
+    return UpdateFeaturesRequest(validate_only=dry_run, feature_updates=updates)
 
 
-def update(*levels: tuple[str, int], upgrade_type: int = 1, dry_run: bool = False) -> UpdateFeaturesRequest:
-    return UpdateFeaturesRequest(
-        validate_only=dry_run,
-        feature_updates=[
-            FeatureUpdateKey(feature=name, max_version_level=level, upgrade_type=upgrade_type) for name, level in levels
-        ],
-    )
-
-
-async def ask(peer: Peer, request: UpdateFeaturesRequest, version: int = 2) -> UpdateFeaturesResponse:
+async def send_feature_update(peer: Peer, request: UpdateFeaturesRequest, version: int = 2) -> UpdateFeaturesResponse:
+    """Send an UpdateFeatures request, and return the response."""
     return await peer.ask(UpdateFeaturesResponse, request, version)
 
 
-async def code(peer: Peer, *levels: tuple[str, int], **more: object) -> int:
-    return (await ask(peer, update(*levels, **more))).error_code  # type: ignore[arg-type]
+async def update_features(peer: Peer, *levels: tuple[str, int], **options: object) -> int:
+    """Set each named feature to its level, and return the top-level error code."""
+    response = await send_feature_update(peer, build_feature_update(*levels, **options))
+    return response.error_code

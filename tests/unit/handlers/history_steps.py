@@ -1,4 +1,4 @@
-"""Random steps in the history of brokers and partitions."""
+"""Random steps in the history of four brokers and the three partitions of the topic ``t``."""
 
 from __future__ import annotations
 
@@ -6,57 +6,81 @@ import random
 import uuid
 
 import trio
-import trio.testing
 
-from kafkaproto.messages import PartitionRecord
-
-from .broker_requests import GOES
-from .config_requests import SET, TOPIC, alter
+from .broker_requests import SHUT_DOWN
+from .config_requests import SET, TOPIC, alter_configs
 from .partitions import Cluster
 
 BROKERS = (1, 2, 3, 4)
-NOBODY = -1
+NO_LEADER = -1
+"""The leader of a partition without one."""
+
+_PARTITION_COUNT = 3
+_HEARTBEAT_INTERVAL_S = 3
+_HEARTBEATS_PER_SESSION = 4
+_UNCLEAN_SHUTDOWN_EPOCH = -1
+_CONFIG_VALUES = {"min.insync.replicas": ["1", "2"], "unclean.leader.election.enable": ["true", "false"]}
+
+# An action that is listed twice is twice as likely.
+_ACTIONS = ("alter ISR", "alter ISR", "reassign", "reassign", "elect", "stop or start", "start", "crash", "configure")
 
 
-async def take_step(cluster: Cluster, source: random.Random, running_: set[int]) -> None:
-    index = source.randrange(3)
-    part: PartitionRecord = cluster.partition(index)
-    broker_id = source.choice(BROKERS)
-    match source.randrange(9):
-        case 0 | 1:
-            isr = {*source.sample(part.replicas, source.randint(1, len(part.replicas))), part.leader}
-            if part.leader != NOBODY:
-                await cluster.tell_isr(*sorted(isr, key=lambda _: source.random()), index=index)
-        case 2 | 3:
-            target = source.choice([source.sample(BROKERS, source.randint(1, 3)), None])
-            await cluster.reassign(target, index=index)
-        case 4:
-            await cluster.elect(source.randrange(2), index=index)
-        case 5 if broker_id in running_:
-            running_.remove(broker_id)
-            while await cluster.beat(broker_id, want_shut_down=True) != GOES:
-                # It may have to wait until the session of one that was killed is over.
-                await beat_all(cluster, running_)
-        case 5 | 6 if broker_id not in running_:
-            # The session of the one before has to end.
-            for _ in range(4):
-                await beat_all(cluster, running_)
-            before = source.choice([cluster.epochs[broker_id], -1])
-            await cluster.start(broker_id, log_dirs=list_directories(broker_id), previous_broker_epoch=before)
-            running_.add(broker_id)
-        case 7:
-            running_.discard(broker_id)
-        case 8:
-            name = source.choice(["min.insync.replicas", "unclean.leader.election.enable"])
-            value = source.choice(["1", "2"]) if name.startswith("min") else source.choice(["true", "false"])
-            await alter(cluster.peer, TOPIC, "t", (name, value, SET))
+async def take_step(cluster: Cluster, rng: random.Random, running_ids: set[int]) -> None:
+    """Apply one random action, and update ``running_ids``, the brokers that send heartbeats."""
+    index = rng.randrange(_PARTITION_COUNT)
+    broker_id = rng.choice(BROKERS)
+    match rng.choice(_ACTIONS):
+        case "alter ISR":
+            await _alter_isr(cluster, rng, index)
+        case "reassign":
+            replicas = rng.sample(BROKERS, rng.randint(1, 3))
+            # None cancels a reassignment.
+            await cluster.reassign(rng.choice([replicas, None]), index=index)
+        case "elect":
+            await cluster.elect(rng.randrange(2), index=index)
+        case "stop or start" if broker_id in running_ids:
+            await _shut_down(cluster, broker_id, running_ids)
+        case "stop or start" | "start" if broker_id not in running_ids:
+            await _restart(cluster, rng, broker_id, running_ids)
+        case "crash":
+            running_ids.discard(broker_id)
+        case "configure":
+            name = rng.choice(list(_CONFIG_VALUES))
+            await alter_configs(cluster.peer, TOPIC, "t", (name, rng.choice(_CONFIG_VALUES[name]), SET))
+
+
+async def _alter_isr(cluster: Cluster, rng: random.Random, index: int) -> None:
+    partition = cluster.partition(index)
+    size = rng.randint(1, len(partition.replicas))
+    isr = {*rng.sample(partition.replicas, size), partition.leader}
+    if partition.leader != NO_LEADER:
+        shuffled_isr = sorted(isr, key=lambda _: rng.random())
+        await cluster.alter_isr(*shuffled_isr, index=index)
+
+
+async def _shut_down(cluster: Cluster, broker_id: int, running_ids: set[int]) -> None:
+    running_ids.remove(broker_id)
+    # The broker may have to wait until the session of a crashed one has expired.
+    while await cluster.send_heartbeat(broker_id, want_shut_down=True) != SHUT_DOWN:
+        await send_heartbeats(cluster, running_ids)
+
+
+async def _restart(cluster: Cluster, rng: random.Random, broker_id: int, running_ids: set[int]) -> None:
+    # The session of the previous incarnation must expire first.
+    for _ in range(_HEARTBEATS_PER_SESSION):
+        await send_heartbeats(cluster, running_ids)
+    previous_epoch = rng.choice([cluster.epochs[broker_id], _UNCLEAN_SHUTDOWN_EPOCH])
+    await cluster.start(broker_id, log_dirs=list_directories(broker_id), previous_broker_epoch=previous_epoch)
+    running_ids.add(broker_id)
 
 
 def list_directories(broker_id: int) -> list[uuid.UUID]:
+    """Return a broker's log directories, which stay the same across its restarts."""
     return [uuid.UUID(int=1000 + broker_id)]
 
 
-async def beat_all(cluster: Cluster, running_: set[int]) -> None:
-    for one in sorted(running_):
-        await cluster.beat(one)
-    await trio.sleep(3)
+async def send_heartbeats(cluster: Cluster, running_ids: set[int]) -> None:
+    """Send a heartbeat for each running broker, and advance the test's clock by one heartbeat interval."""
+    for broker_id in sorted(running_ids):
+        await cluster.send_heartbeat(broker_id)
+    await trio.sleep(_HEARTBEAT_INTERVAL_S)

@@ -1,4 +1,4 @@
-"""Brokers and partitions for one test: requests as brokers send them, and the records that follow."""
+"""Simulates the brokers of one test: sends their requests, and reports the records that the controller writes."""
 
 from __future__ import annotations
 
@@ -17,82 +17,93 @@ from kafkaproto.messages.alter_partition_reassignments_request import Reassignab
 from kafkaproto.messages.alter_partition_request import BrokerState, PartitionData, TopicData
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.elect_leaders_request import TopicPartitions
+from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.controller.harness import Peer
 
-from .broker_requests import beat, register, request
-from .topic_requests import assigned, create
+from .broker_requests import UNFENCED, HeartbeatResult, build_broker_registration, register_broker, send_heartbeat
+from .topic_requests import build_assigned_topic, create_topics
 
 UNCHANGED = {"leader": -2, "leader_recovery_state": -1, "fenced": 0, "in_controlled_shutdown": 0, "log_dirs": []}
+"""The values, other than null, by which a change record leaves a field as it is."""
+
+_IDENTIFYING_FIELDS = {"topic_id", "broker_id", "broker_epoch"}
 
 
 class Cluster:
-    """Brokers by id, and what was written since the last look."""
+    """The brokers at one controller, and their topic ``t``. Methods that take an ``index`` act on that partition."""
 
     def __init__(self, peer: Peer) -> None:
         self.peer = peer
         self.epochs: dict[int, int] = {}
-        self._seen = len(peer.records)
+        """The epoch of each broker's latest registration."""
+        self._taken_record_count = len(peer.records)
 
-    async def start(self, *broker_ids: int, **more: Any) -> None:
-        """Register the brokers and unfence them. After a clean stop they tell their last epoch."""
-        for one in broker_ids:
-            code, epoch = await register(self.peer, request(one, **more))
-            assert code == 0
-            self.epochs[one] = epoch
-            assert await self.beat(one) == (0, True, False, False)
+    async def start(self, *broker_ids: int, **fields: Any) -> None:
+        """Register the brokers and unfence them. ``fields`` override those of the registration."""
+        for broker_id in broker_ids:
+            error_code, epoch = await register_broker(self.peer, build_broker_registration(broker_id, **fields))
+            assert error_code == ErrorCode.NONE
+            self.epochs[broker_id] = epoch
+            assert await self.send_heartbeat(broker_id) == UNFENCED
 
-    async def beat(self, broker_id: int, **more: Any) -> tuple[int, bool, bool, bool]:
-        """Error code, caught up, fenced, shall shut down."""
-        return await beat(self.peer, broker_id, self.epochs[broker_id], **more)
+    async def send_heartbeat(self, broker_id: int, **fields: Any) -> HeartbeatResult:
+        """Send a heartbeat with the broker's current epoch."""
+        return await send_heartbeat(self.peer, broker_id, self.epochs[broker_id], **fields)
 
     async def create(self, *replicas: list[int]) -> None:
-        """The topic t, with a partition for each list."""
-        assert await create(self.peer, assigned("t", *replicas)) == [0]
+        """Create the topic, with one partition for each list of replicas."""
+        assert await create_topics(self.peer, build_assigned_topic("t", *replicas)) == [ErrorCode.NONE]
 
     def partition(self, index: int = 0, topic: str = "t") -> PartitionRecord:
-        """Its state."""
+        """Return a partition's committed state."""
         topics = self.peer.controller.state.committed.topics
         topic_id = topics.id_of(topic)
         assert topic_id is not None
         return topics.partitions(topic_id)[index]
 
-    async def tell_isr(self, *isr: int, index: int = 0, **more: Any) -> int:
-        """The leader tells it; the partition's error code, or that of the whole request."""
-        part = self.partition(index)
-        states = [BrokerState(broker_id=one, broker_epoch=self.epochs.get(one, 0)) for one in isr]
-        fields = {"leader_epoch": part.leader_epoch, "partition_epoch": part.partition_epoch, **more}
-        sender = fields.pop("sender", part.leader)
-        asked = PartitionData(partition_index=index, new_isr_with_epochs=states, **fields)
+    async def alter_isr(self, *isr: int, index: int = 0, sender: int | None = None, **fields: Any) -> int:
+        """Send AlterPartition, by default from the leader, and return the top-level or else the partition's error."""
+        partition = self.partition(index)
+        if sender is None:
+            sender = partition.leader
+        states = [BrokerState(broker_id=broker_id, broker_epoch=self.epochs.get(broker_id, 0)) for broker_id in isr]
+        current_epochs = {"leader_epoch": partition.leader_epoch, "partition_epoch": partition.partition_epoch}
+        change = PartitionData(partition_index=index, new_isr_with_epochs=states, **(current_epochs | fields))
         body = AlterPartitionRequest(
             broker_id=sender,
             broker_epoch=self.epochs.get(sender, 0),
-            topics=[TopicData(topic_id=part.topic_id, partitions=[asked])],
+            topics=[TopicData(topic_id=partition.topic_id, partitions=[change])],
         )
-        answer = await self.peer.ask(AlterPartitionResponse, body, 3)
-        return answer.error_code or answer.topics[0].partitions[0].error_code
+        response = await self.peer.ask(AlterPartitionResponse, body, version=3)
+        return response.error_code or response.topics[0].partitions[0].error_code
 
     async def reassign(self, replicas: list[int] | None, *, index: int = 0, same_number: bool = False) -> int:
-        asked = ReassignableTopic(
+        """Reassign the partition, or with ``None`` cancel that, and return its error code.
+
+        ``same_number`` forbids a change of the replication factor.
+        """
+        topic = ReassignableTopic(
             name="t", partitions=[ReassignablePartition(partition_index=index, replicas=replicas)]
         )
-        body = AlterPartitionReassignmentsRequest(topics=[asked], allow_replication_factor_change=not same_number)
-        answer = await self.peer.ask(AlterPartitionReassignmentsResponse, body, 1)
-        return answer.responses[0].partitions[0].error_code
+        body = AlterPartitionReassignmentsRequest(topics=[topic], allow_replication_factor_change=not same_number)
+        response = await self.peer.ask(AlterPartitionReassignmentsResponse, body, version=1)
+        return response.responses[0].partitions[0].error_code
 
-    async def elect(self, kind: int, *, index: int = 0) -> int:
-        body = ElectLeadersRequest(
-            election_type=kind, topic_partitions=[TopicPartitions(topic="t", partitions=[index])], timeout_ms=1000
-        )
-        answer = await self.peer.ask(ElectLeadersResponse, body, 2)
-        return answer.error_code or answer.replica_election_results[0].partition_result[0].error_code
+    async def elect(self, election_type: int, *, index: int = 0) -> int:
+        """Send ElectLeaders, of type 0 (preferred) or 1 (unclean). Return the top-level or the partition's error."""
+        partitions = [TopicPartitions(topic="t", partitions=[index])]
+        body = ElectLeadersRequest(election_type=election_type, topic_partitions=partitions, timeout_ms=1000)
+        response = await self.peer.ask(ElectLeadersResponse, body, version=2)
+        return response.error_code or response.replica_election_results[0].partition_result[0].error_code
 
-    def written(self) -> list[tuple[str, dict[str, Any]]]:
-        """The records since the last call, each with what it says about brokers and partitions."""
-        new, self._seen = self.peer.records[self._seen :], len(self.peer.records)
-        return [(one.NAME.removesuffix("Record"), _said(one)) for one in new]
+    def take_records(self) -> list[tuple[str, dict[str, object]]]:
+        """Return the records since the last call, each as its short name and the fields that it changes."""
+        records = self.peer.records
+        new_records = records[self._taken_record_count :]
+        self._taken_record_count = len(records)
+        return [(record.NAME.removesuffix("Record"), _select_changed_fields(record)) for record in new_records]
 
 
-def _said(record: Message) -> dict[str, Any]:
-    left_out = {"topic_id", "broker_id", "broker_epoch"}
-    found = {name: getattr(record, name) for name in record.FIELDS if name not in left_out}
-    return {name: value for name, value in found.items() if value is not None and value != UNCHANGED.get(name)}
+def _select_changed_fields(record: Message) -> dict[str, object]:
+    fields = {name: getattr(record, name) for name in record.FIELDS if name not in _IDENTIFYING_FIELDS}
+    return {name: value for name, value in fields.items() if value is not None and value != UNCHANGED.get(name)}

@@ -25,18 +25,25 @@ from mockcontroller.metadata.acls import Acls
 from mockcontroller.metadata.image import Image
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import Peer, running
-from tests.unit.handlers.acl_requests import FOR_ALL, STANDARD, create, creation, delete, wanted
+from tests.unit.handlers.acl_requests import (
+    ANY_CODES,
+    STANDARD_AUTHORIZER,
+    build_acl,
+    build_delete_filter,
+    create_acls,
+    delete_acls,
+)
 
 TOO_MANY = 10_001
 
 
 async def codes(peer: Peer, *creations: AclCreation) -> list[int]:
-    return [code for code, _ in await create(peer, *creations)]
+    return [code for code, _ in await create_acls(peer, *creations)]
 
 
 async def described(peer: Peer, version: int = 3, **more: Any) -> DescribeAclsResponse:
     fields: dict[str, object] = {"resource_name_filter": None, "principal_filter": None, "host_filter": None}
-    request = DescribeAclsRequest(**(fields | FOR_ALL | more))  # type: ignore[arg-type]
+    request = DescribeAclsRequest(**(fields | ANY_CODES | more))  # type: ignore[arg-type]
     return await peer.ask(DescribeAclsResponse, request, version)
 
 
@@ -52,13 +59,13 @@ def written(peer: Peer) -> list[AccessControlEntryRecord]:
 
 @pytest.mark.parametrize("version", [1, 2, 3])
 async def test_what_is_created_is_described_and_deleted(version: int) -> None:
-    async with running(STANDARD) as peer:
+    async with running(STANDARD_AUTHORIZER) as peer:
         made = [
-            creation(resource_pattern_type=4),
-            creation(operation=2, permission_type=2, host="10.0.0.1"),
-            creation(resource_type=4, resource_name="kafka-cluster", operation=7),
+            build_acl(resource_pattern_type=4),
+            build_acl(operation=2, permission_type=2, host="10.0.0.1"),
+            build_acl(resource_type=4, resource_name="kafka-cluster", operation=7),
         ]
-        assert await create(peer, *made, version=version) == [(0, False)] * 3
+        assert await create_acls(peer, *made, version=version) == [(0, False)] * 3
         records = written(peer)
         assert len({record.id for record in records}) == 3
         assert [(one.resource_type, one.pattern_type, one.operation, one.permission_type) for one in records] == [
@@ -70,7 +77,9 @@ async def test_what_is_created_is_described_and_deleted(version: int) -> None:
             (one.resource_type, one.resource_name, one.pattern_type, [acl.host for acl in one.acls])
             for one in response.resources
         ] == [(2, "t", 3, ["10.0.0.1"]), (2, "t", 4, ["*"]), (4, "kafka-cluster", 3, ["*"])]
-        assert await delete(peer, wanted(resource_type_filter=4), wanted(), version=version) == [
+        assert await delete_acls(
+            peer, build_delete_filter(resource_type_filter=4), build_delete_filter(), version=version
+        ) == [
             (0, ["kafka-cluster"]),
             (0, ["kafka-cluster", "t", "t"]),
         ]
@@ -81,10 +90,10 @@ async def test_what_is_created_is_described_and_deleted(version: int) -> None:
 
 async def test_messages_are_null_or_empty_as_there() -> None:
     """Success is empty in CreateAcls and DescribeAcls, null in DeleteAcls."""
-    async with running(STANDARD) as peer:
-        made = await peer.ask(CreateAclsResponse, CreateAclsRequest(creations=[creation()]), 3)
+    async with running(STANDARD_AUTHORIZER) as peer:
+        made = await peer.ask(CreateAclsResponse, CreateAclsRequest(creations=[build_acl()]), 3)
         assert made.results[0].error_message == ""
-        gone = await peer.ask(DeleteAclsResponse, DeleteAclsRequest(filters=[wanted()]), 3)
+        gone = await peer.ask(DeleteAclsResponse, DeleteAclsRequest(filters=[build_delete_filter()]), 3)
         assert gone.filter_results[0].error_message is None
         assert gone.filter_results[0].matching_acls[0].error_message is None
 
@@ -92,16 +101,16 @@ async def test_messages_are_null_or_empty_as_there() -> None:
 async def test_an_equal_acl_is_written_once() -> None:
     """In one request, in two, and while the first is not committed."""
     committer = HeldCommitter(holding=False)
-    async with running(STANDARD, committer=committer) as peer, trio.open_nursery() as nursery:
-        assert await codes(peer, creation(), creation()) == [0, 0]
+    async with running(STANDARD_AUTHORIZER, committer=committer) as peer, trio.open_nursery() as nursery:
+        assert await codes(peer, build_acl(), build_acl()) == [0, 0]
         before = peer.records
-        assert await codes(peer, creation()) == [0]
+        assert await codes(peer, build_acl()) == [0]
         assert peer.records == before
         committer.hold()
         answers: list[list[int]] = []
 
         async def ask() -> None:
-            answers.append(await codes(peer, creation(host="h")))
+            answers.append(await codes(peer, build_acl(host="h")))
 
         nursery.start_soon(ask)
         await committer.held()
@@ -144,19 +153,21 @@ INVALID: list[tuple[dict[str, object], int, int]] = [
 @pytest.mark.parametrize(("unusual", "code_4_4", "code_4_0"), INVALID)
 async def test_one_bad_acl_leaves_the_others(unusual: dict[str, object], code_4_4: int, code_4_0: int) -> None:
     for release, code in (("4.4", code_4_4), ("4.0", code_4_0)):
-        async with running(STANDARD, release=release, behaviour="vanilla") as peer:
-            found = await create(peer, creation(resource_name="m1"), creation(**unusual), creation(resource_name="m2"))
+        async with running(STANDARD_AUTHORIZER, release=release, behaviour="vanilla") as peer:
+            found = await create_acls(
+                peer, build_acl(resource_name="m1"), build_acl(**unusual), build_acl(resource_name="m2")
+            )
             assert found == [(0, False), (code, code != 0), (0, False)]
             assert len(written(peer)) == (3 if code == 0 else 2)
 
 
 async def test_a_range_of_hosts_needs_its_metadata_version() -> None:
     """4.4-IV1 is level 32; an empty host is refused before."""
-    ranged = [creation(host="10.0.0.0/8"), creation(host="10.0.0.0/99"), creation(host="")]
-    async with running(STANDARD, metadata_version=31) as peer:
+    ranged = [build_acl(host="10.0.0.0/8"), build_acl(host="10.0.0.0/99"), build_acl(host="")]
+    async with running(STANDARD_AUTHORIZER, metadata_version=31) as peer:
         assert await codes(peer, *ranged) == [35, 35, 42]
         assert not written(peer)
-    async with running(STANDARD, metadata_version=32) as peer:
+    async with running(STANDARD_AUTHORIZER, metadata_version=32) as peer:
         assert await codes(peer, *ranged) == [0, 42, 42]
 
 
@@ -167,9 +178,9 @@ async def test_a_range_of_hosts_needs_its_metadata_version() -> None:
 )  # fmt: skip
 async def test_what_only_filters_can_say_fails_the_whole_request(only_in_filters: dict[str, object]) -> None:
     """-1, without a text."""
-    async with running(STANDARD) as peer:
+    async with running(STANDARD_AUTHORIZER) as peer:
         before = peer.records
-        found = await create(peer, creation(), creation(**only_in_filters), creation(resource_name=""))
+        found = await create_acls(peer, build_acl(), build_acl(**only_in_filters), build_acl(resource_name=""))
         assert found == [(-1, False)] * 3
         assert peer.records == before
 
@@ -192,18 +203,18 @@ async def test_unknown_is_refused_before_it_is_a_request(unknown: dict[str, obje
     }  # fmt: skip
     fields = {as_filter.get(name, name): value for name, value in unknown.items()}
     async with running() as peer:
-        assert refused(peer, CreateAclsRequest(creations=[creation(), creation(**unknown)]))
-        assert not refused(peer, CreateAclsRequest(creations=[creation()]))
-        assert refused(peer, DeleteAclsRequest(filters=[wanted(), wanted(**fields)]))
-        assert not refused(peer, DeleteAclsRequest(filters=[wanted(resource_type_filter=99)]))
-        assert refused(peer, DescribeAclsRequest(**FOR_ALL | fields))  # type: ignore[arg-type]
-        assert not refused(peer, DescribeAclsRequest(**FOR_ALL))  # type: ignore[arg-type]
+        assert refused(peer, CreateAclsRequest(creations=[build_acl(), build_acl(**unknown)]))
+        assert not refused(peer, CreateAclsRequest(creations=[build_acl()]))
+        assert refused(peer, DeleteAclsRequest(filters=[build_delete_filter(), build_delete_filter(**fields)]))
+        assert not refused(peer, DeleteAclsRequest(filters=[build_delete_filter(resource_type_filter=99)]))
+        assert refused(peer, DescribeAclsRequest(**ANY_CODES | fields))  # type: ignore[arg-type]
+        assert not refused(peer, DescribeAclsRequest(**ANY_CODES))  # type: ignore[arg-type]
 
 
 async def test_filters() -> None:
-    async with running(STANDARD) as peer:
+    async with running(STANDARD_AUTHORIZER) as peer:
         for name, pattern in (("orders", 3), ("ord", 4), ("*", 3), ("other", 3)):
-            assert await codes(peer, creation(resource_name=name, resource_pattern_type=pattern)) == [0]
+            assert await codes(peer, build_acl(resource_name=name, resource_pattern_type=pattern)) == [0]
         assert await names(peer, resource_name_filter="orders") == ["orders"]
         assert await names(peer, resource_name_filter="orders", pattern_type_filter=2) == ["*", "ord", "orders"]
         assert await names(peer, resource_name_filter="orders", pattern_type_filter=4) == []
@@ -216,14 +227,16 @@ async def test_filters() -> None:
 
 
 async def test_deleting() -> None:
-    async with running(STANDARD) as peer:
-        assert await codes(peer, creation(resource_name="m1"), creation(resource_name="m2")) == [0, 0]
+    async with running(STANDARD_AUTHORIZER) as peer:
+        assert await codes(peer, build_acl(resource_name="m1"), build_acl(resource_name="m2")) == [0, 0]
         before = peer.records
-        assert await delete(peer, wanted(resource_name_filter="none"), wanted(operation=99)) == [(0, []), (42, [])]
-        assert await delete(peer) == []
+        assert await delete_acls(
+            peer, build_delete_filter(resource_name_filter="none"), build_delete_filter(operation=99)
+        ) == [(0, []), (42, [])]
+        assert await delete_acls(peer) == []
         assert peer.records == before
-        by_name = wanted(resource_name_filter="m1")
-        assert await delete(peer, by_name, wanted(pattern_type_filter=77), by_name) == [
+        by_name = build_delete_filter(resource_name_filter="m1")
+        assert await delete_acls(peer, by_name, build_delete_filter(pattern_type_filter=77), by_name) == [
             (0, ["m1"]), (42, []), (0, ["m1"]),
         ]  # fmt: skip
         assert await names(peer) == ["m2"]
@@ -231,44 +244,50 @@ async def test_deleting() -> None:
 
 async def test_at_most_ten_thousand() -> None:
     """44 for creations, 42 for deletions; nothing is written then."""
-    many = [creation(resource_name=f"n{number}") for number in range(TOO_MANY)]
-    async with running(STANDARD) as peer:
+    many = [build_acl(resource_name=f"n{number}") for number in range(TOO_MANY)]
+    async with running(STANDARD_AUTHORIZER) as peer:
         before = peer.records
-        found = await codes(peer, *many, creation(resource_name=""))
+        found = await codes(peer, *many, build_acl(resource_name=""))
         assert found == [44] * TOO_MANY + [42]
         assert peer.records == before
         assert set(await codes(peer, *many[1:])) == {0}
         assert await codes(peer, many[0]) == [0]
         before = peer.records
-        assert await delete(peer, wanted(), wanted(resource_name_filter="n0")) == [(42, [])] * 2
+        assert (
+            await delete_acls(peer, build_delete_filter(), build_delete_filter(resource_name_filter="n0"))
+            == [(42, [])] * 2
+        )
         assert peer.records == before
-        assert await delete(peer, wanted(resource_name_filter="n0")) == [(0, ["n0"])]
-        found_ones = await delete(peer, wanted())
+        assert await delete_acls(peer, build_delete_filter(resource_name_filter="n0")) == [(0, ["n0"])]
+        found_ones = await delete_acls(peer, build_delete_filter())
         assert len(found_ones[0][1]) == TOO_MANY - 1
 
 
 async def test_a_node_that_is_not_active() -> None:
     """41 for each, but a bad name is seen first, and what needs no write is answered."""
-    async with running(STANDARD) as peer:
-        assert await codes(peer, creation()) == [0]
+    async with running(STANDARD_AUTHORIZER) as peer:
+        assert await codes(peer, build_acl()) == [0]
         peer.controller.resign(3001)
-        assert await codes(peer, creation(), creation()) == [41, 41]
-        assert await codes(peer, creation(), creation(resource_name="")) == [41, 42]
+        assert await codes(peer, build_acl(), build_acl()) == [41, 41]
+        assert await codes(peer, build_acl(), build_acl(resource_name="")) == [41, 42]
         assert await codes(peer) == []
-        assert await codes(peer, creation(), creation(resource_type=1)) == [-1, -1]
-        assert await delete(peer, wanted(), wanted(resource_type_filter=99)) == [(41, []), (41, [])]
+        assert await codes(peer, build_acl(), build_acl(resource_type=1)) == [-1, -1]
+        assert await delete_acls(peer, build_delete_filter(), build_delete_filter(resource_type_filter=99)) == [
+            (41, []),
+            (41, []),
+        ]
         assert await names(peer) == ["t"]
 
 
 async def test_lost_leadership() -> None:
     """U1: what was not committed is taken back; the result of a bad name stays."""
     committer = HeldCommitter(holding=False)
-    async with running(STANDARD, committer=committer) as peer, trio.open_nursery() as nursery:
+    async with running(STANDARD_AUTHORIZER, committer=committer) as peer, trio.open_nursery() as nursery:
         committer.hold()
         answers: list[list[int]] = []
 
         async def ask() -> None:
-            answers.append(await codes(peer, creation(), creation(resource_name="")))
+            answers.append(await codes(peer, build_acl(), build_acl(resource_name="")))
 
         nursery.start_soon(ask)
         await committer.held()
@@ -282,16 +301,18 @@ async def test_without_an_authorizer() -> None:
     """54 for each, active or not."""
     async with running() as peer:
         for _ in range(2):
-            assert await create(peer, creation(), creation()) == [(54, True)] * 2
-            assert await delete(peer, wanted(), wanted()) == [(54, [])] * 2
+            assert await create_acls(peer, build_acl(), build_acl()) == [(54, True)] * 2
+            assert await delete_acls(peer, build_delete_filter(), build_delete_filter()) == [(54, [])] * 2
             assert (await described(peer)).error_code == 54
             peer.controller.resign(3001)
 
 
 async def test_a_snapshot_holds_them() -> None:
     """The records that the image writes make an equal image."""
-    async with running(STANDARD) as peer:
-        assert await codes(peer, creation(), creation(resource_pattern_type=4), creation(host="10.0.0.0/8")) == [0] * 3
+    async with running(STANDARD_AUTHORIZER) as peer:
+        assert (
+            await codes(peer, build_acl(), build_acl(resource_pattern_type=4), build_acl(host="10.0.0.0/8")) == [0] * 3
+        )
         image = peer.controller.state.committed
         read = Acls()
         for record in image.records():
@@ -308,14 +329,17 @@ async def test_a_snapshot_holds_them() -> None:
 
 async def test_authorization_ignores_uncommitted_acls():
     committer = HeldCommitter(holding=False)
-    async with running(STANDARD, committer=committer) as peer:
+    async with running(STANDARD_AUTHORIZER, committer=committer) as peer:
 
         async def describe_as_user():
-            request = DescribeAclsRequest(**FOR_ALL)
+            request = DescribeAclsRequest(**ANY_CODES)
             return (await peer.ask(DescribeAclsResponse, request, 3, principal="User:a")).error_code
 
-        grant = creation(resource_type=4, resource_name="kafka-cluster", operation=8)
-        for write, argument, before, after in ((create, grant, 31, 0), (delete, wanted(), 0, 31)):
+        grant = build_acl(resource_type=4, resource_name="kafka-cluster", operation=8)
+        for write, argument, before, after in (
+            (create_acls, grant, 31, 0),
+            (delete_acls, build_delete_filter(), 0, 31),
+        ):
             committer.hold()
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(write, peer, argument)

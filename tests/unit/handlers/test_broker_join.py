@@ -14,7 +14,7 @@ import kafkaproto
 from kafkaproto.messages import BrokerHeartbeatRequest, BrokerRegistrationResponse
 from kafkaproto.messages.base import Message
 from mockcontroller.exchange.requests import Client, RequestContext
-from tests.unit.controller.harness import Peer, answered, running
+from tests.unit.controller.harness import Peer, dispatch_request, running
 
 _FILE = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
 _CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
@@ -45,7 +45,7 @@ def _exchanges(*scenarios: str) -> Iterator[tuple[Message, int, Message]]:
 
 async def _ask(peer: Peer, request: Message, version: int) -> Message:
     frame = kafkaproto.encode_request(request, version, correlation_id=1, client_id="broker")
-    reply = await answered(
+    reply = await dispatch_request(
         peer.controller, RequestContext(peer.controller.schema_set.decode_request(frame), Client("broker:1"))
     )
     answer = peer.controller.schema_set.encode_response(reply.body, reply.version, correlation_id=1)

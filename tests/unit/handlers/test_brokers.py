@@ -23,39 +23,40 @@ from kafkaproto.messages import (
     UnregisterBrokerResponse,
 )
 from kafkaproto.messages.broker_registration_request import Listener
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import NOW_S, Peer, running
 from tests.unit.handlers.broker_requests import (
+    CATCHING_UP,
     CLUSTER_ID,
-    GOES,
-    HERE,
-    OF_4_4,
-    READS,
-    SERVES,
-    WAITS,
+    CLUSTER_OPTIONS,
+    FENCED,
+    RANGES_4_4,
+    SHUT_DOWN,
+    UNFENCED,
     Ranges,
-    beat,
-    register,
-    request,
-    some_id,
+    build_broker_registration,
+    draw_uuid,
+    register_broker,
+    send_heartbeat,
 )
-from tests.unit.handlers.feature_requests import INVALID_UPDATE_VERSION, code
+from tests.unit.handlers.feature_requests import update_features
 
 OF_4_0: Ranges = release_facts("4.0").feature_ranges()
 
 
-async def register_code(peer: Peer, broker_id: int = 1, ranges: Ranges = OF_4_4, **more: object) -> int:
-    return (await register(peer, request(broker_id, ranges, **more)))[0]
+async def register_code(peer: Peer, broker_id: int = 1, ranges: Ranges = RANGES_4_4, **more: object) -> int:
+    return (await register_broker(peer, build_broker_registration(broker_id, ranges, **more)))[0]
 
 
 # -- registration
 
 
 async def test_the_epoch_is_the_offset_of_the_record() -> None:
-    async with running(HERE) as peer:
+    async with running(CLUSTER_OPTIONS) as peer:
         end = peer.controller.log.end_offset
-        assert await register(peer, request(7, rack="r")) == (0, end)
+        assert await register_broker(peer, build_broker_registration(7, rack="r")) == (0, end)
         record = peer.records[-1]
         assert isinstance(record, RegisterBrokerRecord)
         assert (record.broker_id, record.broker_epoch, record.rack, record.fenced) == (7, end, "r", True)
@@ -64,8 +65,8 @@ async def test_the_epoch_is_the_offset_of_the_record() -> None:
 
 @pytest.mark.parametrize(("metadata_version", "version"), [(7, 1), (8, 2), (16, 2), (17, 3), (29, 3), (30, 4), (33, 4)])
 async def test_the_version_of_the_record_follows_metadata_version(metadata_version: int, version: int) -> None:
-    ranges = {**OF_4_4, "metadata.version": (1, 33)}
-    async with running(HERE, metadata_version=metadata_version) as peer:
+    ranges = {**RANGES_4_4, "metadata.version": (1, 33)}
+    async with running(CLUSTER_OPTIONS, metadata_version=metadata_version) as peer:
         assert await register_code(peer, 1, ranges) == 0
         (record,) = list(peer.controller.log)[-1].records
         assert record.version == version
@@ -75,12 +76,16 @@ async def test_the_version_of_the_record_follows_metadata_version(metadata_versi
 
 async def test_versions_0_to_4() -> None:
     """Before version 2 a broker has no log directories to tell, which metadata.version 17 asks for."""
-    async with running(HERE) as peer:
-        old = BrokerRegistrationRequest(cluster_id=CLUSTER_ID, features=request().features)
-        assert [(await register(peer, old, version))[0] for version in (0, 1)] == [119, 119]
-        assert [(await register(peer, request(), version))[0] for version in (2, 3, 4)] == [0, 0, 0]
-    async with running(HERE, metadata_version=14) as peer:
-        assert [(await register(peer, old, version))[0] for version in (0, 1)] == [0, 0]
+    async with running(CLUSTER_OPTIONS) as peer:
+        old = BrokerRegistrationRequest(cluster_id=CLUSTER_ID, features=build_broker_registration().features)
+        assert [(await register_broker(peer, old, version))[0] for version in (0, 1)] == [119, 119]
+        assert [(await register_broker(peer, build_broker_registration(), version))[0] for version in (2, 3, 4)] == [
+            0,
+            0,
+            0,
+        ]
+    async with running(CLUSTER_OPTIONS, metadata_version=14) as peer:
+        assert [(await register_broker(peer, old, version))[0] for version in (0, 1)] == [0, 0]
 
 
 @pytest.mark.parametrize(
@@ -106,13 +111,13 @@ async def test_versions_0_to_4() -> None:
         ({"ranges": {"group.version": (0, 1)}}, 119),
         ({"ranges": {"group.version": (5, 6)}}, 35),
         ({"ranges": {"metadata.version": (7, 33)}}, 35),
-        ({"ranges": {**OF_4_4, "metadata.version": (7, 32)}}, 35),
-        ({"ranges": {**OF_4_4, "group.version": (2, 1)}}, 35),
-        ({"ranges": {**OF_4_4, "kraft.version": (0, 0)}}, 35),
-        ({"ranges": {name: one for name, one in OF_4_4.items() if name != "kraft.version"}}, 35),
-        ({"ranges": {**OF_4_4, "nope.version": (0, 5)}}, 0),
-        ({"ranges": {**OF_4_4, "nope.version": (1, 5)}}, 35),
-        ({"ranges": {**OF_4_4, "nope.version": (-5, -1)}}, 35),
+        ({"ranges": {**RANGES_4_4, "metadata.version": (7, 32)}}, 35),
+        ({"ranges": {**RANGES_4_4, "group.version": (2, 1)}}, 35),
+        ({"ranges": {**RANGES_4_4, "kraft.version": (0, 0)}}, 35),
+        ({"ranges": {name: one for name, one in RANGES_4_4.items() if name != "kraft.version"}}, 35),
+        ({"ranges": {**RANGES_4_4, "nope.version": (0, 5)}}, 0),
+        ({"ranges": {**RANGES_4_4, "nope.version": (1, 5)}}, 35),
+        ({"ranges": {**RANGES_4_4, "nope.version": (-5, -1)}}, 35),
         # Of several, the first in order.
         ({"cluster_id": "other", "is_migrating_zk_broker": True}, 104),
         ({"is_migrating_zk_broker": True, "log_dirs": []}, 102),
@@ -122,7 +127,7 @@ async def test_versions_0_to_4() -> None:
     ],
 )  # fmt: skip
 async def test_what_is_checked(more: dict[str, object], expected: int) -> None:
-    async with running(HERE) as peer:
+    async with running(CLUSTER_OPTIONS) as peer:
         assert await register_code(peer, 2, log_dirs=[uuid.UUID(int=4711)]) == 0
         before = len(peer.records)
         assert await register_code(peer, **more) == expected  # type: ignore[arg-type]
@@ -130,38 +135,38 @@ async def test_what_is_checked(more: dict[str, object], expected: int) -> None:
 
 
 async def test_kraft_version_0_asks_for_nothing() -> None:
-    without = {name: one for name, one in OF_4_4.items() if name != "kraft.version"}
-    async with running(HERE, quorum="static") as peer:
+    without = {name: one for name, one in RANGES_4_4.items() if name != "kraft.version"}
+    async with running(CLUSTER_OPTIONS, quorum="static") as peer:
         assert await register_code(peer, 1, without) == 0
         assert await register_code(peer, 2, {**without, "kraft.version": (1, 1)}) == 35
 
 
 async def test_another_incarnation_while_the_broker_lives() -> None:
     """101 from its first heartbeat on, fenced or not; the same incarnation amends, and keeps epoch and state."""
-    async with running(HERE) as peer:
-        first = request()
-        _, epoch = await register(peer, first)
-        assert (await register(peer, request()))[0] == 0
-        _, epoch = await register(peer, first)
-        assert await beat(peer, 1, epoch, 0) == WAITS
+    async with running(CLUSTER_OPTIONS) as peer:
+        first = build_broker_registration()
+        _, epoch = await register_broker(peer, first)
+        assert (await register_broker(peer, build_broker_registration()))[0] == 0
+        _, epoch = await register_broker(peer, first)
+        assert await send_heartbeat(peer, 1, epoch, 0) == CATCHING_UP
         assert await register_code(peer) == 101
         assert await register_code(peer, is_migrating_zk_broker=True) == 101
-        assert await beat(peer, 1, epoch) == SERVES
+        assert await send_heartbeat(peer, 1, epoch) == UNFENCED
         first.rack = "other"
-        assert await register(peer, first) == (0, epoch)
+        assert await register_broker(peer, first) == (0, epoch)
         record = peer.records[-1]
         assert isinstance(record, RegisterBrokerRecord)
         assert (record.broker_epoch, record.fenced, record.rack) == (epoch, False, "other")
 
 
 async def test_f1_brokers_block_features_fenced_or_not() -> None:
-    async with running(HERE, metadata_version=21) as peer:
-        _, epoch = await register(peer, request(5, OF_4_0))
-        assert await code(peer, ("metadata.version", 29)) == INVALID_UPDATE_VERSION
-        await beat(peer, 5, epoch)
-        assert await code(peer, ("metadata.version", 29)) == INVALID_UPDATE_VERSION
+    async with running(CLUSTER_OPTIONS, metadata_version=21) as peer:
+        _, epoch = await register_broker(peer, build_broker_registration(5, OF_4_0))
+        assert await update_features(peer, ("metadata.version", 29)) == ErrorCode.INVALID_UPDATE_VERSION
+        await send_heartbeat(peer, 5, epoch)
+        assert await update_features(peer, ("metadata.version", 29)) == ErrorCode.INVALID_UPDATE_VERSION
         await peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=5))
-        assert await code(peer, ("metadata.version", 29)) == 0
+        assert await update_features(peer, ("metadata.version", 29)) == 0
 
 
 # -- heartbeats
@@ -173,42 +178,44 @@ def _change(record: object) -> tuple[int, int]:
 
 
 async def test_the_way_in_and_out() -> None:
-    async with running(HERE) as peer:
-        _, epoch = await register(peer, request())
-        assert await beat(peer, 1, epoch + 1) == (77, False, True, False)
-        assert await beat(peer, 2, epoch) == (77, False, True, False)
+    async with running(CLUSTER_OPTIONS) as peer:
+        _, epoch = await register_broker(peer, build_broker_registration())
+        assert await send_heartbeat(peer, 1, epoch + 1) == (77, False, True, False)
+        assert await send_heartbeat(peer, 2, epoch) == (77, False, True, False)
         before = len(peer.records)
-        assert await beat(peer, 1, epoch, epoch - 1) == WAITS
-        assert await beat(peer, 1, epoch, epoch, want_fence=True) == READS
-        assert await beat(peer, 1, epoch, epoch) == SERVES
-        assert await beat(peer, 1, epoch, 0) == (0, False, False, False)
-        assert await beat(peer, 1, epoch, want_fence=True) == READS
-        assert await beat(peer, 1, epoch) == SERVES
-        assert await beat(peer, 1, epoch, want_shut_down=True) == GOES
-        assert await beat(peer, 1, epoch, want_shut_down=True) == GOES
-        assert await beat(peer, 1, epoch, 0, want_fence=True, want_shut_down=True) == (0, False, True, True)
+        assert await send_heartbeat(peer, 1, epoch, epoch - 1) == CATCHING_UP
+        assert await send_heartbeat(peer, 1, epoch, epoch, want_fence=True) == FENCED
+        assert await send_heartbeat(peer, 1, epoch, epoch) == UNFENCED
+        assert await send_heartbeat(peer, 1, epoch, 0) == (0, False, False, False)
+        assert await send_heartbeat(peer, 1, epoch, want_fence=True) == FENCED
+        assert await send_heartbeat(peer, 1, epoch) == UNFENCED
+        assert await send_heartbeat(peer, 1, epoch, want_shut_down=True) == SHUT_DOWN
+        assert await send_heartbeat(peer, 1, epoch, want_shut_down=True) == SHUT_DOWN
+        assert await send_heartbeat(peer, 1, epoch, 0, want_fence=True, want_shut_down=True) == (0, False, True, True)
         assert [_change(one)[0] for one in peer.records[before:]] == [-1, 1, -1, 1, 1, 1]
         assert peer.controller.state.committed.brokers[1].fenced
 
 
 async def test_log_directories() -> None:
     """Offline ones where they were online, cordoned ones where they changed; each in its own record."""
-    one, two = some_id(), some_id()
-    async with running(HERE) as peer:
-        _, epoch = await register(peer, request(log_dirs=[one, two]))
-        await beat(peer, 1, epoch)
+    one, two = draw_uuid(), draw_uuid()
+    async with running(CLUSTER_OPTIONS) as peer:
+        _, epoch = await register_broker(peer, build_broker_registration(log_dirs=[one, two]))
+        await send_heartbeat(peer, 1, epoch)
         before = peer.controller.log.end_offset
-        for offline, cordoned in (([some_id()], None), ([two], [one]), ([], [one]), ([], []), ([], [])):
-            assert await beat(peer, 1, epoch, offline_log_dirs=offline, cordoned_log_dirs=cordoned) == SERVES
+        for offline, cordoned in (([draw_uuid()], None), ([two], [one]), ([], [one]), ([], []), ([], [])):
+            assert (
+                await send_heartbeat(peer, 1, epoch, offline_log_dirs=offline, cordoned_log_dirs=cordoned) == UNFENCED
+            )
         written = [record for batch in peer.controller.log for record in batch.records][before:]
         assert [record.version for record in written] == [2, 3, 3]
         broker = peer.controller.state.committed.brokers[1]
         assert (broker.log_dirs, broker.cordoned_log_dirs) == ((one,), ())
-    async with running(HERE, metadata_version=29) as peer:
-        _, epoch = await register(peer, request(log_dirs=[one]))
-        await beat(peer, 1, epoch)
+    async with running(CLUSTER_OPTIONS, metadata_version=29) as peer:
+        _, epoch = await register_broker(peer, build_broker_registration(log_dirs=[one]))
+        await send_heartbeat(peer, 1, epoch)
         before = peer.controller.log.end_offset
-        await beat(peer, 1, epoch, cordoned_log_dirs=[one])
+        await send_heartbeat(peer, 1, epoch, cordoned_log_dirs=[one])
         assert peer.controller.log.end_offset == before
 
 
@@ -216,20 +223,20 @@ async def test_log_directories() -> None:
 
 
 async def test_unregister() -> None:
-    async with running(HERE) as peer:
-        _, epoch = await register(peer, request(7))
+    async with running(CLUSTER_OPTIONS) as peer:
+        _, epoch = await register_broker(peer, build_broker_registration(7))
         response = await peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=7))
         assert (response.error_code, response.error_message) == (0, "")
         assert peer.records[-1] == UnregisterBrokerRecord(broker_id=7, broker_epoch=epoch)
         response = await peer.ask(UnregisterBrokerResponse, UnregisterBrokerRequest(broker_id=7))
         assert response.error_code == 102
         assert "7" in (response.error_message or "")
-        assert (await beat(peer, 7, epoch))[0] == 77
+        assert (await send_heartbeat(peer, 7, epoch))[0] == 77
 
 
 async def test_producer_ids() -> None:
-    async with running(HERE) as peer:
-        _, epoch = await register(peer, request())
+    async with running(CLUSTER_OPTIONS) as peer:
+        _, epoch = await register_broker(peer, build_broker_registration())
         for first in (0, 1000):
             block = await peer.ask(
                 AllocateProducerIdsResponse, AllocateProducerIdsRequest(broker_id=1, broker_epoch=epoch)
@@ -248,12 +255,12 @@ async def test_producer_ids() -> None:
 
 async def test_a_broker_that_is_not_heard_of_is_fenced(autojump_clock: trio.testing.MockClock) -> None:
     """After broker.session.timeout.ms, 9 s; each heartbeat gives it a new session."""
-    async with running(HERE) as peer:
-        brokers = {one: (await register(peer, request(one)))[1] for one in (1, 2)}
+    async with running(CLUSTER_OPTIONS) as peer:
+        brokers = {one: (await register_broker(peer, build_broker_registration(one)))[1] for one in (1, 2)}
         for broker_id, epoch in brokers.items():
-            assert await beat(peer, broker_id, epoch) == SERVES
+            assert await send_heartbeat(peer, broker_id, epoch) == UNFENCED
         await trio.sleep(8.9)
-        assert await beat(peer, 2, brokers[2]) == SERVES
+        assert await send_heartbeat(peer, 2, brokers[2]) == UNFENCED
         state = peer.controller.state
         assert [one.fenced for one in state.committed.brokers.values()] == [False, False]
         await trio.sleep(0.2)
@@ -263,14 +270,14 @@ async def test_a_broker_that_is_not_heard_of_is_fenced(autojump_clock: trio.test
         assert await register_code(peer, 2) == 101
         await trio.sleep(9)
         assert [one.fenced for one in state.committed.brokers.values()] == [True, True]
-        assert await beat(peer, 2, brokers[2]) == SERVES
+        assert await send_heartbeat(peer, 2, brokers[2]) == UNFENCED
 
 
 async def test_an_option_says_when(autojump_clock: trio.testing.MockClock) -> None:
     """S4: sooner than after the 9 s that are the default."""
-    async with running(HERE, broker_session_timeout_ms=250) as peer:
-        _, epoch = await register(peer, request())
-        await beat(peer, 1, epoch)
+    async with running(CLUSTER_OPTIONS, broker_session_timeout_ms=250) as peer:
+        _, epoch = await register_broker(peer, build_broker_registration())
+        await send_heartbeat(peer, 1, epoch)
         await trio.sleep(0.24)
         assert not _fenced(peer)
         await trio.sleep(0.02)
@@ -280,12 +287,12 @@ async def test_an_option_says_when(autojump_clock: trio.testing.MockClock) -> No
 @pytest.mark.parametrize("hours", [1, -1])
 async def test_a_wall_clock_that_is_set_ends_no_session(hours: int, autojump_clock: trio.testing.MockClock) -> None:
     """Nor does one that is set back make a session longer."""
-    async with running(HERE) as peer:
-        _, epoch = await register(peer, request())
-        assert await beat(peer, 1, epoch) == SERVES
+    async with running(CLUSTER_OPTIONS) as peer:
+        _, epoch = await register_broker(peer, build_broker_registration())
+        assert await send_heartbeat(peer, 1, epoch) == UNFENCED
         peer.controller.state.clock = lambda: NOW_S + hours * 3600
         # Any commit lets the sessions be looked at.
-        await register(peer, request(2))
+        await register_broker(peer, build_broker_registration(2))
         await trio.sleep(8.9)
         assert not _fenced(peer)
         assert await register_code(peer) == 101
@@ -294,9 +301,9 @@ async def test_a_wall_clock_that_is_set_ends_no_session(hours: int, autojump_clo
 
 
 async def test_a_new_leader_gives_every_broker_a_session(autojump_clock: trio.testing.MockClock) -> None:
-    async with running(HERE) as peer:
-        _, epoch = await register(peer, request())
-        await beat(peer, 1, epoch)
+    async with running(CLUSTER_OPTIONS) as peer:
+        _, epoch = await register_broker(peer, build_broker_registration())
+        await send_heartbeat(peer, 1, epoch)
         assert not _fenced(peer)
         peer.controller.resign()
         await trio.sleep(100)

@@ -17,6 +17,7 @@ from kafkaproto.messages import (
     IncrementalAlterConfigsResponse,
 )
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.configs.loggers import LEVELS
 from mockcontroller.metadata.configs import Resource
 from mockcontroller.metadata.log import PendingBatch
@@ -26,23 +27,16 @@ from tests.unit.handlers.config_requests import (
     BROKER,
     CANARY,
     DELETE,
-    DENIED,
-    FAILED,
-    INVALID_CONFIG,
-    INVALID_REQUEST,
     LOGGER,
     METRICS,
-    NONE,
-    NOT_CONTROLLER,
     SET,
     SUBTRACT,
     TOPIC,
-    UNSUPPORTED,
-    alter,
-    described,
-    replace_all,
-    resource,
-    values,
+    alter_configs,
+    build_resource,
+    describe_configs,
+    get_configs,
+    replace_configs,
 )
 
 GROUP = 32
@@ -53,49 +47,49 @@ SELF = "3000"
 @pytest.mark.parametrize(
     ("kind", "name", "value", "code"),
     [
-        (METRICS, "interval.ms", "100", NONE),
-        (METRICS, "interval.ms", "99", INVALID_REQUEST),
-        (METRICS, "interval.ms", "3600001", INVALID_REQUEST),
-        (METRICS, "interval.ms", "abc", INVALID_CONFIG),
-        (METRICS, "metrics", "a,a", NONE),
-        (METRICS, "metrics", ",", INVALID_CONFIG),
-        (METRICS, "match", " client_id = a.* ,client_id=b", NONE),
-        (METRICS, "match", "client_id=x=", NONE),
-        (METRICS, "match", "client_id=a=b", INVALID_CONFIG),
-        (METRICS, "match", "client_id=[", INVALID_CONFIG),
-        (METRICS, "match", "foo=1", INVALID_CONFIG),
-        (METRICS, "no.such", "1", INVALID_REQUEST),
-        (GROUP, "consumer.heartbeat.interval.ms", "5000", NONE),
-        (GROUP, "consumer.heartbeat.interval.ms", "4999", INVALID_CONFIG),
-        (GROUP, "consumer.heartbeat.interval.ms", "15001", INVALID_CONFIG),
-        (GROUP, "share.auto.offset.reset", "by_duration:PT1H", NONE),
-        (GROUP, "share.auto.offset.reset", "by_duration:-PT1H", INVALID_CONFIG),
-        (GROUP, "streams.assignor.name", "sticky", NONE),
-        (GROUP, "streams.assignor.name", "x", INVALID_CONFIG),
-        (GROUP, "streams.rack.aware.assignment.tags", "a,a", INVALID_CONFIG),
-        (GROUP, "errors.deadletterqueue.topic.name", "__x", INVALID_CONFIG),
-        (GROUP, "no.such", "1", INVALID_CONFIG),
+        (METRICS, "interval.ms", "100", ErrorCode.NONE),
+        (METRICS, "interval.ms", "99", ErrorCode.INVALID_REQUEST),
+        (METRICS, "interval.ms", "3600001", ErrorCode.INVALID_REQUEST),
+        (METRICS, "interval.ms", "abc", ErrorCode.INVALID_CONFIG),
+        (METRICS, "metrics", "a,a", ErrorCode.NONE),
+        (METRICS, "metrics", ",", ErrorCode.INVALID_CONFIG),
+        (METRICS, "match", " client_id = a.* ,client_id=b", ErrorCode.NONE),
+        (METRICS, "match", "client_id=x=", ErrorCode.NONE),
+        (METRICS, "match", "client_id=a=b", ErrorCode.INVALID_CONFIG),
+        (METRICS, "match", "client_id=[", ErrorCode.INVALID_CONFIG),
+        (METRICS, "match", "foo=1", ErrorCode.INVALID_CONFIG),
+        (METRICS, "no.such", "1", ErrorCode.INVALID_REQUEST),
+        (GROUP, "consumer.heartbeat.interval.ms", "5000", ErrorCode.NONE),
+        (GROUP, "consumer.heartbeat.interval.ms", "4999", ErrorCode.INVALID_CONFIG),
+        (GROUP, "consumer.heartbeat.interval.ms", "15001", ErrorCode.INVALID_CONFIG),
+        (GROUP, "share.auto.offset.reset", "by_duration:PT1H", ErrorCode.NONE),
+        (GROUP, "share.auto.offset.reset", "by_duration:-PT1H", ErrorCode.INVALID_CONFIG),
+        (GROUP, "streams.assignor.name", "sticky", ErrorCode.NONE),
+        (GROUP, "streams.assignor.name", "x", ErrorCode.INVALID_CONFIG),
+        (GROUP, "streams.rack.aware.assignment.tags", "a,a", ErrorCode.INVALID_CONFIG),
+        (GROUP, "errors.deadletterqueue.topic.name", "__x", ErrorCode.INVALID_CONFIG),
+        (GROUP, "no.such", "1", ErrorCode.INVALID_CONFIG),
     ],
 )
 async def test_values_of_groups_and_client_metrics(kind: int, name: str, value: str, code: int) -> None:
     """By both requests; what is written is what was sent."""
     async with running() as peer:
-        assert await alter(peer, kind, "g", (name, value, SET)) == code
-        assert await replace_all(peer, kind, "g", [(name, value)]) == code
-        assert values(peer, Resource(kind, "g")) == ({} if code else {name: value})
-        assert await alter(peer, kind, "g", (name, None, DELETE)) == NONE
-        assert values(peer, Resource(kind, "g")) == {}
+        assert await alter_configs(peer, kind, "g", (name, value, SET)) == code
+        assert await replace_configs(peer, kind, "g", [(name, value)]) == code
+        assert get_configs(peer, Resource(kind, "g")) == ({} if code else {name: value})
+        assert await alter_configs(peer, kind, "g", (name, None, DELETE)) == ErrorCode.NONE
+        assert get_configs(peer, Resource(kind, "g")) == {}
 
 
 async def test_which_is_wrong_first() -> None:
     """An unknown config, then what is no value of its type, then the interval, then what clients are matched by."""
     async with running() as peer:
         for changes, code in (
-            ([("interval.ms", "1"), ("match", "x")], INVALID_REQUEST),
-            ([("interval.ms", "1"), ("metrics", ",")], INVALID_CONFIG),
-            ([("interval.ms", "x"), ("no.such", "1")], INVALID_REQUEST),
+            ([("interval.ms", "1"), ("match", "x")], ErrorCode.INVALID_REQUEST),
+            ([("interval.ms", "1"), ("metrics", ",")], ErrorCode.INVALID_CONFIG),
+            ([("interval.ms", "x"), ("no.such", "1")], ErrorCode.INVALID_REQUEST),
         ):
-            assert await replace_all(peer, METRICS, "g", changes) == code
+            assert await replace_configs(peer, METRICS, "g", changes) == code
 
 
 async def test_what_is_no_list_there() -> None:
@@ -104,21 +98,23 @@ async def test_what_is_no_list_there() -> None:
         for kind, name in ((METRICS, "metrics"), (GROUP, "streams.rack.aware.assignment.tags"), (GROUP, "no.such"),
                            (METRICS, "log.cleanup.policy")):  # fmt: skip
             for operation in (APPEND, SUBTRACT):
-                assert await alter(peer, kind, "g", (name, "x", operation)) == INVALID_CONFIG
-                assert await alter(peer, kind, "g", (name, "x", operation), (name, None, DELETE)) == NONE
+                assert await alter_configs(peer, kind, "g", (name, "x", operation)) == ErrorCode.INVALID_CONFIG
+                assert (
+                    await alter_configs(peer, kind, "g", (name, "x", operation), (name, None, DELETE)) == ErrorCode.NONE
+                )
 
 
 async def test_values_together() -> None:
     """A topic's lags of compaction, whichever is altered; and storage that the node has not got."""
     least, most = "min.compaction.lag.ms", "max.compaction.lag.ms"
     async with running(topic="t") as peer:
-        assert await alter(peer, BROKER, "", ("log.cleaner.max.compaction.lag.ms", "5", SET)) == NONE
-        assert await alter(peer, TOPIC, "t", (least, "500", SET)) == NONE
-        assert await alter(peer, TOPIC, "t", (most, "499", SET)) == INVALID_CONFIG
-        assert await alter(peer, TOPIC, "t", (most, "500", SET)) == NONE
-        assert await alter(peer, TOPIC, "t", (least, "501", SET)) == INVALID_CONFIG
-        assert await alter(peer, TOPIC, "t", ("remote.storage.enable", "TRUE", SET)) == INVALID_CONFIG
-        assert await alter(peer, TOPIC, "t", ("remote.storage.enable", "false", SET)) == NONE
+        assert await alter_configs(peer, BROKER, "", ("log.cleaner.max.compaction.lag.ms", "5", SET)) == ErrorCode.NONE
+        assert await alter_configs(peer, TOPIC, "t", (least, "500", SET)) == ErrorCode.NONE
+        assert await alter_configs(peer, TOPIC, "t", (most, "499", SET)) == ErrorCode.INVALID_CONFIG
+        assert await alter_configs(peer, TOPIC, "t", (most, "500", SET)) == ErrorCode.NONE
+        assert await alter_configs(peer, TOPIC, "t", (least, "501", SET)) == ErrorCode.INVALID_CONFIG
+        assert await alter_configs(peer, TOPIC, "t", ("remote.storage.enable", "TRUE", SET)) == ErrorCode.INVALID_CONFIG
+        assert await alter_configs(peer, TOPIC, "t", ("remote.storage.enable", "false", SET)) == ErrorCode.NONE
 
 
 async def test_values_that_can_not_be_together_do_not_block_others() -> None:
@@ -128,12 +124,12 @@ async def test_values_that_can_not_be_together_do_not_block_others() -> None:
         for name, value in wrong.items():
             record = ConfigRecord(resource_type=TOPIC, resource_name="t", name=name, value=value)
             await peer.controller.append(PendingBatch.data(record))
-        assert await alter(peer, TOPIC, "t", ("retention.ms", "5", SET)) == NONE
-        assert await alter(peer, TOPIC, "t", ("min.compaction.lag.ms", "2", SET)) == INVALID_CONFIG
-        assert await alter(peer, TOPIC, "t", ("min.compaction.lag.ms", "1", SET)) == NONE
+        assert await alter_configs(peer, TOPIC, "t", ("retention.ms", "5", SET)) == ErrorCode.NONE
+        assert await alter_configs(peer, TOPIC, "t", ("min.compaction.lag.ms", "2", SET)) == ErrorCode.INVALID_CONFIG
+        assert await alter_configs(peer, TOPIC, "t", ("min.compaction.lag.ms", "1", SET)) == ErrorCode.NONE
         record = ConfigRecord(resource_type=TOPIC, resource_name="t", name="max.compaction.lag.ms", value="x")
         await peer.controller.append(PendingBatch.data(record))
-        assert await alter(peer, TOPIC, "t", ("min.compaction.lag.ms", "2", SET)) == NONE
+        assert await alter_configs(peer, TOPIC, "t", ("min.compaction.lag.ms", "2", SET)) == ErrorCode.NONE
 
 
 async def test_records_of_groups() -> None:
@@ -141,28 +137,31 @@ async def test_records_of_groups() -> None:
     async with running() as peer:
         for kind, name in ((METRICS, "metrics"), (GROUP, "share.isolation.level")):
             value = "read_committed"
-            assert await alter(peer, kind, "g", (name, value, SET)) == NONE
+            assert await alter_configs(peer, kind, "g", (name, value, SET)) == ErrorCode.NONE
             found = peer.records[-1]
             assert isinstance(found, ConfigRecord)
             assert (found.resource_type, found.resource_name, found.name, found.value) == (kind, "g", name, value)
-            assert await alter(peer, kind, "g", (name, value, SET)) == NONE
+            assert await alter_configs(peer, kind, "g", (name, value, SET)) == ErrorCode.NONE
             assert peer.records[-1] is found
-            assert await alter(peer, kind, "", (name, value, SET)) == INVALID_REQUEST
-            assert (await described(peer, kind, "")).error_code == INVALID_REQUEST
+            assert await alter_configs(peer, kind, "", (name, value, SET)) == ErrorCode.INVALID_REQUEST
+            assert (await describe_configs(peer, kind, "")).error_code == ErrorCode.INVALID_REQUEST
 
 
 async def test_describing_groups_and_client_metrics() -> None:
     async with running() as peer:
-        assert await alter(peer, METRICS, "s", ("metrics", " b , a,b", SET)) == NONE
-        found = {one.name: one for one in (await described(peer, METRICS, "s")).configs}
+        assert await alter_configs(peer, METRICS, "s", ("metrics", " b , a,b", SET)) == ErrorCode.NONE
+        found = {one.name: one for one in (await describe_configs(peer, METRICS, "s")).configs}
         shown = {one.name: (one.value, one.config_source, one.config_type, len(one.synonyms)) for one in found.values()}
         assert shown == {"interval.ms": ("300000", 5, 3, 0), "match": ("", 5, 7, 0), "metrics": ("b,a", 7, 7, 1)}
-        assert await alter(peer, BROKER, "", ("group.consumer.assignment.interval.ms", "2000", SET)) == NONE
-        assert await alter(peer, GROUP, "g", ("streams.num.warmup.replicas", "3", SET)) == NONE
-        found = {one.name: one for one in (await described(peer, GROUP, "g")).configs}
+        assert (
+            await alter_configs(peer, BROKER, "", ("group.consumer.assignment.interval.ms", "2000", SET))
+            == ErrorCode.NONE
+        )
+        assert await alter_configs(peer, GROUP, "g", ("streams.num.warmup.replicas", "3", SET)) == ErrorCode.NONE
+        found = {one.name: one for one in (await describe_configs(peer, GROUP, "g")).configs}
         # Of 27 six are internal, of which one is set.
         assert len(found) == 22
-        assert len((await described(peer, GROUP, "h")).configs) == 21
+        assert len((await describe_configs(peer, GROUP, "h")).configs) == 21
         for name, *synonyms in (
             ("streams.num.warmup.replicas", ("streams.num.warmup.replicas", "3", 8),
              ("group.streams.num.warmup.replicas", "2", 5)),
@@ -178,9 +177,13 @@ async def test_describing_groups_and_client_metrics() -> None:
 async def test_who_may() -> None:
     """A group's are its own; of loggers and client metrics the cluster's decide."""
     async with running(authorizer=lambda principal, _: principal == "User:admin") as peer:
-        for kind, name, code in ((GROUP, "g", DENIED_GROUP), (METRICS, "g", DENIED), (LOGGER, SELF, DENIED)):
-            assert await alter(peer, kind, name, ("x", "5", SET)) == code
-            assert (await described(peer, kind, name)).error_code == code
+        for kind, name, code in (
+            (GROUP, "g", DENIED_GROUP),
+            (METRICS, "g", ErrorCode.CLUSTER_AUTHORIZATION_FAILED),
+            (LOGGER, SELF, ErrorCode.CLUSTER_AUTHORIZATION_FAILED),
+        ):
+            assert await alter_configs(peer, kind, name, ("x", "5", SET)) == code
+            assert (await describe_configs(peer, kind, name)).error_code == code
 
 
 async def test_a_node_that_does_not_lead() -> None:
@@ -188,9 +191,18 @@ async def test_a_node_that_does_not_lead() -> None:
     async with running(topic="t") as peer:
         peer.controller.resign()
         for resources, codes in (
-            ([resource(TOPIC, "t"), resource(TOPIC, "t"), resource(1, "x")], [INVALID_REQUEST, UNSUPPORTED]),
-            ([resource(TOPIC, "t"), resource(LOGGER, "7"), resource(1, "x")], [NOT_CONTROLLER] * 3),
-            ([resource(LOGGER, SELF), resource(LOGGER, SELF), resource(1, "x")], [NONE, NONE, UNSUPPORTED]),
+            (
+                [build_resource(TOPIC, "t"), build_resource(TOPIC, "t"), build_resource(1, "x")],
+                [ErrorCode.INVALID_REQUEST, ErrorCode.UNSUPPORTED_VERSION],
+            ),
+            (
+                [build_resource(TOPIC, "t"), build_resource(LOGGER, "7"), build_resource(1, "x")],
+                [ErrorCode.NOT_CONTROLLER] * 3,
+            ),
+            (
+                [build_resource(LOGGER, SELF), build_resource(LOGGER, SELF), build_resource(1, "x")],
+                [ErrorCode.NONE, ErrorCode.NONE, ErrorCode.UNSUPPORTED_VERSION],
+            ),
         ):
             request = IncrementalAlterConfigsRequest(resources=resources)
             answer = await peer.ask(IncrementalAlterConfigsResponse, request, 1)
@@ -213,16 +225,16 @@ async def test_loggers() -> None:
     async with running() as peer:
         before = len(peer.records)
         for level, number in LEVELS.items():
-            assert await alter(peer, LOGGER, SELF, ("root", level, SET)) == NONE
+            assert await alter_configs(peer, LOGGER, SELF, ("root", level, SET)) == ErrorCode.NONE
             assert logging.getLogger("mockcontroller").level == number
-            found = {one.name: one for one in (await described(peer, LOGGER, SELF)).configs}
+            found = {one.name: one for one in (await describe_configs(peer, LOGGER, SELF)).configs}
             assert {found["root"].value, found["mockcontroller.server"].value} == {level}
             assert (found["root"].config_source, found["root"].read_only, found["root"].documentation) == (6, False, "")
-        assert await alter(peer, LOGGER, "+3000", ("mockcontroller.server", "WARN", SET)) == NONE
+        assert await alter_configs(peer, LOGGER, "+3000", ("mockcontroller.server", "WARN", SET)) == ErrorCode.NONE
         assert logging.getLogger("mockcontroller.server").level == logging.WARNING
-        assert await alter(peer, LOGGER, SELF, ("mockcontroller.server", None, DELETE)) == NONE
+        assert await alter_configs(peer, LOGGER, SELF, ("mockcontroller.server", None, DELETE)) == ErrorCode.NONE
         assert logging.getLogger("mockcontroller.server").level == logging.NOTSET
-        assert await alter(peer, LOGGER, SELF, ("root", "FATAL", SET), validate_only=True) == NONE
+        assert await alter_configs(peer, LOGGER, SELF, ("root", "FATAL", SET), validate_only=True) == ErrorCode.NONE
         assert logging.getLogger("mockcontroller").level == LEVELS["TRACE"]
         assert len(peer.records) == before
 
@@ -231,44 +243,47 @@ async def test_loggers() -> None:
 async def test_refused_loggers() -> None:
     """The first change that can't be is named, and none is made; another request doesn't alter them at all."""
     async with running() as peer:
-        await alter(peer, LOGGER, SELF, ("root", "INFO", SET))
+        await alter_configs(peer, LOGGER, SELF, ("root", "INFO", SET))
         for changes, code in (
-            ([("root", CANARY, SET)], INVALID_CONFIG),
-            ([("root", "WARN", SET), ("no.such", "WARN", SET)], INVALID_CONFIG),
-            ([("no.such", "WARN", APPEND)], INVALID_REQUEST),
-            ([("root", "WARN", SUBTRACT)], INVALID_REQUEST),
-            ([("root", "WARN", 9)], INVALID_REQUEST),
-            ([("root", None, DELETE)], INVALID_REQUEST),
-            ([("root", None, SET)], FAILED),
+            ([("root", CANARY, SET)], ErrorCode.INVALID_CONFIG),
+            ([("root", "WARN", SET), ("no.such", "WARN", SET)], ErrorCode.INVALID_CONFIG),
+            ([("no.such", "WARN", APPEND)], ErrorCode.INVALID_REQUEST),
+            ([("root", "WARN", SUBTRACT)], ErrorCode.INVALID_REQUEST),
+            ([("root", "WARN", 9)], ErrorCode.INVALID_REQUEST),
+            ([("root", None, DELETE)], ErrorCode.INVALID_REQUEST),
+            ([("root", None, SET)], ErrorCode.UNKNOWN_SERVER_ERROR),
         ):
-            request = IncrementalAlterConfigsRequest(resources=[resource(LOGGER, SELF, *changes)])
+            request = IncrementalAlterConfigsRequest(resources=[build_resource(LOGGER, SELF, *changes)])
             (one,) = (await peer.ask(IncrementalAlterConfigsResponse, request, 1)).responses
             assert one.error_code == code
             assert CANARY not in (one.error_message or "")
             assert logging.getLogger("mockcontroller").level == logging.INFO
         for name in ("", "7", " 3000", "x"):
-            assert await alter(peer, LOGGER, name, ("root", "WARN", SET)) == INVALID_REQUEST
-            assert (await described(peer, LOGGER, name)).error_code == INVALID_REQUEST
-        assert await replace_all(peer, LOGGER, SELF, [("root", "WARN")]) == INVALID_REQUEST
+            assert await alter_configs(peer, LOGGER, name, ("root", "WARN", SET)) == ErrorCode.INVALID_REQUEST
+            assert (await describe_configs(peer, LOGGER, name)).error_code == ErrorCode.INVALID_REQUEST
+        assert await replace_configs(peer, LOGGER, SELF, [("root", "WARN")]) == ErrorCode.INVALID_REQUEST
 
 
 async def test_synonyms_by_another_name() -> None:
     """What stands in front of a config's own name among those that say the same is left out."""
     async with running(topic="t", metadata_version="3.9") as peer:
-        found = {one.name: one for one in (await described(peer, TOPIC, "t")).configs}
+        found = {one.name: one for one in (await describe_configs(peer, TOPIC, "t")).configs}
         assert (found["retention.ms"].value, found["retention.ms"].synonyms) == ("604800000", [])
-        assert await alter(peer, BROKER, "", ("log.retention.ms", " 3000 ", SET), ("log.roll.ms", "77", SET)) == NONE
-        assert await alter(peer, BROKER, SELF, ("log.retention.ms", "2000", SET)) == NONE
+        assert (
+            await alter_configs(peer, BROKER, "", ("log.retention.ms", " 3000 ", SET), ("log.roll.ms", "77", SET))
+            == ErrorCode.NONE
+        )
+        assert await alter_configs(peer, BROKER, SELF, ("log.retention.ms", "2000", SET)) == ErrorCode.NONE
         wanted = {
             "log.retention.ms": [("log.retention.ms", "2000", 2), ("log.retention.ms", " 3000 ", 3),
                                  ("log.retention.hours", "168", 5)],
             "log.retention.hours": [("log.retention.hours", "168", 5)],
             "log.roll.ms": [("log.roll.ms", "77", 3), ("log.roll.hours", "168", 5)],
         }  # fmt: skip
-        found = {one.name: one for one in (await described(peer, BROKER, SELF, list(wanted))).configs}
+        found = {one.name: one for one in (await describe_configs(peer, BROKER, SELF, list(wanted))).configs}
         for name, synonyms in wanted.items():
             assert [(one.name, one.value, one.source) for one in found[name].synonyms] == synonyms
-        (one,) = (await described(peer, TOPIC, "t", ["retention.ms"])).configs
+        (one,) = (await describe_configs(peer, TOPIC, "t", ["retention.ms"])).configs
         assert (one.value, one.config_source, len(one.synonyms)) == ("2000", 2, 3)
 
 
@@ -278,13 +293,13 @@ async def test_what_a_running_node_takes() -> None:
         refused = [("node.id", "8"), ("log.cleaner.threads", "abc"), ("log.roll.hours", "7"), ("ssl.key.password", "x"),
                    ("sasl.jaas.config", "x"), ("listener.name.x.ssl.keystore.type", "JKS")]  # fmt: skip
         taken = [("no.such", "1"), ("listener.name.x.max.connections", "5"), ("log.cleaner.threads", " 3 ")]
-        assert await alter(peer, BROKER, "", *((name, value, SET) for name, value in refused)) == NONE
-        assert (await described(peer, BROKER, "")).configs == []
-        assert await alter(peer, BROKER, "", *((name, value, SET) for name, value in taken)) == NONE
-        found = {one.name: one for one in (await described(peer, BROKER, "")).configs}
+        assert await alter_configs(peer, BROKER, "", *((name, value, SET) for name, value in refused)) == ErrorCode.NONE
+        assert (await describe_configs(peer, BROKER, "")).configs == []
+        assert await alter_configs(peer, BROKER, "", *((name, value, SET) for name, value in taken)) == ErrorCode.NONE
+        found = {one.name: one for one in (await describe_configs(peer, BROKER, "")).configs}
         assert {name: one.value for name, one in found.items()} == {**dict(taken), "no.such": None}
         assert [found[name].read_only for name, _ in taken] == [True, True, False]
-        found = {one.name: one for one in (await described(peer, BROKER, SELF)).configs}
+        found = {one.name: one for one in (await describe_configs(peer, BROKER, SELF)).configs}
         assert found["log.cleaner.threads"].value == "3"
         assert found["node.id"].value == SELF
         one = found["listener.name.x.max.connections"]
@@ -293,16 +308,16 @@ async def test_what_a_running_node_takes() -> None:
         ]  # fmt: skip
         assert (one.config_type, one.is_sensitive) == (3, False)
         name = "listener.name.x.ssl.key.password"
-        assert await alter(peer, BROKER, SELF, (name, CANARY, SET)) == NONE
-        (one,) = (await described(peer, BROKER, SELF, [name])).configs
+        assert await alter_configs(peer, BROKER, SELF, (name, CANARY, SET)) == ErrorCode.NONE
+        (one,) = (await describe_configs(peer, BROKER, SELF, [name])).configs
         assert (one.value, one.is_sensitive, [it.value for it in one.synonyms]) == (None, True, [None])
 
 
 async def test_no_names_are_all() -> None:
     async with running(topic="t") as peer:
         for kind, name, count in ((TOPIC, "t", 37), (METRICS, "s", 3), (GROUP, "g", 21)):
-            assert len((await described(peer, kind, name, [])).configs) == count
-            assert (await described(peer, kind, name, ["no.such"])).configs == []
+            assert len((await describe_configs(peer, kind, name, [])).configs) == count
+            assert (await describe_configs(peer, kind, name, ["no.such"])).configs == []
 
 
 DOCUMENTED = """
@@ -323,8 +338,8 @@ async def test_documentation_is_the_users_own(tmp_path) -> None:  # type: ignore
     rules = tmp_path / "rules.py"
     rules.write_text(DOCUMENTED)
     async with running(config_constraints=rules, topic="t") as peer:
-        assert await alter(peer, BROKER, "", ("acme.tier", "silver", SET)) == NONE
-        assert await alter(peer, TOPIC, "t", ("acme.colour", "blue", SET)) == NONE
+        assert await alter_configs(peer, BROKER, "", ("acme.tier", "silver", SET)) == ErrorCode.NONE
+        assert await alter_configs(peer, TOPIC, "t", ("acme.colour", "blue", SET)) == ErrorCode.NONE
         for include in (True, False):
             asked = [
                 DescribeConfigsResource(resource_type=kind, resource_name=name, configuration_keys=keys)

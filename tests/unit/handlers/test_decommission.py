@@ -14,7 +14,7 @@ from kafkaproto.messages.voters_record import Voter
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.metadata.log import PendingBatch
 from mockcontroller.state.committer import HeldCommitter
-from tests.unit.controller.harness import MV_3_7, STALE, STALE_4_0, Peer, registration, running
+from tests.unit.controller.harness import MV_3_7, STALE, STALE_4_0, Peer, build_controller_registration, running
 
 OLD_RELEASES = ("4.0", "4.1", "4.2", "4.3")
 UNKNOWN, SELF = 7777, 3000
@@ -36,7 +36,7 @@ async def test_d1_works_at_level_15(release: str) -> None:
         assert await peer.retire(STALE) == (0, "")
         assert _written(peer, before) == ["RegisterControllerRecord"]
         assert peer.feature_names(STALE)[-1] == DECOMMISSION_MARKER
-        assert await peer.listed() == [SELF, STALE]
+        assert await peer.list_controller_ids() == [SELF, STALE]
 
 
 async def test_d2_absent_and_marked_are_one_predicate() -> None:
@@ -47,7 +47,7 @@ async def test_d2_absent_and_marked_are_one_predicate() -> None:
         assert not counts(UNKNOWN)
         await peer.retire(STALE)
         assert not counts(STALE)
-        await peer.reply(registration(STALE, ("metadata.version", 7, 29)))
+        await peer.reply(build_controller_registration(STALE, ("metadata.version", 7, 29)))
         assert counts(STALE)
         assert peer.feature_names(STALE) == ["metadata.version"]
 
@@ -93,7 +93,7 @@ async def test_d6_the_marker_decides_whatever_the_encoding(written_by: str, aske
     """D6: the no-op does not depend on which encoding is set now, nor on the marker's range."""
     async with running(release="4.2", encoding=asked) as peer:
         permissive = [("metadata.version", 7, 32767)] if written_by == "A+G" else [("metadata.version", 7, 25)]
-        await peer.reply(registration(STALE, *permissive, (DECOMMISSION_MARKER, 0, 0)))
+        await peer.reply(build_controller_registration(STALE, *permissive, (DECOMMISSION_MARKER, 0, 0)))
         before = len(peer.records)
         assert await peer.retire(STALE) == (0, "")
         assert _written(peer, before) == []
@@ -110,19 +110,19 @@ async def test_d6_marked_and_then_a_voter_is_refused() -> None:
 async def test_d7_from_33_on_the_registration_is_deleted() -> None:
     """D7: also one that was marked before; then 136 (D6)."""
     async with running(release="4.4", register=[STALE_4_0]) as peer:
-        await peer.reply(registration(9991, ("metadata.version", 7, 33), (DECOMMISSION_MARKER, 1, 1)))
+        await peer.reply(build_controller_registration(9991, ("metadata.version", 7, 33), (DECOMMISSION_MARKER, 1, 1)))
         for controller_id in (STALE, 9991):
             reply = await peer.reply(peer.controller.schema_set.request(94)(controller_id=controller_id))  # type: ignore[call-arg]
             assert reply.records == (UnregisterControllerRecord(controller_id=controller_id),)
             assert await peer.retire_code(controller_id) == 136
-        assert await peer.listed() == [SELF]
+        assert await peer.list_controller_ids() == [SELF]
 
 
 @pytest.mark.parametrize(("level", "escalate"), [(32, True), (33, False)])
 async def test_d7_below_33_or_without_escalation_it_is_marked(level: int, escalate: bool) -> None:
     async with running(metadata_version=level, escalate=escalate, register=[STALE_4_0]) as peer:
         assert await peer.retire_code(STALE) == 0
-        assert await peer.listed() == [SELF, STALE]
+        assert await peer.list_controller_ids() == [SELF, STALE]
         assert peer.feature_names(STALE)[-1] == DECOMMISSION_MARKER
         before = len(peer.records)
         assert await peer.retire_code(STALE) == 0
@@ -212,7 +212,7 @@ async def test_guards_none_is_upstreams_form(level: int) -> None:
         metadata_version=level, guards="none", voters=[SELF, STALE], static_voters=[STALE], register=[STALE_4_0]
     ) as peer:
         assert await peer.retire_code(STALE) == 0
-        assert await peer.listed() == ([SELF] if level == 33 else [SELF, STALE])
+        assert await peer.list_controller_ids() == ([SELF] if level == 33 else [SELF, STALE])
 
 
 def _nobody(principal: str, operation: AclOperation) -> bool:

@@ -19,12 +19,12 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.frames import with_length
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import STALE, STALE_4_0, Peer, running
-from tests.unit.handlers.envelopes import wrapped
+from tests.unit.handlers.envelopes import build_envelope
 
 
 async def forward(peer: Peer, message: Message, version: int = 0) -> Message:
     """The answer to the client."""
-    answer = await peer.ask(EnvelopeResponse, wrapped(message, version))
+    answer = await peer.ask(EnvelopeResponse, build_envelope(message, version))
     assert (answer.error_code, answer.response_data is None) == (0, False)
     key = message.schema().api_key
     assert key is not None
@@ -69,12 +69,12 @@ async def test_the_answer_waits_for_the_commit() -> None:
 @pytest.mark.parametrize(
     ("asked", "code"),
     [
-        (wrapped(ApiVersionsRequest()), 42),
-        (wrapped(wrapped(ApiVersionsRequest())), 42),
-        (wrapped(DeleteTopicsRequest(), 1, request_data=b"\0\x14\0\x63\0\0\0\0\xff\xff\0"), 35),
-        (wrapped(DeleteTopicsRequest(), 1, request_data=b"\0"), 35),
-        (wrapped(DeleteTopicsRequest(), 1, request_principal=b""), 97),
-        (wrapped(DeleteTopicsRequest(), 1, client_host_address=b"1"), 42),
+        (build_envelope(ApiVersionsRequest()), 42),
+        (build_envelope(build_envelope(ApiVersionsRequest())), 42),
+        (build_envelope(DeleteTopicsRequest(), 1, request_data=b"\0\x14\0\x63\0\0\0\0\xff\xff\0"), 35),
+        (build_envelope(DeleteTopicsRequest(), 1, request_data=b"\0"), 35),
+        (build_envelope(DeleteTopicsRequest(), 1, request_principal=b""), 97),
+        (build_envelope(DeleteTopicsRequest(), 1, client_host_address=b"1"), 42),
         (EnvelopeRequest(), 97),
     ],
 )
@@ -87,5 +87,5 @@ async def test_a_node_that_is_not_active_says_so_outside() -> None:
     """So that the broker looks for the new controller."""
     async with running(behaviour="vanilla") as peer:
         peer.controller.resign(3001)
-        answer = await peer.ask(EnvelopeResponse, wrapped(UnregisterControllerRequest(controller_id=STALE)))
+        answer = await peer.ask(EnvelopeResponse, build_envelope(UnregisterControllerRequest(controller_id=STALE)))
         assert (answer.error_code, answer.response_data) == (41, None)

@@ -14,8 +14,8 @@ from kafkaproto.messages.fetch_response import PartitionData
 from kafkaproto.records.entries import read_entries
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import Raft
-from tests.unit.controller.fetching import batches_of, catch_up, fetch, fetch_request
-from tests.unit.controller.harness import HOST, PORT, Peer, registration, running
+from tests.unit.controller.fetching import build_fetch_request, catch_up, decode_batches, fetch
+from tests.unit.controller.harness import HOST, PORT, Peer, build_controller_registration, running
 from tests.unit.controller.quorums import running_quorum
 
 WAITS = {"max_wait_ms": 500}
@@ -23,12 +23,12 @@ WAITS = {"max_wait_ms": 500}
 
 async def register(peer: Peer, node_id: int) -> None:
     """Write one record."""
-    await peer.reply(registration(node_id))
+    await peer.reply(build_controller_registration(node_id))
 
 
 async def test_a_node_that_knows_nothing_is_told_who_leads() -> None:
     async with running() as peer:
-        answer = await peer.ask(FetchResponse, fetch_request(0), 18)
+        answer = await peer.ask(FetchResponse, build_fetch_request(0), 18)
         assert [(one.node_id, one.host, one.port) for one in answer.node_endpoints] == [(3000, HOST, PORT)]
         (found,) = answer.responses[0].partitions
         assert (found.error_code, found.high_watermark, found.log_start_offset, found.records) == (74, -1, 0, b"")
@@ -39,7 +39,7 @@ async def test_the_whole_log_is_fetched() -> None:
     """Byte for byte what Kafka's readers take, and no record is missing."""
     async with running() as peer:
         found = await fetch(peer, 1)
-        batches = batches_of(found)
+        batches = decode_batches(found)
         assert [entry.message for batch in batches for entry in read_entries(batch)] == peer.records
         assert [batch.is_valid for batch in batches] == [True] * len(batches)
         assert found.high_watermark == batches[-1].last_offset + 1 == peer.controller.log.end_offset
@@ -90,7 +90,7 @@ async def test_a_log_that_is_no_beginning_of_this_one() -> None:
         assert await diverging(5, 0) == (0, 0)
         # No record was written in epoch 2, since nobody led in it.
         assert await diverging(first_end + 1, 2) == (1, first_end)
-        assert batches_of(await fetch(peer, 3, first_end, 1))[0].base_offset == first_end
+        assert decode_batches(await fetch(peer, 3, first_end, 1))[0].base_offset == first_end
 
 
 async def test_a_node_that_starts_with_a_lost_log_gets_a_snapshot() -> None:
@@ -101,7 +101,7 @@ async def test_a_node_that_starts_with_a_lost_log_gets_a_snapshot() -> None:
         assert (found.snapshot_id.end_offset, found.snapshot_id.epoch, found.records) == (end, 100, b"")
         await register(peer, 1)
         assert (await fetch(peer, 100, 500, 50)).snapshot_id.end_offset == end + 1
-        assert batches_of(await fetch(peer, 100, end, 100))[0].base_offset == end
+        assert decode_batches(await fetch(peer, 100, end, 100))[0].base_offset == end
         # One that runs can't go back, and ends.
         assert (await fetch(peer, 100, 500, 50, high_watermark=400)).diverging_epoch.end_offset == 0
 
@@ -126,20 +126,20 @@ async def test_a_node_that_knows_a_lost_log_is_told_of_in_the_log(caplog: pytest
 )
 async def test_refusals_of_the_whole_request(fields: dict[str, Any], error: int) -> None:
     async with running() as peer:
-        answer = await peer.ask(FetchResponse, fetch_request(1, **fields), 18)
+        answer = await peer.ask(FetchResponse, build_fetch_request(1, **fields), 18)
         assert (answer.error_code, answer.responses) == (error, [])
 
 
 async def test_without_the_right_it_is_refused() -> None:
     async with running(authorizer=lambda principal, operation: False) as peer:
-        assert (await peer.ask(FetchResponse, fetch_request(1), 18)).error_code == 31
+        assert (await peer.ask(FetchResponse, build_fetch_request(1), 18)).error_code == 31
 
 
 async def test_an_offset_within_a_batch_and_too_few_bytes_get_the_whole_batch() -> None:
     async with running() as peer:
         second = list(peer.controller.log)[1]
         assert len(second.records) > 1
-        (batch,) = batches_of(await fetch(peer, 1, second.last_offset, 1, max_bytes=1))
+        (batch,) = decode_batches(await fetch(peer, 1, second.last_offset, 1, max_bytes=1))
         assert (batch.base_offset, batch.last_offset) == (second.base_offset, second.last_offset)
 
 
@@ -173,7 +173,7 @@ async def test_a_node_that_has_everything_waits(autojump_clock: trio.testing.Moc
         await trio.testing.wait_all_tasks_blocked()
         assert woken.found is not None
         assert (woken.seconds, woken.found.high_watermark) == (0, end + 1)
-        assert [one.base_offset for one in batches_of(woken.found)] == [end]
+        assert [one.base_offset for one in decode_batches(woken.found)] == [end]
 
 
 async def test_nobody_waits_for_ever(autojump_clock: trio.testing.MockClock) -> None:
@@ -230,7 +230,7 @@ async def test_the_high_watermark_never_falls() -> None:
         assert epoch == 2
         found = await fetch(peer, epoch, end, 1)
         assert found.high_watermark > end
-        assert [one.leader_epoch for one in batches_of(found)] == [epoch] * len(batches_of(found))
+        assert [one.leader_epoch for one in decode_batches(found)] == [epoch] * len(decode_batches(found))
 
 
 async def test_many_may_wait_and_each_is_answered(autojump_clock: trio.testing.MockClock) -> None:
@@ -247,7 +247,7 @@ async def test_many_may_wait_and_each_is_answered(autojump_clock: trio.testing.M
 
 async def test_nodes_of_4_0_ask_in_an_earlier_version() -> None:
     async with running() as peer:
-        request = fetch_request(1)
+        request = build_fetch_request(1)
         assert isinstance(request, FetchRequest)
         answer = await peer.ask(FetchResponse, request, 17)
-        assert batches_of(answer.responses[0].partitions[0])
+        assert decode_batches(answer.responses[0].partitions[0])

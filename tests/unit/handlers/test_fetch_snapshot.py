@@ -14,7 +14,7 @@ from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, Snapsh
 from kafkaproto.records.snapshot import SnapshotReader
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
-from tests.unit.controller.fetching import batches_of, fetch
+from tests.unit.controller.fetching import decode_batches, fetch
 from tests.unit.controller.harness import HOST, Peer, running
 from tests.unit.storage.samples import PARTITION, cluster_directory
 
@@ -67,7 +67,7 @@ async def test_a_copied_cluster_is_fetched(tmp_path: Path, onto_disk: bool) -> N
                 "SnapshotHeaderRecord", "KRaftVersionRecord", "VotersRecord"
             ]  # fmt: skip
         assert b"there.example" not in data
-        following = batches_of(await fetch(peer, 6, LOG_END, 3))
+        following = decode_batches(await fetch(peer, 6, LOG_END, 3))
         assert (following[0].base_offset, following[0].leader_epoch) == (LOG_END, 6)
 
 

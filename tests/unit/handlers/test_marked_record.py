@@ -12,7 +12,7 @@ from kafkaproto.messages.controller_registration_request import Feature, Listene
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, release_facts
 from mockcontroller.decisions.quorum.decommission import mark_decommissioned
 from mockcontroller.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
-from tests.unit.controller.harness import STALE, registration, running
+from tests.unit.controller.harness import STALE, build_controller_registration, running
 
 INCARNATION = uuid.UUID("00112233-4455-6677-8899-aabbccddeeff")
 REAL_4_0 = (
@@ -140,7 +140,7 @@ async def test_e1_only_the_features_differ(encoding: str) -> None:
 async def test_d15_nothing_but_known_record_keys_below_33() -> None:
     """D8, D15: an unpatched 4.0–4.2 node can read all that a patched one writes."""
     async with running(release="4.2", register=["9990=4.0", "9991=4.1"]) as peer:
-        await peer.reply(registration(9992, ("metadata.version", 7, 29)))
+        await peer.reply(build_controller_registration(9992, ("metadata.version", 7, 29)))
         for controller_id in (9990, 9991, 9992):
             assert await peer.retire_code(controller_id) == 0
         known = {"BeginTransactionRecord", "ConfigRecord", "EndTransactionRecord", "FeatureLevelRecord"}

@@ -14,9 +14,9 @@ import trio.testing
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
 from tests.unit.controller.harness import running
-from tests.unit.handlers.history_steps import BROKERS, NOBODY, beat_all, list_directories, take_step
+from tests.unit.handlers.history_steps import BROKERS, NO_LEADER, list_directories, send_heartbeats, take_step
 
-from .broker_requests import HERE
+from .broker_requests import CLUSTER_OPTIONS
 from .partitions import Cluster
 
 HISTORIES, STEPS = 4, 150
@@ -39,12 +39,12 @@ class Witness:
             eligible = set(part.eligible_leader_replicas or ())
             epochs = (part.leader_epoch, part.partition_epoch)
             before = self._epochs.get(index, (0, 0))
-            assert part.leader in {*part.isr, NOBODY}, f"the leader isn't in sync: {part}"
-            assert part.leader in {*active, NOBODY}, f"a broker that is gone leads: {part}"
+            assert part.leader in {*part.isr, NO_LEADER}, f"the leader isn't in sync: {part}"
+            assert part.leader in {*active, NO_LEADER}, f"a broker that is gone leads: {part}"
             # As in Kafka, an eligible one may be a replica no more.
             assert set(part.isr) <= set(part.replicas), f"there is no such replica: {part}"
             assert eligible.isdisjoint(part.isr), f"a replica in sync is eligible too: {part}"
-            assert part.leader != NOBODY or active.isdisjoint(part.isr), f"somebody could lead: {part}"
+            assert part.leader != NO_LEADER or active.isdisjoint(part.isr), f"somebody could lead: {part}"
             assert {*part.adding_replicas, *part.removing_replicas} <= set(part.replicas), f"nobody moves: {part}"
             assert epochs[0] >= before[0], f"the leader's epoch fell: {part}"
             assert epochs[1] >= before[1], f"the partition's epoch fell: {part}"
@@ -57,7 +57,7 @@ async def test_n2_partitions_stay_sound(level: str, autojump_clock: trio.testing
     print(f"KAFKAPROTO_SEED={SEED}")
     for number in range(HISTORIES * ROUNDS):
         source = random.Random(f"{SEED} {level} {number}")
-        async with running(HERE, metadata_version=LEVELS[level]) as peer:
+        async with running(CLUSTER_OPTIONS, metadata_version=LEVELS[level]) as peer:
             cluster = Cluster(peer)
             for one in BROKERS:
                 await cluster.start(one, log_dirs=list_directories(one))
@@ -67,5 +67,5 @@ async def test_n2_partitions_stay_sound(level: str, autojump_clock: trio.testing
                 await take_step(cluster, source, alive)
                 witness.look()
                 if source.random() < 0.2:
-                    await beat_all(cluster, alive)
+                    await send_heartbeats(cluster, alive)
                     witness.look()

@@ -15,10 +15,10 @@ from kafkaproto.messages import describe_quorum_request, fetch_snapshot_request
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.unit.controller.fetching import batches_of, fetch_request
+from tests.unit.controller.fetching import build_fetch_request, decode_batches
 from tests.unit.controller.harness import running
 from tests.unit.controller.quorums import running_quorum
-from tests.unit.handlers.election_requests import begin_of, end_of, vote_of
+from tests.unit.handlers.election_requests import build_begin_epoch, build_end_epoch, build_vote
 
 LEADER, FOLLOWER = 1, 2
 PAST_EPOCH, EPOCH, FUTURE_EPOCH, MAX_EPOCH = 0, 1, 2, 2**31 - 1
@@ -45,11 +45,11 @@ def build_describe_quorum(topic_name=METADATA_TOPIC):
 
 
 REQUEST_BUILDERS = {
-    ApiKey.FETCH: lambda epoch: fetch_request(epoch, replica_id=-1),
+    ApiKey.FETCH: lambda epoch: build_fetch_request(epoch, replica_id=-1),
     ApiKey.FETCH_SNAPSHOT: build_fetch_snapshot,
-    ApiKey.VOTE: lambda epoch: vote_of(3, epoch),
-    ApiKey.BEGIN_QUORUM_EPOCH: lambda epoch: begin_of(3, epoch),
-    ApiKey.END_QUORUM_EPOCH: lambda epoch: end_of(LEADER, epoch),
+    ApiKey.VOTE: lambda epoch: build_vote(3, epoch),
+    ApiKey.BEGIN_QUORUM_EPOCH: lambda epoch: build_begin_epoch(3, epoch),
+    ApiKey.END_QUORUM_EPOCH: lambda epoch: build_end_epoch(LEADER, epoch),
 }
 
 
@@ -116,24 +116,24 @@ async def test_an_epoch_error_names_the_leader(peer, api, epoch, error):
 
 
 async def test_only_the_leader_serves_fetch(quorum):
-    request = fetch_request(EPOCH, replica_id=-1)
+    request = build_fetch_request(EPOCH, replica_id=-1)
     rejected = await send_in_each_version(quorum[FOLLOWER], request)
     assert_partition_error(ApiKey.FETCH, rejected, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     served = await send_in_each_version(quorum[LEADER], request)
     assert_partition_error(ApiKey.FETCH, served, ErrorCode.NONE)
-    assert all(batches_of(response.responses[0].partitions[0]) for response in served.values())
+    assert all(decode_batches(response.responses[0].partitions[0]) for response in served.values())
 
 
 @pytest.mark.parametrize("excess", [0, 1], ids=["long poll", "diverging log"])
 async def test_a_fetch_without_records_names_the_leader(quorum, autojump_clock, excess):
     end = quorum.active.controller.log.end_offset
-    request = fetch_request(EPOCH, end + excess, EPOCH, replica_id=-1, high_watermark=end, max_wait_ms=10)
+    request = build_fetch_request(EPOCH, end + excess, EPOCH, replica_id=-1, high_watermark=end, max_wait_ms=10)
     responses = await send_in_each_version(quorum.active, request)
     assert_partition_error(ApiKey.FETCH, responses, ErrorCode.NONE)
 
 
 async def test_fetch_without_topic_ids_is_invalid(peer):
-    request = fetch_request(PAST_EPOCH, last_epoch=-1, replica_id=-1)
+    request = build_fetch_request(PAST_EPOCH, last_epoch=-1, replica_id=-1)
     request.topics[0].topic = METADATA_TOPIC
     versions = await list_versions(peer, ApiKey.FETCH)
     for version in range(versions.start, FETCH_TOPIC_ID_VERSION):

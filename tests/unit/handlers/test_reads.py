@@ -21,7 +21,7 @@ from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.messages.voters_record import Voter
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES, release_facts
 from mockcontroller.metadata.log import PendingBatch
-from tests.unit.controller.harness import HOST, NOW_S, PORT, STALE, STALE_4_0, Peer, answered, running
+from tests.unit.controller.harness import HOST, NOW_S, PORT, STALE, STALE_4_0, Peer, dispatch_request, running
 
 CONTROLLER_KEYS = [
     1, 17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46, 49, 50, 51, 52, 53, 54, 55, 56, 57,
@@ -64,7 +64,7 @@ async def test_a_version_it_lacks(version: int) -> None:
     async with running() as peer:
         context = peer.context(ApiVersionsRequest(), 0, unsupported_version=True)
         context.request.header.request_api_version = version
-        reply = await answered(peer.controller, context)
+        reply = await dispatch_request(peer.controller, context)
         assert (reply.version, reply.outcome) == (0, "UNSUPPORTED_VERSION")
         assert reply.body == ApiVersionsResponse(
             error_code=35, api_keys=[ApiVersion(api_key=18, min_version=0, max_version=5)]
@@ -121,7 +121,7 @@ async def test_d13_no_byte_of_the_marker_in_any_answer(encoding: str) -> None:
             reply = await peer.reply(request, version)  # type: ignore[arg-type]
             frame = peer.controller.schema_set.encode_response(reply.body, reply.version, correlation_id=7)
             assert DECOMMISSION_MARKER.encode() not in frame
-        assert await peer.listed() == [3000, STALE]
+        assert await peer.list_controller_ids() == [3000, STALE]
 
 
 # -- DescribeCluster

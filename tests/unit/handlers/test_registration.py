@@ -9,7 +9,7 @@ import pytest
 from kafkaproto.messages import ControllerRegistrationRequest, ControllerRegistrationResponse, RegisterControllerRecord
 from kafkaproto.messages.controller_registration_request import Listener
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from tests.unit.controller.harness import STALE, STALE_4_0, Peer, registration, running
+from tests.unit.controller.harness import STALE, STALE_4_0, Peer, build_controller_registration, running
 
 
 async def _register(peer: Peer, request: ControllerRegistrationRequest) -> ControllerRegistrationResponse:
@@ -30,7 +30,7 @@ async def _register(peer: Peer, request: ControllerRegistrationRequest) -> Contr
 async def test_features_are_taken_as_they_come(features: list[tuple[str, int, int]]) -> None:
     """E2, E8, F1: and they come back from the image byte for byte."""
     async with running() as peer:
-        response = await _register(peer, registration(STALE, *features))
+        response = await _register(peer, build_controller_registration(STALE, *features))
         assert (response.error_code, response.error_message) == (0, "")
         found = peer.registration(STALE).features
         assert [(one.name, one.min_supported_version, one.max_supported_version) for one in found] == features
@@ -38,9 +38,9 @@ async def test_features_are_taken_as_they_come(features: list[tuple[str, int, in
 
 async def test_without_a_listener_it_is_not_listed_but_registered() -> None:
     async with running() as peer:
-        await _register(peer, registration(STALE, ("metadata.version", 7, 30), listener=None))
-        await _register(peer, registration(9991, ("metadata.version", 7, 30), listener="OTHER"))
-        assert await peer.listed() == [3000]
+        await _register(peer, build_controller_registration(STALE, ("metadata.version", 7, 30), listener=None))
+        await _register(peer, build_controller_registration(9991, ("metadata.version", 7, 30), listener="OTHER"))
+        assert await peer.list_controller_ids() == [3000]
         assert peer.controller.state.committed.registrations.counts_for_upgrades(STALE)
         assert await peer.retire_code(STALE) == 0
 
@@ -50,7 +50,7 @@ async def test_d3_whoever_registers_anew_counts_again(fresh: bool) -> None:
     """D3: marker and permissive ranges are gone, with a new incarnation or the same one."""
     first, second = uuid.UUID(int=1), uuid.UUID(int=2 if fresh else 1)
     async with running(release="4.2") as peer:
-        request = registration(STALE, ("metadata.version", 7, 25))
+        request = build_controller_registration(STALE, ("metadata.version", 7, 25))
         request.incarnation_id = first
         await _register(peer, request)
         await peer.retire(STALE)
@@ -87,7 +87,7 @@ async def test_a_security_protocol_that_is_none(security_protocol: int) -> None:
     """-1, and this node stays active."""
     async with running() as peer:
         before = len(peer.records)
-        response = await _register(peer, registration(STALE, security_protocol=security_protocol))
+        response = await _register(peer, build_controller_registration(STALE, security_protocol=security_protocol))
         assert response.error_code == -1
         assert len(peer.records) == before
         assert peer.controller.state.is_active
@@ -95,7 +95,7 @@ async def test_a_security_protocol_that_is_none(security_protocol: int) -> None:
 
 async def test_refusals_in_their_order() -> None:
     """31, then 41, then 35 below level 15."""
-    request = registration(STALE, security_protocol=9)
+    request = build_controller_registration(STALE, security_protocol=9)
     async with running(release="4.0", metadata_version=14) as peer:
         assert (await _register(peer, request)).error_code == 35
         peer.controller.resign()

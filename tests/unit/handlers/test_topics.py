@@ -21,9 +21,14 @@ from mockcontroller.metadata.configs import Resource
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.table import OptionError
 from tests.unit.controller.harness import Peer, running
-from tests.unit.handlers.broker_requests import HERE, beat, register, request
+from tests.unit.handlers.broker_requests import (
+    CLUSTER_OPTIONS,
+    build_broker_registration,
+    register_broker,
+    send_heartbeat,
+)
 from tests.unit.handlers.config_requests import TOPIC
-from tests.unit.handlers.topic_requests import assigned, create, topic
+from tests.unit.handlers.topic_requests import build_assigned_topic, build_topic, create_topics
 
 NONE, UNKNOWN, INVALID_TOPIC, DENIED, EXISTS, PARTITIONS, REPLICATION, ASSIGNMENT = 0, 3, 17, 29, 36, 37, 38, 39
 INVALID_CONFIG, NOT_CONTROLLER, INVALID_REQUEST, UNKNOWN_ID, POLICY, TIMED_OUT = 40, 41, 42, 100, 44, 7
@@ -44,80 +49,106 @@ async def delete(
 
 
 async def add_broker(peer: Peer, broker_id: int, *, fenced: bool = False) -> uuid.UUID:
-    body = request(broker_id)
-    _, epoch = await register(peer, body)
+    body = build_broker_registration(broker_id)
+    _, epoch = await register_broker(peer, body)
     if not fenced:
-        assert (await beat(peer, broker_id, epoch))[0] == NONE
+        assert (await send_heartbeat(peer, broker_id, epoch))[0] == NONE
     return body.log_dirs[0]
 
 
 async def test_refusals() -> None:
     """One broker, unfenced: codes in the order in which a real controller checks."""
-    async with running(HERE) as peer:
-        assert await create(peer, topic("t")) == [REPLICATION]
+    async with running(CLUSTER_OPTIONS) as peer:
+        assert await create_topics(peer, build_topic("t")) == [REPLICATION]
         await add_broker(peer, 1)
         for one, code in (
-            (topic("a.b"), NONE), (topic("a_b"), INVALID_TOPIC), (topic("a.b"), EXISTS), (topic("t", -1, -1), NONE),
-            (topic("t3", 1, 3), REPLICATION), (topic("t4", 0, 1), PARTITIONS), (topic("t14", 1, 0), REPLICATION),
-            (topic("a b"), INVALID_TOPIC), (topic(""), INVALID_TOPIC), (topic("x" * 250), INVALID_TOPIC),
-            (topic("t5", retention_ms="abc"), INVALID_CONFIG), (topic("t6", no_such="1"), INVALID_CONFIG),
-            (topic("t7", retention_ms=None), INVALID_CONFIG), (topic("__cluster_metadata"), INVALID_REQUEST),
-            (assigned("t8", [1], [1]), NONE), (assigned("t9", [2]), ASSIGNMENT), (assigned("t11", [1], start=1), 39),
-            (assigned("t10", [1], partitions=3), INVALID_REQUEST), (assigned("t12", []), ASSIGNMENT),
-            (assigned("t13", [1, 1]), ASSIGNMENT), (topic("big", 10_001), POLICY),
-        ):  # fmt: skip
-            assert await create(peer, one) == [code], one.name
-        assert await create(peer, topic("d"), topic("d"), topic("e")) == [INVALID_REQUEST, NONE]
+            (build_topic("a.b"), NONE),
+            (build_topic("a_b"), INVALID_TOPIC),
+            (build_topic("a.b"), EXISTS),
+            (build_topic("t", -1, -1), NONE),
+            (build_topic("t3", 1, 3), REPLICATION),
+            (build_topic("t4", 0, 1), PARTITIONS),
+            (build_topic("t14", 1, 0), REPLICATION),
+            (build_topic("a b"), INVALID_TOPIC),
+            (build_topic(""), INVALID_TOPIC),
+            (build_topic("x" * 250), INVALID_TOPIC),
+            (build_topic("t5", retention_ms="abc"), INVALID_CONFIG),
+            (build_topic("t6", no_such="1"), INVALID_CONFIG),
+            (build_topic("t7", retention_ms=None), INVALID_CONFIG),
+            (build_topic("__cluster_metadata"), INVALID_REQUEST),
+            (build_assigned_topic("t8", [1], [1]), NONE),
+            (build_assigned_topic("t9", [2]), ASSIGNMENT),
+            (build_assigned_topic("t11", [1], start=1), 39),
+            (build_assigned_topic("t10", [1], partitions=3), INVALID_REQUEST),
+            (build_assigned_topic("t12", []), ASSIGNMENT),
+            (build_assigned_topic("t13", [1, 1]), ASSIGNMENT),
+            (build_topic("big", 10_001), POLICY),
+        ):
+            assert await create_topics(peer, one) == [code], one.name
+        assert await create_topics(peer, build_topic("d"), build_topic("d"), build_topic("e")) == [
+            INVALID_REQUEST,
+            NONE,
+        ]
         before = len(peer.records)
-        assert await create(peer, topic("v"), validate_only=True) == [NONE]
+        assert await create_topics(peer, build_topic("v"), validate_only=True) == [NONE]
         assert len(peer.records) == before
 
 
 async def test_what_refuses_the_whole_request() -> None:
     """7, 41 and 44 are for all topics, each as often as it stands there, where one of them is to be looked at."""
-    twice = (topic("d"), topic("d"))
-    async with running(HERE, topic="t") as peer:
+    twice = (build_topic("d"), build_topic("d"))
+    async with running(CLUSTER_OPTIONS, topic="t") as peer:
         await add_broker(peer, 1)
-        assert await create(peer, topic("big", 10_000), topic("u"), *twice) == [POLICY] * 4
-        assert await create(peer, topic("big", 10_001), topic("u", -9)) == [POLICY] * 2
-        assert await create(peer, topic("u"), *twice, timeout_ms=0) == [TIMED_OUT] * 3
-        assert await create(peer, *twice, timeout_ms=0) == [INVALID_REQUEST]
+        assert await create_topics(peer, build_topic("big", 10_000), build_topic("u"), *twice) == [POLICY] * 4
+        assert await create_topics(peer, build_topic("big", 10_001), build_topic("u", -9)) == [POLICY] * 2
+        assert await create_topics(peer, build_topic("u"), *twice, timeout_ms=0) == [TIMED_OUT] * 3
+        assert await create_topics(peer, *twice, timeout_ms=0) == [INVALID_REQUEST]
         assert await delete(peer, "t", None, "nope", "nope", timeout_ms=-1) == [TIMED_OUT] * 4
         assert await delete(peer, None, None, timeout_ms=0) == [INVALID_REQUEST] * 2
         peer.controller.resign()
-        assert await create(peer, topic("w"), topic("__cluster_metadata"), *twice) == [NOT_CONTROLLER] * 4
-        assert await create(peer, *twice, topic("__cluster_metadata")) == [INVALID_REQUEST] * 2
+        assert (
+            await create_topics(peer, build_topic("w"), build_topic("__cluster_metadata"), *twice)
+            == [NOT_CONTROLLER] * 4
+        )
+        assert await create_topics(peer, *twice, build_topic("__cluster_metadata")) == [INVALID_REQUEST] * 2
         assert await delete(peer, "t", None, "nope", "nope") == [NOT_CONTROLLER] * 4
         assert await delete(peer, "nope", uuid.UUID(int=7)) == [UNKNOWN, UNKNOWN_ID]
 
 
 async def test_cordoned_brokers() -> None:
     """KIP-1066: a broker all of whose directories are cordoned takes no replica, assigned or not."""
-    async with running(HERE) as peer:
+    async with running(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, 1)
-        body = request(2)
-        _, epoch = await register(peer, body)
-        assert (await beat(peer, 2, epoch, cordoned_log_dirs=list(body.log_dirs)))[0] == NONE
-        assert await create(peer, topic("t", 1, 2), assigned("u", [2])) == [REPLICATION, ASSIGNMENT]
-        assert await create(peer, topic("t", 3, 1)) == [NONE]
+        body = build_broker_registration(2)
+        _, epoch = await register_broker(peer, body)
+        assert (await send_heartbeat(peer, 2, epoch, cordoned_log_dirs=list(body.log_dirs)))[0] == NONE
+        assert await create_topics(peer, build_topic("t", 1, 2), build_assigned_topic("u", [2])) == [
+            REPLICATION,
+            ASSIGNMENT,
+        ]
+        assert await create_topics(peer, build_topic("t", 3, 1)) == [NONE]
         found = [one.replicas for one in peer.records if isinstance(one, PartitionRecord)]
         assert found == [[1], [1], [1]]
 
 
 async def test_topics_of_one_request_do_not_collide() -> None:
     """Names that differ by dots and underscores alone are held against topics that are there, as Kafka does it."""
-    async with running(HERE) as peer:
+    async with running(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, 1)
-        assert await create(peer, topic("a.b"), topic("a_b")) == [NONE, NONE]
-        assert await create(peer, topic("a.b"), topic("a-b"), topic("a_b")) == [EXISTS, NONE, EXISTS]
+        assert await create_topics(peer, build_topic("a.b"), build_topic("a_b")) == [NONE, NONE]
+        assert await create_topics(peer, build_topic("a.b"), build_topic("a-b"), build_topic("a_b")) == [
+            EXISTS,
+            NONE,
+            EXISTS,
+        ]
 
 
 async def test_records() -> None:
     """Topic, configs, partitions; replicas on unfenced brokers first, in their one directory, which leads."""
-    async with running(HERE) as peer:
+    async with running(CLUSTER_OPTIONS) as peer:
         directories = {one: await add_broker(peer, one, fenced=one == 3) for one in (1, 2, 3)}
         before = len(peer.records)
-        assert await create(peer, topic("t", 2, 2, retention_ms="5000")) == [NONE]
+        assert await create_topics(peer, build_topic("t", 2, 2, retention_ms="5000")) == [NONE]
         created, config, *partitions = peer.records[before:]
         assert isinstance(created, TopicRecord)
         assert isinstance(config, ConfigRecord)
@@ -131,7 +162,7 @@ async def test_records() -> None:
         assert [(one.replicas, one.isr, one.leader) for one in found] == [([1, 2], [1, 2], 1), ([2, 1], [2, 1], 2)]
         assert found[0].directories == [directories[1], directories[2]]
         before = len(peer.records)
-        assert await create(peer, topic("u", 1, 3), assigned("w", [3])) == [NONE, ASSIGNMENT]
+        assert await create_topics(peer, build_topic("u", 1, 3), build_assigned_topic("w", [3])) == [NONE, ASSIGNMENT]
         partition = peer.records[before + 1]
         assert isinstance(partition, PartitionRecord)
         assert (partition.replicas, partition.isr) == ([1, 2, 3], [1, 2])
@@ -139,9 +170,9 @@ async def test_records() -> None:
 
 async def test_the_answer_lists_configs() -> None:
     """KIP-525: all 37 of a 4.4.0 topic, with their source."""
-    async with running(HERE) as peer:
+    async with running(CLUSTER_OPTIONS) as peer:
         await add_broker(peer, 1)
-        body = CreateTopicsRequest(topics=[topic("t", 3, 1, retention_ms="5000")])
+        body = CreateTopicsRequest(topics=[build_topic("t", 3, 1, retention_ms="5000")])
         (found,) = (await peer.ask(CreateTopicsResponse, body, 7)).topics
         assert (found.num_partitions, found.replication_factor, len(found.configs or ())) == (3, 1, 37)
         sources = {one.name: (one.value, one.config_source) for one in found.configs or ()}
@@ -168,7 +199,7 @@ async def test_deleting() -> None:
 async def test_who_may() -> None:
     """CREATE and DELETE, on CLUSTER or the topic."""
     async with running(topic="t", authorizer=lambda principal, _: principal == "User:admin") as peer:
-        assert await create(peer, topic("x")) == [DENIED]
+        assert await create_topics(peer, build_topic("x")) == [DENIED]
         assert await delete(peer, "t", "nope") == [DENIED, DENIED]
         assert await delete(peer, "t", principal="User:admin") == [NONE]
 
@@ -178,8 +209,11 @@ async def test_topics_of_the_start() -> None:
     async with running(topic=["t:3", "u"]) as peer:
         found = [one for one in peer.records if isinstance(one, PartitionRecord)]
         assert [(one.partition_id, one.replicas, one.leader) for one in found] == [
-            (0, [], -1), (1, [], -1), (2, [], -1), (0, [], -1),
-        ]  # fmt: skip
+            (0, [], -1),
+            (1, [], -1),
+            (2, [], -1),
+            (0, [], -1),
+        ]
         peer.controller.resign()
         await peer.controller.lead()
         assert len([one for one in peer.records if isinstance(one, TopicRecord)]) == 2
@@ -205,15 +239,15 @@ async def test_partitions_are_as_real_brokers_need_them() -> None:
     """Epochs 0, a directory of the broker or the id for one to be chosen; what partitions remember of leaders is void
     with another min.insync.replicas (KIP-966). Records and their order are those of a real 4.4.0 controller.
     """
-    async with running(HERE, topic="first") as peer:
+    async with running(CLUSTER_OPTIONS, topic="first") as peer:
         one = await add_broker(peer, 1)
-        body = request(2)
+        body = build_broker_registration(2)
         body.log_dirs = [uuid.UUID(int=2**90 + one) for one in (1, 2)]
-        _, epoch = await register(peer, body)
-        assert (await beat(peer, 2, epoch))[0] == NONE
+        _, epoch = await register_broker(peer, body)
+        assert (await send_heartbeat(peer, 2, epoch))[0] == NONE
         before = len(peer.records)
-        topics = assigned("t", [1, 2]), topic("u", min_insync_replicas="1", retention_ms="5")
-        assert await create(peer, *topics) == [NONE, NONE]
+        topics = build_assigned_topic("t", [1, 2]), build_topic("u", min_insync_replicas="1", retention_ms="5")
+        assert await create_topics(peer, *topics) == [NONE, NONE]
         made = peer.records[before:]
     kinds = ["TopicRecord", "PartitionRecord", "TopicRecord", "ConfigRecord", "ConfigRecord", "ClearElrRecord"]
     assert [record.NAME for record in made] == [*kinds, "PartitionRecord"]
@@ -224,9 +258,11 @@ async def test_partitions_are_as_real_brokers_need_them() -> None:
 
 @pytest.mark.parametrize(("release", "code"), [("4.2", INVALID_CONFIG), ("4.4", NONE)])
 async def test_topics_have_the_configs_of_the_release(release: str, code: int) -> None:
-    async with running(HERE, release=release) as peer:
+    async with running(CLUSTER_OPTIONS, release=release) as peer:
         await add_broker(peer, 1)
-        assert await create(peer, topic("t", max_decompressed_message_bytes="1000000")) == [code]
-        answer = await peer.ask(CreateTopicsResponse, CreateTopicsRequest(topics=[topic("u")], timeout_ms=1000), 7)
+        assert await create_topics(peer, build_topic("t", max_decompressed_message_bytes="1000000")) == [code]
+        answer = await peer.ask(
+            CreateTopicsResponse, CreateTopicsRequest(topics=[build_topic("u")], timeout_ms=1000), 7
+        )
         names = {one.name for one in answer.topics[0].configs or []}
         assert ("remote.copy.lag.ms" in names) == (release == "4.4")

@@ -7,7 +7,7 @@ import pytest
 from kafkaproto.messages import UnregisterControllerRecord, UnregisterControllerRequest, UnregisterControllerResponse
 from kafkaproto.messages.decommission import DecommissionControllerRequest, DecommissionControllerResponse
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, RELEASES
-from tests.unit.controller.harness import STALE, STALE_4_0, registration, running
+from tests.unit.controller.harness import STALE, STALE_4_0, build_controller_registration, running
 
 SELF, UNKNOWN = 3000, 7777
 
@@ -44,7 +44,7 @@ async def test_u1_u2_one_record_and_gone() -> None:
         reply = await peer.reply(UnregisterControllerRequest(controller_id=STALE))
         assert reply.body == UnregisterControllerResponse(error_code=0, error_message="")
         assert (reply.outcome, reply.records) == ("NONE", (UnregisterControllerRecord(controller_id=STALE),))
-        assert await peer.listed() == [SELF]
+        assert await peer.list_controller_ids() == [SELF]
         assert not peer.controller.state.committed.registrations.counts_for_upgrades(STALE)
         again = await peer.reply(UnregisterControllerRequest(controller_id=STALE))
         assert (again.outcome, again.records) == ("CONTROLLER_ID_NOT_REGISTERED", ())
@@ -53,10 +53,10 @@ async def test_u1_u2_one_record_and_gone() -> None:
 async def test_u3_registers_again() -> None:
     """U3: a running process is back as soon as it registers."""
     async with running(behaviour="vanilla") as peer:
-        await peer.reply(registration(STALE, ("metadata.version", 7, 33)))
+        await peer.reply(build_controller_registration(STALE, ("metadata.version", 7, 33)))
         assert await peer.retire_code(STALE) == 0
-        await peer.reply(registration(STALE, ("metadata.version", 7, 33)))
-        assert await peer.listed() == [SELF, STALE]
+        await peer.reply(build_controller_registration(STALE, ("metadata.version", 7, 33)))
+        assert await peer.list_controller_ids() == [SELF, STALE]
 
 
 async def test_success_bytes() -> None:
@@ -95,6 +95,6 @@ async def test_d14_the_same_bytes() -> None:
 async def test_d16_a_marker_that_was_left_on_a_vanilla_node() -> None:
     """D16: it keeps the registration out of feature decisions, and is deleted like any other."""
     async with running(behaviour="vanilla") as peer:
-        await peer.reply(registration(STALE, ("metadata.version", 7, 25), (DECOMMISSION_MARKER, 1, 1)))
+        await peer.reply(build_controller_registration(STALE, ("metadata.version", 7, 25), (DECOMMISSION_MARKER, 1, 1)))
         assert await peer.retire_code(STALE) == 0
-        assert await peer.listed() == [SELF]
+        assert await peer.list_controller_ids() == [SELF]

@@ -21,16 +21,16 @@ from kafkaproto.messages.update_raft_voter_request import Listener as UpdateList
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import Peer, running
 from tests.unit.controller.quorums import (
-    ADDRESS,
-    DIRECTORY,
-    NEW,
-    add,
-    described,
-    directory_of,
-    remove,
-    there,
-    update,
-    voter_ids,
+    NEW_VOTER,
+    NEW_VOTER_ADDRESS,
+    NEW_VOTER_DIRECTORY,
+    add_voter,
+    build_probe,
+    describe_quorum,
+    get_directory_id,
+    list_voter_ids,
+    remove_voter,
+    update_voter,
 )
 
 SELF, OTHER = 3000, 3001
@@ -57,16 +57,19 @@ class Codes:
 
 
 async def test_add_writes_the_larger_set() -> None:
-    async with running(TWO, dial=there(0, 1)) as peer:
+    async with running(TWO, dial=build_probe(0, 1)) as peer:
         before = peer.controller.log.end_offset
-        assert await add(peer) == 0
+        assert await add_voter(peer) == 0
         batch = list(peer.controller.log)[-1]
         assert (batch.control, batch.base_offset, len(batch.records)) == (True, before, 1)
         record = batch.records[0].message
         assert isinstance(record, VotersRecord)
-        assert [one.voter_id for one in record.voters] == [SELF, OTHER, NEW]
+        assert [one.voter_id for one in record.voters] == [SELF, OTHER, NEW_VOTER]
         new = record.voters[-1]
-        assert (new.voter_directory_id, new.endpoints[0].host, new.endpoints[0].port) == (DIRECTORY, *ADDRESS)
+        assert (new.voter_directory_id, new.endpoints[0].host, new.endpoints[0].port) == (
+            NEW_VOTER_DIRECTORY,
+            *NEW_VOTER_ADDRESS,
+        )
         assert new.kraft_version_feature.max_supported_version == 1
         assert peer.controller.committed_batches()[-1] is batch
 
@@ -82,7 +85,7 @@ async def test_listener_names_are_told_apart_in_capitals_only() -> None:
 
     async with running(TWO, dial=dial) as peer:
         twice = [Listener(name="CONTROLLER", host="a", port=1), Listener(name="Controller", host="b", port=2)]
-        assert await add(peer, listeners=twice) == 7
+        assert await add_voter(peer, listeners=twice) == 7
         assert dialled == [("b", 2)]
 
 
@@ -96,7 +99,7 @@ async def test_listener_names_are_told_apart_in_capitals_only() -> None:
         ({"voter_directory_id": NOBODY}, 42),
         ({"voter_id": OTHER, "listeners": []}, 42),
         ({"voter_id": OTHER}, 126),
-        ({"voter_id": SELF, "voter_directory_id": DIRECTORY}, 126),
+        ({"voter_id": SELF, "voter_directory_id": NEW_VOTER_DIRECTORY}, 126),
     ],
 )
 async def test_add_is_refused_before_anybody_is_dialled(fields: dict[str, Any], code: int) -> None:
@@ -105,7 +108,7 @@ async def test_add_is_refused_before_anybody_is_dialled(fields: dict[str, Any], 
 
     async with running(TWO, dial=dial) as peer:
         before = list(peer.controller.log)
-        assert await add(peer, **fields) == code
+        assert await add_voter(peer, **fields) == code
         assert list(peer.controller.log) == before
 
 
@@ -119,18 +122,18 @@ async def test_nobody_there_is_a_time_out(autojump_clock: trio.testing.MockClock
 
     async with running(TWO, dial=dial) as peer, trio.open_nursery() as nursery:
         start, codes = trio.current_time(), Codes(nursery)
-        await codes.send(add, peer, timeout_ms=500)
-        assert await peer.listed() == [SELF, OTHER]
-        assert await add(peer) == 7, "one change at a time"
-        assert await remove(peer, OTHER) == 7
-        assert (await update(peer, OTHER)).error_code == 7
+        await codes.send(add_voter, peer, timeout_ms=500)
+        assert await peer.list_controller_ids() == [SELF, OTHER]
+        assert await add_voter(peer) == 7, "one change at a time"
+        assert await remove_voter(peer, OTHER) == 7
+        assert (await update_voter(peer, OTHER)).error_code == 7
         assert codes.seen == []
         await trio.sleep(1)
         assert codes.seen == [7]
-        assert await add(peer, timeout_ms=60_000) == 7
-        assert asked == [(*ADDRESS, 0.5), (*ADDRESS, 2.0)]
+        assert await add_voter(peer, timeout_ms=60_000) == 7
+        assert asked == [(*NEW_VOTER_ADDRESS, 0.5), (*NEW_VOTER_ADDRESS, 2.0)]
         assert trio.current_time() - start == pytest.approx(3)
-        assert await remove(peer, OTHER) == 0, "nothing is left of it"
+        assert await remove_voter(peer, OTHER) == 0, "nothing is left of it"
 
 
 async def test_a_dial_that_fails_answers_minus_1(caplog: pytest.LogCaptureFixture) -> None:
@@ -138,26 +141,26 @@ async def test_a_dial_that_fails_answers_minus_1(caplog: pytest.LogCaptureFixtur
         raise ZeroDivisionError
 
     async with running(TWO, dial=dial) as peer:
-        assert await add(peer) == -1
-        assert await remove(peer, OTHER) == 0
+        assert await add_voter(peer) == -1
+        assert await remove_voter(peer, OTHER) == 0
     caplog.clear()
 
 
 async def test_the_new_voter_must_run_the_finalized_kraft_version() -> None:
-    async with running(TWO, dial=there(0, 0)) as peer:
-        assert await add(peer) == 42
-        assert voter_ids(peer) == [SELF, OTHER]
+    async with running(TWO, dial=build_probe(0, 0)) as peer:
+        assert await add_voter(peer) == 42
+        assert list_voter_ids(peer) == [SELF, OTHER]
 
 
 async def test_version_1_may_answer_before_the_commit() -> None:
     """KIP-1186: AckWhenCommitted false."""
     committer = HeldCommitter(holding=False)
-    async with running(TWO, dial=there(), committer=committer) as peer, trio.open_nursery() as nursery:
+    async with running(TWO, dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
         codes = Codes(nursery)
         committer.hold()
-        await codes.send(add, peer, ack_when_committed=False)
+        await codes.send(add_voter, peer, ack_when_committed=False)
         assert codes.seen == [0]
-        assert await add(peer) == 7
+        assert await add_voter(peer) == 7
         committer.release()
 
 
@@ -165,38 +168,38 @@ async def test_remove_waits_for_its_commit_and_an_uncommitted_removal_frees() ->
     """U4, D10: before the commit nobody is answered, another change gets 7, and the id counts as removed."""
     committer = HeldCommitter(holding=False)
     patched = {**TWO, "behaviour": "patched", "release": "4.2", "register": [f"{OTHER}=4.2"]}
-    async with running(patched, dial=there(), committer=committer) as peer, trio.open_nursery() as nursery:
+    async with running(patched, dial=build_probe(), committer=committer) as peer, trio.open_nursery() as nursery:
         assert await peer.retire_code(OTHER) == 42
-        codes, directory = Codes(nursery), directory_of(peer, OTHER)
+        codes, directory = Codes(nursery), get_directory_id(peer, OTHER)
         committer.hold()
-        await codes.send(remove, peer, OTHER)
+        await codes.send(remove_voter, peer, OTHER)
         await codes.send(peer.retire_code, OTHER)
         assert codes.seen == []
-        assert await remove(peer, SELF) == 7
-        assert await add(peer) == 7
+        assert await remove_voter(peer, SELF) == 7
+        assert await add_voter(peer) == 7
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
         assert sorted(codes.seen) == [0, 0]
-        assert await remove(peer, OTHER, directory) == 127
+        assert await remove_voter(peer, OTHER, directory) == 127
 
 
 async def test_an_uncommitted_addition_counts() -> None:
     """D10: the guard sees the voter before the commit, and no more after a commit that failed."""
     committer = HeldCommitter(holding=False)
     async with (
-        running(release="4.2", register=[f"{NEW}=4.2"], dial=there(), committer=committer) as peer,
+        running(release="4.2", register=[f"{NEW_VOTER}=4.2"], dial=build_probe(), committer=committer) as peer,
         trio.open_nursery() as nursery,
     ):
         codes = Codes(nursery)
         committer.hold()
-        await codes.send(add, peer)
-        code, text = await peer.retire(NEW)
+        await codes.send(add_voter, peer)
+        code, text = await peer.retire(NEW_VOTER)
         assert (code, "remove-controller" in (text or "")) == (42, True)
         committer.fail()
         await trio.testing.wait_all_tasks_blocked()
         assert codes.seen == [6], "leadership was lost"
-        assert voter_ids(peer) == [SELF]
-        assert await peer.retire_code(NEW) == 0
+        assert list_voter_ids(peer) == [SELF]
+        assert await peer.retire_code(NEW_VOTER) == 0
 
 
 @pytest.mark.parametrize(
@@ -204,49 +207,49 @@ async def test_an_uncommitted_addition_counts() -> None:
     [
         (OTHER, NOBODY, "x", 104),
         (OTHER, NOBODY, None, 42),
-        (-1, DIRECTORY, None, 42),
-        (OTHER, DIRECTORY, None, 127),
-        (9990, DIRECTORY, None, 127),
+        (-1, NEW_VOTER_DIRECTORY, None, 42),
+        (OTHER, NEW_VOTER_DIRECTORY, None, 127),
+        (9990, NEW_VOTER_DIRECTORY, None, 127),
     ],
 )
 async def test_remove_is_refused(voter_id: int, directory_id: uuid.UUID, cluster_id: str | None, code: int) -> None:
     async with running(TWO) as peer:
         before = list(peer.controller.log)
-        assert await remove(peer, voter_id, directory_id, cluster_id) == code
+        assert await remove_voter(peer, voter_id, directory_id, cluster_id) == code
         assert list(peer.controller.log) == before
 
 
 async def test_the_only_voter_stays() -> None:
     async with running() as peer:
-        assert await remove(peer, SELF) == 127
+        assert await remove_voter(peer, SELF) == 127
 
 
 async def test_a_static_quorum_has_no_such_changes() -> None:
     """35, after the checks of the request itself; an update is taken from 4.1 on, and writes nothing."""
-    async with running(STATIC, dial=there()) as peer:
+    async with running(STATIC, dial=build_probe()) as peer:
         before = list(peer.controller.log)
-        assert await add(peer) == 35
-        assert await add(peer, voter_id=OTHER) == 35
-        assert await add(peer, listeners=[]) == 42
-        assert await remove(peer, OTHER, DIRECTORY) == 35
-        assert await remove(peer, OTHER, NOBODY) == 42
-        assert (await update(peer, OTHER, voter_directory_id=DIRECTORY)).error_code == 0
-        assert (await update(peer, 9990, voter_directory_id=DIRECTORY)).error_code == 127
+        assert await add_voter(peer) == 35
+        assert await add_voter(peer, voter_id=OTHER) == 35
+        assert await add_voter(peer, listeners=[]) == 42
+        assert await remove_voter(peer, OTHER, NEW_VOTER_DIRECTORY) == 35
+        assert await remove_voter(peer, OTHER, NOBODY) == 42
+        assert (await update_voter(peer, OTHER, voter_directory_id=NEW_VOTER_DIRECTORY)).error_code == 0
+        assert (await update_voter(peer, 9990, voter_directory_id=NEW_VOTER_DIRECTORY)).error_code == 127
         assert list(peer.controller.log) == before
     async with running({**STATIC, "release": "4.0", "register": [f"{OTHER}=4.0"]}) as peer:
-        assert (await update(peer, OTHER, voter_directory_id=DIRECTORY)).error_code == 35
+        assert (await update_voter(peer, OTHER, voter_directory_id=NEW_VOTER_DIRECTORY)).error_code == 35
 
 
 async def test_update_replaces_endpoints_and_range() -> None:
     committer = HeldCommitter(holding=False)
     async with running(TWO, committer=committer) as peer:
-        directory = directory_of(peer, OTHER)
+        directory = get_directory_id(peer, OTHER)
         committer.hold()
-        answer = await update(peer, OTHER)
+        answer = await update_voter(peer, OTHER)
         assert answer.error_code == 0, "before the commit"
         leader = answer.current_leader
         assert (leader.leader_id, leader.leader_epoch, leader.host, leader.port) == (SELF, 1, "mock.example", 9093)
-        assert (await update(peer, OTHER)).error_code == 7
+        assert (await update_voter(peer, OTHER)).error_code == 7
         committer.release()
         await trio.testing.wait_all_tasks_blocked()
         record = peer.records[-1]
@@ -257,7 +260,7 @@ async def test_update_replaces_endpoints_and_range() -> None:
             directory,
             "moved.example",
         )
-        assert (await update(peer, SELF)).error_code == 0, "where a real leader stops with a fault"
+        assert (await update_voter(peer, SELF)).error_code == 0, "where a real leader stops with a fault"
 
 
 def _range(lowest: int, highest: int) -> KRaftVersionFeature:
@@ -279,30 +282,30 @@ def _range(lowest: int, highest: int) -> KRaftVersionFeature:
         ({"kraft_version_feature": _range(1, 0)}, 42),
         ({"kraft_version_feature": _range(-1, 1)}, 42),
         ({"kraft_version_feature": _range(0, 0)}, 42),
-        ({"kraft_version_feature": _range(2, 3), "voter_directory_id": DIRECTORY}, 42),
-        ({"voter_directory_id": DIRECTORY}, 127),
+        ({"kraft_version_feature": _range(2, 3), "voter_directory_id": NEW_VOTER_DIRECTORY}, 42),
+        ({"voter_directory_id": NEW_VOTER_DIRECTORY}, 127),
     ],
 )
 async def test_update_is_refused(fields: dict[str, Any], code: int) -> None:
     async with running(TWO) as peer:
-        given = {"voter_directory_id": directory_of(peer, OTHER), **fields}
-        answer = await update(peer, given.pop("voter_id", OTHER), **given)
+        given = {"voter_directory_id": get_directory_id(peer, OTHER), **fields}
+        answer = await update_voter(peer, given.pop("voter_id", OTHER), **given)
         assert (answer.error_code, answer.current_leader.leader_id) == (code, SELF)
 
 
 @pytest.mark.parametrize("leader_id", [-1, OTHER])
 async def test_a_node_that_does_not_lead(leader_id: int) -> None:
     """6 for all three, after cluster and epoch; the update names the leader, as far as it is known."""
-    async with running(TWO, dial=there()) as peer:
+    async with running(TWO, dial=build_probe()) as peer:
         peer.controller.resign(leader_id)
-        assert await add(peer) == 6
-        assert await add(peer, voter_id=-1) == 6
-        assert await add(peer, cluster_id="x") == 104
-        assert await remove(peer, OTHER) == 6
-        answer = await update(peer, OTHER)
+        assert await add_voter(peer) == 6
+        assert await add_voter(peer, voter_id=-1) == 6
+        assert await add_voter(peer, cluster_id="x") == 104
+        assert await remove_voter(peer, OTHER) == 6
+        answer = await update_voter(peer, OTHER)
         assert (answer.error_code, answer.current_leader.leader_id) == (6, leader_id)
-        assert (await update(peer, OTHER, current_leader_epoch=0)).error_code == 74
-        partition, _ = await described(peer)
+        assert (await update_voter(peer, OTHER, current_leader_epoch=0)).error_code == 74
+        partition, _ = await describe_quorum(peer)
         assert partition.error_code == 6
 
 
@@ -312,14 +315,14 @@ async def test_leadership_lost_while_the_new_voter_is_dialled() -> None:
 
     async def dial(host: str, port: int, seconds: float) -> Any:
         await proceed.wait()
-        return await there()(host, port, seconds)
+        return await build_probe()(host, port, seconds)
 
     async with running(TWO, dial=dial) as peer, trio.open_nursery() as nursery:
         codes = Codes(nursery)
-        await codes.send(add, peer)
+        await codes.send(add_voter, peer)
         peer.controller.resign()
         await peer.controller.lead()
-        assert await remove(peer, OTHER) == 0
+        assert await remove_voter(peer, OTHER) == 0
         proceed.set()
         await trio.testing.wait_all_tasks_blocked()
         assert codes.seen == [6]
@@ -332,8 +335,12 @@ async def test_rights() -> None:
         return lambda _principal, operation: operation in granted
 
     async def codes(peer: Peer) -> list[int]:
-        updated = await update(peer, OTHER, cluster_id="x")
-        return [await add(peer, cluster_id="x"), await remove(peer, OTHER, cluster_id="x"), updated.error_code]
+        updated = await update_voter(peer, OTHER, cluster_id="x")
+        return [
+            await add_voter(peer, cluster_id="x"),
+            await remove_voter(peer, OTHER, cluster_id="x"),
+            updated.error_code,
+        ]
 
     async with running(TWO, authorizer=only()) as peer:
         assert await codes(peer) == [31, 31, 31]
@@ -346,13 +353,13 @@ async def test_rights() -> None:
 async def test_the_active_controller_removes_itself(autojump_clock: trio.testing.MockClock) -> None:
     """§ 6: 81 succeeds, 94 is refused with 42, then it resigns, stays registered, and names the voter that is left."""
     async with running(TWO) as peer:
-        assert await remove(peer, SELF) == 0
+        assert await remove_voter(peer, SELF) == 0
         assert await peer.retire_code(SELF) == 42
         assert peer.controller.state.is_active
         await trio.sleep(1)
         state = peer.controller.state
         assert (state.is_active, state.leader_id) == (False, OTHER)
-        assert await peer.listed() == [SELF, OTHER]
+        assert await peer.list_controller_ids() == [SELF, OTHER]
         assert await peer.retire_code(SELF) == 41
 
 
@@ -362,10 +369,10 @@ async def test_resigning_waits_for_the_commit(autojump_clock: trio.testing.MockC
     async with running(TWO, committer=committer) as peer, trio.open_nursery() as nursery:
         codes = Codes(nursery)
         committer.hold()
-        await codes.send(remove, peer, SELF)
+        await codes.send(remove_voter, peer, SELF)
         await trio.sleep(10)
         assert peer.controller.state.is_active
         committer.fail()
         await trio.sleep(10)
         assert (codes.seen, peer.controller.state.is_active) == ([6], True)
-        assert voter_ids(peer) == [SELF, OTHER]
+        assert list_voter_ids(peer) == [SELF, OTHER]

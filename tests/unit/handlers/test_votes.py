@@ -13,7 +13,7 @@ from kafkaproto.messages import (
     VoteResponse,
 )
 from tests.unit.controller.harness import HOST, PORT, Peer, running
-from tests.unit.handlers.election_requests import OTHER, SELF, THIRD, begin_of, end_of, vote_of
+from tests.unit.handlers.election_requests import OTHER, SELF, THIRD, build_begin_epoch, build_end_epoch, build_vote
 
 THREE: dict[str, Any] = {"voters": (SELF, OTHER, THIRD)}
 
@@ -22,7 +22,7 @@ Found = tuple[int, int, int, bool, list[tuple[int, str, int]]]
 
 async def ask(peer: Peer, candidate_id: int, epoch: int, **fields: Any) -> Found:
     """Error, leader, its epoch, whether the vote is granted, and where the leader is."""
-    answer = await peer.ask(VoteResponse, vote_of(candidate_id, epoch, **fields), 2)
+    answer = await peer.ask(VoteResponse, build_vote(candidate_id, epoch, **fields), 2)
     assert answer.error_code == 0
     (found,) = answer.topics[0].partitions
     at = [(one.node_id, one.host, one.port) for one in answer.node_endpoints]
@@ -30,7 +30,7 @@ async def ask(peer: Peer, candidate_id: int, epoch: int, **fields: Any) -> Found
 
 
 async def begin(peer: Peer, leader_id: int, epoch: int) -> tuple[int, int, int, list[str]]:
-    answer = await peer.ask(BeginQuorumEpochResponse, begin_of(leader_id, epoch), 1)
+    answer = await peer.ask(BeginQuorumEpochResponse, build_begin_epoch(leader_id, epoch), 1)
     (found,) = answer.topics[0].partitions
     return found.error_code, found.leader_id, found.leader_epoch, [one.host for one in answer.node_endpoints]
 
@@ -101,7 +101,7 @@ async def test_the_last_epochs_are_left_for_elections_here() -> None:
 async def test_the_end_of_an_epoch_is_noted() -> None:
     async with running(THREE) as peer:
         for epoch, code in ((1, 0), (0, 74), (2, 75)):
-            answer = await peer.ask(EndQuorumEpochResponse, end_of(SELF, epoch), 1)
+            answer = await peer.ask(EndQuorumEpochResponse, build_end_epoch(SELF, epoch), 1)
             (found,) = answer.topics[0].partitions
             assert (found.error_code, found.leader_id, found.leader_epoch) == (code, SELF, 1)
             assert [one.host for one in answer.node_endpoints] == [HOST]
@@ -110,9 +110,9 @@ async def test_the_end_of_an_epoch_is_noted() -> None:
 @pytest.mark.parametrize(
     ("request_", "response"),
     [
-        (vote_of(OTHER, 1), VoteResponse),
-        (begin_of(OTHER, 1), BeginQuorumEpochResponse),
-        (end_of(OTHER, 1), EndQuorumEpochResponse),
+        (build_vote(OTHER, 1), VoteResponse),
+        (build_begin_epoch(OTHER, 1), BeginQuorumEpochResponse),
+        (build_end_epoch(OTHER, 1), EndQuorumEpochResponse),
     ],
     ids=["vote", "begin", "end"],
 )

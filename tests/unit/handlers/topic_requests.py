@@ -14,22 +14,28 @@ from kafkaproto.messages.create_topics_request import (
 from tests.unit.controller.harness import Peer
 
 
-def topic(name: str, partitions: int = 1, replicas: int = 1, **configs: str | None) -> CreatableTopic:
-    return CreatableTopic(
-        name=name, num_partitions=partitions, replication_factor=replicas,
-        configs=[CreatableTopicConfig(name=key.replace("_", "."), value=value) for key, value in configs.items()],
-    )  # fmt: skip
+def build_topic(name: str, partitions: int = 1, replicas: int = 1, **configs: str | None) -> CreatableTopic:
+    """Build a topic for CreateTopics. In the names of ``configs``, underscores stand in for dots."""
+    entries = [CreatableTopicConfig(name=key.replace("_", "."), value=value) for key, value in configs.items()]
+    return CreatableTopic(name=name, num_partitions=partitions, replication_factor=replicas, configs=entries)
 
 
-def assigned(name: str, *replicas: list[int], start: int = 0, partitions: int = -1) -> CreatableTopic:
-    places = [
+def build_assigned_topic(name: str, *replicas: list[int], start: int = 0, partitions: int = -1) -> CreatableTopic:
+    """Build a topic with a manual assignment: one partition for each list of replicas, numbered from ``start``."""
+    assignments = [
         CreatableReplicaAssignment(partition_index=index, broker_ids=ids) for index, ids in enumerate(replicas, start)
     ]
-    return CreatableTopic(name=name, num_partitions=partitions, replication_factor=-1, assignments=places)
+    return CreatableTopic(name=name, num_partitions=partitions, replication_factor=-1, assignments=assignments)
 
 
-async def create(
-    peer: Peer, *topics: CreatableTopic, validate_only: bool = False, timeout_ms: int = 30_000, **more: object
+async def create_topics(
+    peer: Peer,
+    *topics: CreatableTopic,
+    validate_only: bool = False,
+    timeout_ms: int = 30_000,
+    **context_options: object,
 ) -> list[int]:
+    """Send CreateTopics, and return each topic's error code."""
     body = CreateTopicsRequest(topics=list(topics), validate_only=validate_only, timeout_ms=timeout_ms)
-    return [one.error_code for one in (await peer.ask(CreateTopicsResponse, body, 7, **more)).topics]
+    response = await peer.ask(CreateTopicsResponse, body, version=7, **context_options)
+    return [result.error_code for result in response.topics]

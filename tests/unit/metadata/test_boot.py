@@ -114,7 +114,7 @@ async def test_before_it_leads_it_answers_as_a_node_without_a_leader() -> None:
 @pytest.mark.parametrize("release", RELEASES)
 async def test_every_release_boots(release: str) -> None:
     async with running(release=release) as peer:
-        assert await peer.listed() == [3000]
+        assert await peer.list_controller_ids() == [3000]
         levels = [one for one in peer.records if isinstance(one, FeatureLevelRecord)]
         assert levels[0].feature_level == peer.controller.config.facts.latest_production_metadata_version.level
 

@@ -23,7 +23,7 @@ from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.metadata.image import Image, UnknownRecordError
 from mockcontroller.metadata.log import InMemoryLog, PendingBatch
-from tests.unit.controller.harness import STALE, STALE_4_0, registration, running
+from tests.unit.controller.harness import STALE, STALE_4_0, build_controller_registration, running
 
 
 def _log(*drafts: PendingBatch) -> InMemoryLog:
@@ -59,7 +59,9 @@ def _bytes(messages: list[Message]) -> list[str]:
 async def test_d13_the_marker_survives_snapshot_and_reload(encoding: str) -> None:
     """D13: byte for byte, with whatever else the image holds."""
     async with running(release="4.2", encoding=encoding, register=[STALE_4_0]) as peer:
-        await peer.reply(registration(9991, ("metadata.version", 7, 30), ("metadata.version", 7, 31), ("x", 5, 1)))
+        await peer.reply(
+            build_controller_registration(9991, ("metadata.version", 7, 30), ("metadata.version", 7, 31), ("x", 5, 1))
+        )
         await peer.retire(STALE)
         image = peer.controller.state.committed
         snapshot = list(image.records())
@@ -76,7 +78,7 @@ async def test_d19_patched_and_unpatched_hold_equal_images() -> None:
     """D19: one log, replayed by either, makes equal images and equal snapshots."""
     async with running(release="4.2", register=[STALE_4_0, "9991=4.1"]) as patched:
         await patched.retire(STALE)
-        await patched.reply(registration(9992, ("metadata.version", 7, 29)))
+        await patched.reply(build_controller_registration(9992, ("metadata.version", 7, 29)))
         batches = list(patched.controller.log)
         expected = patched.controller.state.committed
     async with running(release="4.2", behaviour="vanilla", registered=False) as vanilla:

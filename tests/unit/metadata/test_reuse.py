@@ -11,11 +11,11 @@ from mockcontroller.metadata.image import Image
 from tests.seeding import SEED
 from tests.unit.controller.harness import running
 from tests.unit.handlers import acl_requests
-from tests.unit.handlers.broker_requests import HERE
-from tests.unit.handlers.config_requests import SET, TOPIC, alter
+from tests.unit.handlers.broker_requests import CLUSTER_OPTIONS
+from tests.unit.handlers.config_requests import SET, TOPIC, alter_configs
 from tests.unit.handlers.history_steps import BROKERS, list_directories, take_step
 from tests.unit.handlers.partitions import Cluster
-from tests.unit.handlers.topic_requests import create, topic
+from tests.unit.handlers.topic_requests import build_topic, create_topics
 
 NAMES = ["a.b", "a_b", *"cdefghijkl"]
 RESOURCES = [DescribeConfigsResource(resource_type=TOPIC, resource_name=name) for name in ("t", *NAMES)]
@@ -40,31 +40,31 @@ async def change(cluster, source, alive):
     peer, name = cluster.peer, source.choice(NAMES)
     match source.randrange(10):
         case 0 | 1:
-            await create(peer, topic(name, source.randint(1, 3)))
+            await create_topics(peer, build_topic(name, source.randint(1, 3)))
         case 2:
             await peer.reply(messages.DeleteTopicsRequest(topic_names=[name], timeout_ms=1000), 5)
         case 3:
-            await acl_requests.create(
-                peer, acl_requests.creation(resource_name=name, operation=source.choice([3, 4, 10]))
+            await acl_requests.create_acls(
+                peer, acl_requests.build_acl(resource_name=name, operation=source.choice([3, 4, 10]))
             )
         case 4:
-            await acl_requests.delete(peer, acl_requests.wanted(resource_name_filter=name))
+            await acl_requests.delete_acls(peer, acl_requests.build_delete_filter(resource_name_filter=name))
         case 5:
             kind, owner, config = source.choice([(TOPIC, name, "retention.ms"), (4, "", "log.retention.ms")])
-            await alter(peer, kind, owner, (config, str(source.randrange(1000)), SET))
+            await alter_configs(peer, kind, owner, (config, str(source.randrange(1000)), SET))
         case _:
             await take_step(cluster, source, alive)
 
 
-@pytest.mark.parametrize("options", [{}, acl_requests.STANDARD])
+@pytest.mark.parametrize("options", [{}, acl_requests.STANDARD_AUTHORIZER])
 async def test_reused_results_equal_fresh_ones(options, autojump_clock, monkeypatch):
     source, clones = random.Random(SEED), []
-    async with running({**HERE, **options}) as peer:
+    async with running({**CLUSTER_OPTIONS, **options}) as peer:
         cluster, state, alive = Cluster(peer), peer.controller.state, set(BROKERS)
         for broker_id in BROKERS:
             await cluster.start(broker_id, log_dirs=list_directories(broker_id))
         await cluster.create([1, 2, 3], [2, 3, 4], [4, 1, 2])
-        await create(peer, *map(topic, NAMES))
+        await create_topics(peer, *map(build_topic, NAMES))
         for _ in range(80):
             await change(cluster, source, alive)
             if source.random() < 0.2:

@@ -18,9 +18,9 @@ from tests.unit.handlers.config_requests import (
     SET,
     TOPIC,
     Change,
-    resource,
+    build_resource,
 )
-from tests.unit.handlers.feature_requests import update
+from tests.unit.handlers.feature_requests import build_feature_update
 
 WITH_CONFIGS = SchemaSet.bundled("static-configs")
 PASSWORD = "listener.name.internal.ssl.key.password"
@@ -48,13 +48,13 @@ def answer_to(mock: MockController, body: Message, version: int) -> Any:
 
 
 def alter(mock: MockController, kind: int, name: str, *changes: Change) -> int:
-    request = IncrementalAlterConfigsRequest(resources=[resource(kind, name, *changes)])
+    request = IncrementalAlterConfigsRequest(resources=[build_resource(kind, name, *changes)])
     (found,) = answer_to(mock, request, 1).responses
     return int(found.error_code)
 
 
 def upgrade(mock: MockController, level: int, *, dry_run: bool = False) -> tuple[int, str]:
-    answer = answer_to(mock, update(("metadata.version", level), dry_run=dry_run), 2)
+    answer = answer_to(mock, build_feature_update(("metadata.version", level), dry_run=dry_run), 2)
     return answer.error_code, answer.error_message or ""
 
 

@@ -18,6 +18,7 @@ from kafkaproto.messages import (
     UnregisterBrokerRequest,
 )
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.sets import SchemaSet
 from mockcontroller import MockController, running, running_cluster
 from mockcontroller.storage.directory import MetadataDirectory
@@ -31,13 +32,9 @@ from tests.unit.handlers.config_requests import (
     BROKER,
     CANARY,
     DELETE,
-    INVALID_CONFIG,
-    NOT_CONTROLLER,
     SET,
     TOPIC,
-    UNKNOWN_TOPIC,
 )
-from tests.unit.handlers.feature_requests import INVALID_UPDATE_VERSION
 from tests.unit.storage.config_logs import (
     BAD,
     PASSWORD,
@@ -98,12 +95,12 @@ def audit_and_mend(mock: MockController) -> None:
     """All that is bad is named, by a dry run and by an upgrade; what a command can mend is mended, then one is left."""
     for dry_run in (True, False):
         code, text = upgrade(mock, 31, dry_run=dry_run)
-        assert (code, [one for one in BAD if one not in text]) == (INVALID_UPDATE_VERSION, [])
+        assert (code, [one for one in BAD if one not in text]) == (ErrorCode.INVALID_UPDATE_VERSION, [])
         assert CANARY not in text
     assert alter(mock, TOPIC, "t", ("retention.ms", None, DELETE)) == 0
     assert alter(mock, BROKER, "", ("num.io.threads", "8", SET)) == 0
     code, text = upgrade(mock, 31)
-    assert (code, [one in text for one in BAD]) == (INVALID_UPDATE_VERSION, [True, False, False])
+    assert (code, [one in text for one in BAD]) == (ErrorCode.INVALID_UPDATE_VERSION, [True, False, False])
     assert answer_to(mock, UnregisterBrokerRequest(broker_id=1), 0).error_code == 0
     assert upgrade(mock, 31) == (0, "")
 
@@ -131,14 +128,14 @@ def test_a_copy_has_topics_and_configs(tmp_path: Path, rules: Path, snapshot: bo
         assert alter(mock, TOPIC, "t", ("cleanup.policy", "delete", APPEND), ("retention.ms", "8", SET)) == 0
         assert value_of(mock, TOPIC, "t", "cleanup.policy") == ("compact,delete", 1)
         assert alter(mock, TOPIC, "t", ("retention.ms", "7", SET)) == 0
-        assert alter(mock, TOPIC, "u", ("retention.ms", "7", SET)) == UNKNOWN_TOPIC
+        assert alter(mock, TOPIC, "u", ("retention.ms", "7", SET)) == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         audit_and_mend(mock)
-        assert alter(mock, BROKER, "", ("num.io.threads", "7", SET)) == INVALID_CONFIG
+        assert alter(mock, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
     assert fingerprints(source) == before
     if kept:
         with running(**options) as mock:
             assert value_of(mock, BROKER, "2", "num.io.threads") == ("8", 3)
-            assert alter(mock, BROKER, "", ("num.io.threads", "7", SET)) == INVALID_CONFIG
+            assert alter(mock, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
 
 
 @pytest.mark.parametrize("copied", [False, True])
@@ -168,12 +165,12 @@ def test_each_node_of_several_has_the_settings(tmp_path: Path, rules: Path, copi
             if cluster.active_id != leader:
                 cluster.elect(leader)
             other = cluster.nodes[6001 - leader]
-            assert upgrade(other, 30)[0] == NOT_CONTROLLER
-            assert alter(other, BROKER, "", ("num.io.threads", "8", SET)) == NOT_CONTROLLER
-            assert alter(cluster.active, BROKER, "", ("num.io.threads", "abc", SET)) == INVALID_CONFIG
+            assert upgrade(other, 30)[0] == ErrorCode.NOT_CONTROLLER
+            assert alter(other, BROKER, "", ("num.io.threads", "8", SET)) == ErrorCode.NOT_CONTROLLER
+            assert alter(cluster.active, BROKER, "", ("num.io.threads", "abc", SET)) == ErrorCode.INVALID_CONFIG
             assert all(one in upgrade(cluster.active, 31, dry_run=True)[1] for one in BAD)
         audit_and_mend(cluster.active)
-        assert alter(cluster.active, BROKER, "", ("num.io.threads", "7", SET)) == INVALID_CONFIG
+        assert alter(cluster.active, BROKER, "", ("num.io.threads", "7", SET)) == ErrorCode.INVALID_CONFIG
 
 
 def _registrations() -> list[bytes]:

@@ -10,6 +10,7 @@ import pytest
 from kafkaproto.config.constraints import Constraint, Constraints
 from kafkaproto.config.validators import at_least
 from kafkaproto.messages import KRaftVersionRecord, VotersRecord
+from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.configs.rules import rules_of
 from mockcontroller.decisions.features.validation import Cause, FeatureContext, Update
 from mockcontroller.metadata.brokers import Brokers
@@ -19,7 +20,7 @@ from mockcontroller.options.configs import ConfigSettings
 from mockcontroller.upgrade.blockers import Report, Role, UpgradeContext, find_blockers
 from tests.unit.controller.harness import STALE, running
 from tests.unit.decisions.features.contexts import OF_4_0, OF_4_4, broker, controller, image_of, situation
-from tests.unit.handlers.feature_requests import INVALID_UPDATE_VERSION, code
+from tests.unit.handlers.feature_requests import update_features
 from tests.unit.upgrade.config_records import config
 
 TO_4_2 = [Update("metadata.version", 29)]
@@ -251,7 +252,10 @@ async def test_the_mocks_log_names_all(caplog: pytest.LogCaptureFixture) -> None
     options = {"release": "4.2", "metadata_version": 21, "register": ["9990=4.0", "9991=4.1", "9992=4.0"]}
     async with running(options, is_connected=ALIVE.__contains__) as peer:
         await peer.retire(9992)
-        assert await code(peer, ("metadata.version", 29), ("share.version", 1)) == INVALID_UPDATE_VERSION
+        assert (
+            await update_features(peer, ("metadata.version", 29), ("share.version", 1))
+            == ErrorCode.INVALID_UPDATE_VERSION
+        )
     logged = [record.getMessage() for record in caplog.records if record.name == "mockcontroller.features"]
     text = "\n".join(logged)
     assert "without controller 9992: it is decommissioned" in text

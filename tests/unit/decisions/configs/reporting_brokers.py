@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from kafkaproto.messages import static_configs as overlay
 from kafkaproto.messages.static_configs.broker_registration_request import StaticConfig
-from tests.unit.handlers.broker_requests import request
+from tests.unit.handlers.broker_requests import build_broker_registration
 
 
 def telling(broker_id: int, *configs: tuple[str, str | None], **more: object) -> overlay.BrokerRegistrationRequest:
     """A registration that tells these static configs."""
-    plain = request(broker_id, **more)  # type: ignore[arg-type]
+    plain = build_broker_registration(broker_id, **more)  # type: ignore[arg-type]
     fields = {name: getattr(plain, name) for name in type(plain).FIELDS}
     for part in ("listeners", "features"):
         struct = overlay.BrokerRegistrationRequest.STRUCTS[part.capitalize().removesuffix("s")]

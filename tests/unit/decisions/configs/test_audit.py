@@ -12,15 +12,16 @@ import pytest
 from kafkaproto.messages import BrokerRegistrationChangeRecord, ConfigRecord
 from kafkaproto.messages import static_configs as overlay
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.sets import SchemaSet
 from mockcontroller.metadata.brokers import BrokerRegistration
 from mockcontroller.metadata.image import Image
 from mockcontroller.metadata.log import PendingBatch
 from tests.unit.controller.harness import Peer, running
 from tests.unit.decisions.configs.reporting_brokers import telling
-from tests.unit.handlers.broker_requests import CLUSTER_ID, request
-from tests.unit.handlers.config_requests import BROKER, CANARY, SET, TOPIC, alter
-from tests.unit.handlers.feature_requests import INVALID_UPDATE_VERSION, ask, update
+from tests.unit.handlers.broker_requests import CLUSTER_ID, build_broker_registration
+from tests.unit.handlers.config_requests import BROKER, CANARY, SET, TOPIC, alter_configs
+from tests.unit.handlers.feature_requests import build_feature_update, send_feature_update
 
 ROOT = Path(__file__).parents[3]
 RULES = """
@@ -63,8 +64,8 @@ def rules(tmp_path: Path) -> Path:
 
 async def upgrade(peer: Peer, level: int, *, validate_only: bool = False, upgrade_type: int = 1) -> tuple[int, str]:
     """Error code and message."""
-    changed = update(("metadata.version", level), upgrade_type=upgrade_type, dry_run=validate_only)
-    answer = await ask(peer, changed)
+    changed = build_feature_update(("metadata.version", level), upgrade_type=upgrade_type, dry_run=validate_only)
+    answer = await send_feature_update(peer, changed)
     return answer.error_code, answer.error_message or ""
 
 
@@ -84,14 +85,16 @@ async def test_registrations_are_audited(rules: Path, caplog: pytest.LogCaptureF
         assert await register(peer, telling(1, ("num.io.threads", "3"), told)) == 0
         assert await register(peer, telling(2, low)) == 0
         assert await register(peer, telling(3)) == 0
-        assert await alter(peer, BROKER, "1", ("num.io.threads", "9", SET)) == 0
-        assert await alter(peer, BROKER, "", ("num.io.threads", "6", SET), ("ssl.key.password", CANARY, SET)) == 0
-        assert await alter(peer, TOPIC, "t", ("retention.ms", "7", SET)) == 0
+        assert await alter_configs(peer, BROKER, "1", ("num.io.threads", "9", SET)) == 0
+        assert (
+            await alter_configs(peer, BROKER, "", ("num.io.threads", "6", SET), ("ssl.key.password", CANARY, SET)) == 0
+        )
+        assert await alter_configs(peer, TOPIC, "t", ("retention.ms", "7", SET)) == 0
         before, text = len(peer.records), ""
         for validate_only, more in ((True, "[4/4] "), (False, "5 configs would be against its rules")):
             caplog.clear()
             code, text = await upgrade(peer, 33, validate_only=validate_only)
-            assert code == INVALID_UPDATE_VERSION
+            assert code == ErrorCode.INVALID_UPDATE_VERSION
             for part in ("broker 1, static num.io.threads=3: must be at least 8", "broker 2, static num.io.threads=5",
                          "the default of all brokers, dynamic num.io.threads=6", "ssl.key.password=[hidden]",
                          "topic t, dynamic retention.ms=7"):  # fmt: skip
@@ -109,8 +112,8 @@ async def test_registrations_are_audited(rules: Path, caplog: pytest.LogCaptureF
             body = telling(broker_id, ("num.io.threads", "8"), incarnation_id=incarnation,
                            log_dirs=list(peer.controller.state.committed.brokers[broker_id].log_dirs))  # fmt: skip
             assert await register(peer, body) == 0
-        assert await alter(peer, BROKER, "", ("num.io.threads", "8", SET), ("ssl.key.password", "xx", SET)) == 0
-        assert await alter(peer, TOPIC, "t", ("retention.ms", "1000", SET)) == 0
+        assert await alter_configs(peer, BROKER, "", ("num.io.threads", "8", SET), ("ssl.key.password", "xx", SET)) == 0
+        assert await alter_configs(peer, TOPIC, "t", ("retention.ms", "1000", SET)) == 0
         assert (await upgrade(peer, 33))[0] == 0
         assert peer.controller.state.committed.features.metadata_version == 33
 
@@ -136,9 +139,9 @@ async def test_the_audit_comes_after_the_checks_of_features(rules: Path, caplog:
     caplog.set_level(logging.INFO)
     options = {"release": "4.4", "metadata_version": 25, "register": ["9990=4.0"], "config_constraints": rules}
     async with running(options) as peer:
-        assert await alter(peer, BROKER, "", ("num.io.threads", "3", SET)) == 0
+        assert await alter_configs(peer, BROKER, "", ("num.io.threads", "3", SET)) == 0
         code, text = await upgrade(peer, 29)
-        assert code == INVALID_UPDATE_VERSION
+        assert code == ErrorCode.INVALID_UPDATE_VERSION
         assert "controller 9990 supports only level 7 to 25" in text
         assert "first of 2 obstacles" in text
         assert "num.io.threads" not in text
@@ -149,10 +152,10 @@ async def test_the_audit_comes_after_the_checks_of_features(rules: Path, caplog:
         )
         # Another feature, and the level that it has, are none of the audit's business.
         await peer.retire(9990)
-        assert (await ask(peer, update(("group.version", 1)))).error_code == 0
+        assert (await send_feature_update(peer, build_feature_update(("group.version", 1)))).error_code == 0
         assert (await upgrade(peer, 25))[0] == 0
         assert (await upgrade(peer, 28))[0] == 0
-        assert (await upgrade(peer, 29))[0] == INVALID_UPDATE_VERSION
+        assert (await upgrade(peer, 29))[0] == ErrorCode.INVALID_UPDATE_VERSION
 
 
 async def test_more_than_an_answer_can_hold(rules: Path) -> None:
@@ -162,10 +165,10 @@ async def test_more_than_an_answer_can_hold(rules: Path) -> None:
         async with running(config_constraints=rules, metadata_version=30, topic=names) as peer:
             for name in names:
                 value = "1" + " " * length
-                assert await alter(peer, TOPIC, name, ("retention.ms", value, SET)) == 0
+                assert await alter_configs(peer, TOPIC, name, ("retention.ms", value, SET)) == 0
             for validate_only in (True, False):
                 code, text = await upgrade(peer, 31, validate_only=validate_only)
-                assert code == INVALID_UPDATE_VERSION
+                assert code == ErrorCode.INVALID_UPDATE_VERSION
                 assert all(f"topic {name}, dynamic retention.ms=1" in text for name in names)
                 assert text.endswith(" … (the controller's log has all of it)")
 
@@ -182,12 +185,12 @@ def test_without_validation_no_definition_is_read() -> None:
     program = """
 import sys, trio
 from tests.unit.controller.harness import running
-from tests.unit.handlers.test_update_features import ask, update
+from tests.unit.handlers.feature_requests import update_features
 
 async def main():
     async with running(metadata_version=30) as peer:
         for level, code in ((31, 0), (99, 95)):
-            assert (await ask(peer, update(("metadata.version", level)))).error_code == code
+            assert await update_features(peer, ("metadata.version", level)) == code
 
 trio.run(main)
 print(*[one for one in sys.modules if one.startswith(("kafkaproto.config", "mockcontroller.decisions.configs.rules"))])
@@ -221,7 +224,11 @@ async def test_record_5_only_with_the_setting_and_from_level_30_on() -> None:
             assert dict(again.brokers) == dict(image.brokers)
             assert dict(image.clone().brokers) == dict(image.brokers)
             for older in (4, 5):
-                body = telling(1, incarnation_id=image.brokers[1].incarnation_id, log_dirs=[request().incarnation_id])
+                body = telling(
+                    1,
+                    incarnation_id=image.brokers[1].incarnation_id,
+                    log_dirs=[build_broker_registration().incarnation_id],
+                )
                 assert await register(peer, body, older) == 0
                 assert peer.controller.state.committed.brokers[1].static_configs == ()
                 last = peer.controller.log.between(0, 10**6)[-1].records[-1]
@@ -232,7 +239,7 @@ async def test_a_broker_without_them_registers_as_ever() -> None:
     """C1: the plain class, versions up to 4, with the setting and without."""
     for on in (True, False):
         async with running(static_configs=on, cluster_id=CLUSTER_ID) as peer:
-            frame = SchemaSet.bundled().encode_request(request(), 4, correlation_id=1, client_id="b")
+            frame = SchemaSet.bundled().encode_request(build_broker_registration(), 4, correlation_id=1, client_id="b")
             found = peer.controller.schema_set.decode_request(frame)
             assert (await peer.reply(found.body, 4)).outcome == "NONE"
             assert peer.controller.log.between(0, 10**6)[-1].records[-1].version == 4
@@ -300,5 +307,5 @@ async def test_dynamic_configs_of_a_log_are_audited(rules: Path) -> None:
         record = ConfigRecord(resource_type=BROKER, resource_name="", name="num.io.threads", value="0")
         await peer.controller.append(PendingBatch.data(record))
         code, text = await upgrade(peer, 30, upgrade_type=2)
-        assert code == INVALID_UPDATE_VERSION
+        assert code == ErrorCode.INVALID_UPDATE_VERSION
         assert "num.io.threads=0" in text

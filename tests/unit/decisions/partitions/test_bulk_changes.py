@@ -9,7 +9,7 @@ from mockcontroller.decisions.partitions.events import BATCH_SIZE, handle_broker
 from mockcontroller.failure_points.cluster_state import capture_state
 from tests.large_cluster import build_registration, write_cluster
 from tests.unit.controller.harness import Peer
-from tests.unit.handlers.broker_requests import beat, register
+from tests.unit.handlers.broker_requests import register_broker, send_heartbeat
 
 
 @pytest.fixture
@@ -28,8 +28,8 @@ async def test_a_copy_stays_as_it_is_until_a_broker_registers(mock, autojump_clo
     await trio.sleep(3600)
     assert len(peer.records) == written
 
-    _, epoch = await register(peer, build_registration(1))
-    await beat(peer, 1, epoch)
+    _, epoch = await register_broker(peer, build_registration(1))
+    await send_heartbeat(peer, 1, epoch)
     assert [broker.fenced for broker in peer.controller.state.committed.brokers.values()] == [False, True, True]
     assert list_leaders(peer) == {(1, 1)}
 
